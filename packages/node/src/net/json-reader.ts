@@ -87,16 +87,7 @@ export class JsonReader {
 
   /** Removes and parses the object that `hasObject` found. Long integers become strings. @throws {JsonError} */
   take(): unknown {
-    const bytes = this.#bytes.view();
-    // Cutting the text at both ends of each long integer, and joining with quotes, turns the integer into a string.
-    const bounds = [0, ...this.#longIntegerBounds, this.#at];
-    const decoded = bounds
-      .slice(1)
-      .map((to, index) => bytes.toString("utf8", bounds[index], to))
-      .join('"');
-    // Decoding turns invalid UTF-8 into U+FFFD, so a password with invalid bytes could match a real password that
-    // contains U+FFFD. To prevent that, U+FFFD is replaced with a lone surrogate, which no password may contain.
-    const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
+    const text = this.#objectText();
     this.#bytes.drop(this.#at);
     this.#at = 0;
     this.#parts = 0;
@@ -111,6 +102,17 @@ export class JsonReader {
     }
   }
 
+  #objectText(): string {
+    const bytes = this.#bytes.view();
+    // Cutting the text at both ends of each long integer, and joining with quotes, turns the integer into a string.
+    const bounds = [0, ...this.#longIntegerBounds, this.#at];
+    const pieces = bounds.slice(1).map((to, index) => bytes.toString("utf8", bounds[index], to));
+    const text = pieces.join('"');
+    // Decoding turns invalid UTF-8 into U+FFFD, so a password with invalid bytes could match a real password that
+    // contains U+FFFD. To prevent that, U+FFFD is replaced with a lone surrogate, which no password may contain.
+    return isUtf8(bytes.subarray(0, this.#at)) ? text : text.replaceAll("\uFFFD", "\uD800");
+  }
+
   #skipToObject(): void {
     const bytes = this.#bytes.view();
     const at = bytes.findIndex((byte) => !BETWEEN_VALUES.has(byte));
@@ -120,23 +122,32 @@ export class JsonReader {
 
   #scanOutsideString(bytes: Buffer, at: number, byte: number): void {
     if (NUMBER_BYTES.has(byte)) return;
-    if (
-      at - this.#numberStart >= LONG_DIGITS &&
-      /^-?\d+$/.test(bytes.toString("latin1", this.#numberStart, at))
-    )
-      this.#longIntegerBounds.push(this.#numberStart, at);
+    if (isLongInteger(bytes, this.#numberStart, at)) this.#longIntegerBounds.push(this.#numberStart, at);
     this.#numberStart = at + 1;
     if (byte === QUOTE) this.#isInString = true;
-    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST) this.#isObjectComplete = --this.#depth === 0;
+    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST) this.#leaveNesting();
     else if (byte === COMMA) this.#countParts(PARTS_OF_COMMA);
-    // Fields are counted by themselves, because one with a new name costs `JSON.parse` as much as a whole object.
-    else if (byte === COLON && ++this.#fields > this.#limits.parts)
+    else if (byte === COLON) this.#countField();
+    else if (byte === OPEN_OBJECT || byte === OPEN_LIST) this.#enterNesting();
+  }
+
+  #enterNesting(): void {
+    this.#countParts(1);
+    this.#depth += 1;
+    if (this.#depth > this.#limits.depth)
+      throw new JsonError(`the message is nested more than ${this.#limits.depth} deep`);
+  }
+
+  #leaveNesting(): void {
+    this.#depth -= 1;
+    this.#isObjectComplete = this.#depth === 0;
+  }
+
+  /** Fields are counted by themselves, because one with a new name costs `JSON.parse` as much as a whole object. */
+  #countField(): void {
+    this.#fields += 1;
+    if (this.#fields > this.#limits.parts)
       throw new JsonError(`the message has more than ${this.#limits.parts} fields`);
-    else if (byte === OPEN_OBJECT || byte === OPEN_LIST) {
-      this.#countParts(1);
-      if (++this.#depth > this.#limits.depth)
-        throw new JsonError(`the message is nested more than ${this.#limits.depth} deep`);
-    }
   }
 
   #countParts(parts: number): void {
@@ -144,4 +155,8 @@ export class JsonReader {
     if (this.#parts > this.#limits.parts)
       throw new JsonError(`the message has more than ${this.#limits.parts} parts`);
   }
+}
+
+function isLongInteger(bytes: Buffer, from: number, to: number): boolean {
+  return to - from >= LONG_DIGITS && /^-?\d+$/.test(bytes.toString("latin1", from, to));
 }

@@ -59,33 +59,36 @@ export async function requireStopped({ dataDir }: Pick<NodeOptions, "dataDir">):
  * @throws {ConfigurationError} if neither names any, or if they differ in an address.
  */
 export function membersToRestore(options: NodeOptions): readonly InitialMember[] {
-  const { advertisePeer, dataDir, initialCluster, name } = options;
-  const record = recordIn(dataDir);
+  const { advertisePeer, initialCluster, name } = options;
+  const lastKnown = lastKnownMembers(options);
+  // A node that has been given another address is being restored elsewhere, so its old member list does not apply.
+  const isAtOldAddress = lastKnown.some(
+    (member) => member.name === name && formatHostPort(member) === formatHostPort(advertisePeer),
+  );
+  if (!isAtOldAddress) {
+    if (initialCluster.length > 0) return initialCluster;
+    throw new ConfigurationError("--initial-cluster", null, MEMBERS_ALLOWED);
+  }
+  if (!initialCluster.some((member) => hasOtherAddressIn(lastKnown, member))) return lastKnown;
+  // Either a member has moved since the settings were written, or the operator has just corrected them.
+  const choice = `the members with their addresses, because the settings have ${listOf(initialCluster)}, but ${name} last knew ${listOf(lastKnown)}`;
+  throw new ConfigurationError("--initial-cluster", null, choice);
+}
+
+function lastKnownMembers(options: NodeOptions): readonly InitialMember[] {
+  const record = recordIn(options.dataDir);
   // An empty node's record only repeats its settings.
   const isEmpty = record === null || (record.clusterId === null && record.restored === null);
-  const lastKnownMembers =
-    (isEmpty ? null : parseMembers(record.members.map(entryOf).join())) ??
-    readClusterFile(options)?.members ??
-    [];
-  // A node that has been given another address is being restored elsewhere, so its old member list does not apply.
-  const isThisNode = (member: InitialMember): boolean =>
-    member.name === name && formatHostPort(member) === formatHostPort(advertisePeer);
-  if (lastKnownMembers.some(isThisNode)) {
-    // Either the member has moved since the settings were written, or the operator has just corrected them.
-    const hasOtherAddress = (configuredMember: InitialMember): boolean =>
-      lastKnownMembers.some(
-        (member) =>
-          member.name === configuredMember.name &&
-          formatHostPort(member) !== formatHostPort(configuredMember),
-      );
-    if (!initialCluster.some(hasOtherAddress)) return lastKnownMembers;
-    const listOf = (list: readonly InitialMember[]): string =>
-      list.map((member) => entryOf({ ...member, peer: formatHostPort(member) })).join();
-    const choice = `the members with their addresses, because the settings have ${listOf(initialCluster)}, but ${name} last knew ${listOf(lastKnownMembers)}`;
-    throw new ConfigurationError("--initial-cluster", null, choice);
-  }
-  if (initialCluster.length > 0) return initialCluster;
-  throw new ConfigurationError("--initial-cluster", null, MEMBERS_ALLOWED);
+  const recorded = isEmpty ? null : parseMembers(record.members.map(entryOf).join());
+  return recorded ?? readClusterFile(options)?.members ?? [];
+}
+
+function hasOtherAddressIn(list: readonly InitialMember[], member: InitialMember): boolean {
+  return list.some((other) => other.name === member.name && formatHostPort(other) !== formatHostPort(member));
+}
+
+function listOf(members: readonly InitialMember[]): string {
+  return members.map((member) => entryOf({ ...member, peer: formatHostPort(member) })).join();
 }
 
 /**
@@ -105,15 +108,8 @@ export async function restoreNode(
   demandMounted(dataDir);
   const nearestExistingDir = requireWritable(dataDir);
   const oldRecord = recordIn(dataDir);
-  if (oldRecord !== null && oldRecord.name !== name)
-    throw new ConfigurationError("--name", name, `"${oldRecord.name}", whose data ${dataDir} holds`);
-  const groupsDir = join(dataDir, "groups");
-  if (existsSync(groupsDir) && statSync(groupsDir).dev !== statSync(dataDir).dev)
-    throw new ConfigurationError(
-      "--data-dir",
-      dataDir,
-      "a directory whose groups/ is on the same file system: move that away first",
-    );
+  requireReplaceable(options, oldRecord);
+  const storeDir = join(dataDir, "groups", GROUP);
   const outermostCreated = createDirectory(join(dataDir, "wal"));
   const stagingDir = restoringOf(dataDir);
   try {
@@ -122,7 +118,7 @@ export async function restoreNode(
       rmSync(stagingDir, { recursive: true, force: true });
       const clusterFile = readClusterFile(options);
       const hasServed = (oldRecord?.clusterId ?? null) !== null;
-      const checkpoint = hasServed ? await peekCheckpoint(join(groupsDir, GROUP)).catch(() => null) : null;
+      const checkpoint = hasServed ? await peekCheckpoint(storeDir).catch(() => null) : null;
       const formerCluster = oldRecord?.clusterId ?? clusterFile?.clusterId ?? null;
       const snapshotCluster = await clusterOfFile(restore.file);
       const ancestors = checkpoint ? lineageIn(checkpoint) : [];
@@ -131,14 +127,7 @@ export async function restoreNode(
       const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: stagingDir }] });
       const formerRevision = Math.max(clusterFile?.revision ?? 0, checkpoint?.revision ?? 0);
       const aside = setAside(dataDir, oldRecord);
-      // A witness has no store.
-      if (existsSync(join(stagingDir, "groups"))) {
-        createDirectory(groupsDir);
-        renameSync(join(stagingDir, "groups", GROUP), join(groupsDir, GROUP));
-        syncDirectory(groupsDir);
-      }
-      renameSync(recordPath(stagingDir), recordPath(dataDir));
-      syncDirectory(dataDir);
+      moveStagedIn(stagingDir, dataDir);
       return {
         ...restored,
         aside,
@@ -155,6 +144,30 @@ export async function restoreNode(
   } finally {
     chownToServiceUser(nearestExistingDir, dataDir, outermostCreated);
   }
+}
+
+function requireReplaceable({ dataDir, name }: NodeOptions, oldRecord: NodeRecord | null): void {
+  if (oldRecord !== null && oldRecord.name !== name)
+    throw new ConfigurationError("--name", name, `"${oldRecord.name}", whose data ${dataDir} holds`);
+  const groupsDir = join(dataDir, "groups");
+  if (existsSync(groupsDir) && statSync(groupsDir).dev !== statSync(dataDir).dev)
+    throw new ConfigurationError(
+      "--data-dir",
+      dataDir,
+      "a directory whose groups/ is on the same file system: move that away first",
+    );
+}
+
+function moveStagedIn(stagingDir: string, dataDir: string): void {
+  // A witness has no store.
+  if (existsSync(join(stagingDir, "groups"))) {
+    const groupsDir = join(dataDir, "groups");
+    createDirectory(groupsDir);
+    renameSync(join(stagingDir, "groups", GROUP), join(groupsDir, GROUP));
+    syncDirectory(groupsDir);
+  }
+  renameSync(recordPath(stagingDir), recordPath(dataDir));
+  syncDirectory(dataDir);
 }
 
 /** Reads node.json. Returns null if it is missing or damaged, since damage is a reason to restore. */

@@ -177,16 +177,10 @@ async function fillTargets(options: RestoreOptions, openTargets: readonly OpenTa
   const { control, file, onProgress } = options;
   const fileBytes = statSync(file).size;
   const storeCount = openTargets.filter(({ writer }) => writer !== null).length;
-  // Progress is counted in passes over the data, and reported as a share of the file's size. Writing a store is one
-  // pass. Verification (`control`) adds one for the file and one for each store, as each takes about as long.
-  const passes = control ? 2 * storeCount + 1 : storeCount;
-  const reportPasses = (done: number): void =>
-    onProgress(Math.round((fileBytes * done) / Math.max(passes, 1)), fileBytes);
-  const inspection = control ? await inspectSnapshot(file, (bytes) => reportPasses(bytes / fileBytes)) : null;
+  const report = progressReports(options, fileBytes, storeCount);
+  const inspection = control ? await inspectSnapshot(file, report.inspected) : null;
   const contentsHash = inspection?.hash ?? null;
-  const parser = await readInto(file, openTargets, (bytes) =>
-    reportPasses(Number(control) + (Math.max(storeCount, 1) * bytes) / fileBytes),
-  );
+  const parser = await readInto(file, openTargets, report.written);
   const { about, digest, head } = parser;
   if (about === null || digest === null || head === null) throw new Error("a snapshot that ended is whole");
   const newHead = await changedHead(head, options);
@@ -196,9 +190,7 @@ async function fillTargets(options: RestoreOptions, openTargets: readonly OpenTa
     await installSnapshot(groupDir);
   }
   const stateHash =
-    contentsHash === null
-      ? null
-      : await verifyStores(openTargets, newHead, contentsHash, (done) => reportPasses(1 + storeCount + done));
+    contentsHash === null ? null : await verifyStores(openTargets, newHead, contentsHash, report.verified);
   const { index, term, revision, floor, keys } = newHead;
   const identity = about.isReplayed === true ? replayedDigest(about.clusterId, head) : digest;
   const source = sourceOf(identity, newHead, options.holdExpiry === true);
@@ -213,6 +205,24 @@ async function fillTargets(options: RestoreOptions, openTargets: readonly OpenTa
     );
   }
   return { about, index, term, revision, floor, keys, source, hash: contentsHash, stateHash };
+}
+
+/**
+ * Returns a progress callback for each phase of a restore. Progress is counted in passes over the data, and reported as
+ * a share of the file's size. Writing a store is one pass. Verification (`control`) adds one for the file and one for
+ * each store, as each takes about as long.
+ */
+function progressReports({ control, onProgress }: RestoreOptions, fileBytes: number, storeCount: number) {
+  const inspectionPasses = control ? 1 : 0;
+  const passes = control ? 2 * storeCount + 1 : storeCount;
+  const report = (passesDone: number): void =>
+    onProgress(Math.round((fileBytes * passesDone) / Math.max(passes, 1)), fileBytes);
+  return {
+    inspected: (bytes: number): void => report(bytes / fileBytes),
+    written: (bytes: number): void =>
+      report(inspectionPasses + (Math.max(storeCount, 1) * bytes) / fileBytes),
+    verified: (stores: number): void => report(inspectionPasses + storeCount + stores),
+  };
 }
 
 /** Reads only the file's beginning. Returns null if that is cut short, which the restore then reports. */
@@ -259,7 +269,8 @@ async function verifyStores(
     const store = await Store.open(groupDir);
     try {
       const { hash } = await store.hashState((keys) => onVerified(verified + keys / Math.max(head.keys, 1)));
-      onVerified((verified += 1));
+      verified += 1;
+      onVerified(verified);
       if (hash === expected) continue;
       throw new DataDirectoryError(
         "DAMAGED",

@@ -195,7 +195,8 @@ export class PeerAcceptor {
       return;
     }
     this.#gate.admitted(socket);
-    this.#relayedSockets.add(socket.once("close", () => this.#relayedSockets.delete(socket)));
+    socket.once("close", () => this.#relayedSockets.delete(socket));
+    this.#relayedSockets.add(socket);
     this.#options.onRelayed(request, socket, head, relayed.client);
   }
 
@@ -220,24 +221,19 @@ export class PeerAcceptor {
       if (stream.bytesRead - bytesBefore > PEER_HELLO_BYTES_MAX)
         cut(`its hello is larger than ${PEER_HELLO_BYTES_MAX} bytes`);
     };
+    const onHello = (data: Buffer): void => {
+      clearTimeout(deadline);
+      stream.off("data", limitHelloSize);
+      peer = this.#answerHello(socket, data, claimedName);
+      isOver = peer === null;
+      if (peer !== null) this.#admit(peer, socket, stream);
+    };
     stream.on("data", limitHelloSize);
     socket.on("message", (data) => {
       if (isOver) return;
       try {
-        if (peer === null) {
-          clearTimeout(deadline);
-          stream.off("data", limitHelloSize);
-          peer = this.#answerHello(socket, data as Buffer, claimedName);
-          isOver = peer === null;
-          if (peer !== null) {
-            this.#gate.admitted(stream);
-            this.#peers.set(socket, peer);
-            this.#count(peer, 1);
-            this.#options.onGreeted(peer);
-          }
-        } else {
-          this.#options.onFrame(peer, data as Buffer, back);
-        }
+        if (peer === null) onHello(data as Buffer);
+        else this.#options.onFrame(peer, data as Buffer, back);
       } catch (error) {
         cut((error as Error).message);
       }
@@ -253,6 +249,7 @@ export class PeerAcceptor {
     });
   }
 
+  /** Sends a welcome and returns the hello, or sends a refusal and returns null. */
   #answerHello(socket: WebSocket, data: Buffer, claimedName: string | null): PeerHello | null {
     const hello = decodePeerHello(data);
     if (claimedName !== null && claimedName !== hello.name)
@@ -274,6 +271,13 @@ export class PeerAcceptor {
     // The welcome confirms that this node has stored the peer's identity, so it must come after `meet` (R25).
     socket.send(encodePeerWelcome(this.#options.identity(), Math.min(hello.versionMax, PEER_VERSION_MAX)));
     return hello;
+  }
+
+  #admit(peer: PeerHello, socket: WebSocket, stream: Socket): void {
+    this.#gate.admitted(stream);
+    this.#peers.set(socket, peer);
+    this.#count(peer, 1);
+    this.#options.onGreeted(peer);
   }
 
   #refusalOf(hello: PeerHello): { readonly code: PeerRefusalCode; readonly message: string } | null {

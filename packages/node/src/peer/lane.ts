@@ -54,8 +54,11 @@ function zeroMask(mask: Buffer): void {
 }
 
 /**
- * An outgoing connection to one peer, for one kind of traffic ("lane"). It is up once the peer has answered this node's
- * hello with a welcome. It reconnects until it is closed.
+ * An outgoing connection to one peer, for one kind of traffic ("lane"). Until it is closed, it goes round
+ * these states, and a failure or rejection in any of them leads to the last:
+ * 1. Dialling (`#socket` is set): it connects, sends this node's hello, and waits for the peer's welcome.
+ * 2. Up (`#up`): it sends frames, and pings to notice a dead peer.
+ * 3. Waiting (`#retryTimer` is set): it dials again after an exponential backoff.
  */
 export class LaneConnection {
   readonly #options: LaneOptions;
@@ -106,16 +109,7 @@ export class LaneConnection {
       if (socket === this.#socket) this.#rawSocket = response.socket;
     });
     socket.on("open", () => {
-      const { identity, lane, peerName } = this.#options;
-      socket.send(
-        encodePeerHello({
-          ...identity(),
-          versionMin: PEER_VERSION_MIN,
-          versionMax: PEER_VERSION_MAX,
-          to: peerName,
-          lane,
-        }),
-      );
+      this.#sendHello(socket);
       this.#startPings(socket);
     });
     socket.on("message", (data) => this.#onMessage(socket, data as Buffer));
@@ -150,6 +144,12 @@ export class LaneConnection {
       this.#warn((error as Error).message);
       return null;
     }
+  }
+
+  #sendHello(socket: WebSocket): void {
+    const { identity, lane, peerName } = this.#options;
+    const versions = { versionMin: PEER_VERSION_MIN, versionMax: PEER_VERSION_MAX };
+    socket.send(encodePeerHello({ ...identity(), ...versions, to: peerName, lane }));
   }
 
   /** Returns false if the frame was dropped. Raft tolerates lost messages. */
@@ -195,42 +195,33 @@ export class LaneConnection {
     this.#socket?.terminate();
   }
 
-  /**
-   * Only idle bulk and snapshot lanes rest. The control lane detects a dead peer for all lanes, and a caller may be
-   * waiting for an answer on the forward lane.
-   */
-  get #mayRest(): boolean {
-    const { lane } = this.#options;
-    const isIdleAndAlive = this.#unusedPeriods > PINGS_UNANSWERED_MAX + 1 && this.#pingsUnanswered === 0;
-    return isIdleAndAlive && this.#up && (lane === "bulk" || lane === "snapshot");
-  }
-
   #onMessage(socket: WebSocket, data: Buffer): void {
     if (socket !== this.#socket || this.#closed || this.#wasRefused) return;
     try {
-      if (this.#up) {
-        this.#options.onFrame?.(data);
-        return;
-      }
-      const welcome = decodePeerWelcome(data);
-      if (!welcome.accepted) {
-        this.#refused(socket, welcome.message);
-        this.#options.onRefused(welcome.code, welcome.message);
-        return;
-      }
-      const refusal = this.#options.meet(welcome);
-      if (refusal !== null) {
-        this.#refused(socket, refusal);
-        return;
-      }
-      // `meet` may have adopted the peer's member list, which can close this connection.
-      if (this.#closed) return;
-      this.#up = true;
-      this.#lastWarning = null;
-      this.#options.onUp(welcome);
+      if (this.#up) this.#options.onFrame?.(data);
+      else this.#onWelcome(socket, data);
     } catch (error) {
       this.#refused(socket, (error as Error).message);
     }
+  }
+
+  #onWelcome(socket: WebSocket, data: Buffer): void {
+    const welcome = decodePeerWelcome(data);
+    if (!welcome.accepted) {
+      this.#refused(socket, welcome.message);
+      this.#options.onRefused(welcome.code, welcome.message);
+      return;
+    }
+    const refusal = this.#options.meet(welcome);
+    if (refusal !== null) {
+      this.#refused(socket, refusal);
+      return;
+    }
+    // `meet` may have adopted the peer's member list, which can close this connection.
+    if (this.#closed) return;
+    this.#up = true;
+    this.#lastWarning = null;
+    this.#options.onUp(welcome);
   }
 
   #refused(socket: WebSocket, message: string): void {
@@ -271,6 +262,16 @@ export class LaneConnection {
       this.#pingsUnanswered += 1;
       socket.ping();
     }, PING_MS);
+  }
+
+  /**
+   * Only idle bulk and snapshot lanes rest. The control lane detects a dead peer for all lanes, and a caller may be
+   * waiting for an answer on the forward lane.
+   */
+  get #mayRest(): boolean {
+    const { lane } = this.#options;
+    const isIdleAndAlive = this.#unusedPeriods > PINGS_UNANSWERED_MAX + 1 && this.#pingsUnanswered === 0;
+    return isIdleAndAlive && this.#up && (lane === "bulk" || lane === "snapshot");
   }
 
   #lost(socket: WebSocket): void {

@@ -73,7 +73,7 @@ export class PeerTransport {
 
   constructor(transportOptions: TransportOptions) {
     this.#options = transportOptions;
-    const { options, formation, logger, onConnectionLost } = transportOptions;
+    const { options, formation, logger } = transportOptions;
     this.certificates = LiveCertificates.ofPeerAddress(options, logger);
     this.#watermarks = new Watermarks({
       ...transportOptions,
@@ -107,21 +107,8 @@ export class PeerTransport {
         else this.#received(peer, bytes);
       },
       onRelayed: transportOptions.onRelayed,
-      onPing: (peer, data) => {
-        const watermark = decodeFloorPing(peer.serverId, data);
-        if (watermark !== null && formation.member(peer.serverId) !== null) this.#watermarks.heard(watermark);
-        const report = peer.lane === "control" ? decodeRoomPing(data) : null;
-        if (report === null) return;
-        this.rooms.set(peer.serverId, report);
-        transportOptions.onRoom();
-      },
-      // Heartbeats use the control lane, so its loss is the first sign that a leader has died (R4).
-      onLost: (peer) => {
-        if (peer.lane !== "control") return;
-        this.rooms.delete(peer.serverId);
-        if (this.#closing === null) void this.#watermarks.save();
-        onConnectionLost(serverId(peer.serverId));
-      },
+      onPing: (peer, data) => this.#pinged(peer, data),
+      onLost: (peer) => this.#incomingLost(peer),
     });
   }
 
@@ -136,19 +123,7 @@ export class PeerTransport {
     const { members, record } = formation;
     const otherMembers = new Map(members.map((member) => [member.name, member]));
     otherMembers.delete(record.name);
-    for (const [name, link] of this.#links) {
-      const member = otherMembers.get(name);
-      if (member?.peer === link.address) continue;
-      // A server that moved keeps its old connection until the new one is up. A different server gets new lanes.
-      if (member !== undefined && member.serverId !== null && member.serverId === link.serverId) {
-        link.address = member.peer;
-        for (const lane of LANES) link.lanes[lane].move(member.peer);
-      } else {
-        for (const lane of LANES) link.lanes[lane].close();
-        link.forward.close();
-        this.#links.delete(name);
-      }
-    }
+    for (const [name, link] of this.#links) this.#moveOrDropLink(name, link, otherMembers.get(name));
     for (const member of otherMembers.values()) this.#ensureLink(member);
     if (!formation.formed) return;
     const { initialCluster } = this.#options.options;
@@ -159,11 +134,44 @@ export class PeerTransport {
       const elsewhere = formation.elsewhere(member);
       for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
     }
-    this.#acceptor.cut(
-      (peer) =>
-        peer.clusterId === record.clusterId &&
-        (formation.member(peer.serverId) === null || peer.logFormat < formation.logFormat),
-    );
+    const isUnwelcome = (peer: PeerHello): boolean =>
+      formation.member(peer.serverId) === null || peer.logFormat < formation.logFormat;
+    this.#acceptor.cut((peer) => peer.clusterId === record.clusterId && isUnwelcome(peer));
+  }
+
+  /** A server that moved keeps its old connection until the new one is up. A different server needs a new link. */
+  #moveOrDropLink(name: string, link: Link, member: MemberRecord | undefined): void {
+    if (member?.peer === link.address) return;
+    const isSameServer =
+      member !== undefined && member.serverId !== null && member.serverId === link.serverId;
+    if (isSameServer) {
+      link.address = member.peer;
+      for (const lane of LANES) link.lanes[lane].move(member.peer);
+      return;
+    }
+    for (const lane of LANES) link.lanes[lane].close();
+    link.forward.close();
+    this.#links.delete(name);
+  }
+
+  #ensureLink(member: MemberRecord): void {
+    const { formation } = this.#options;
+    const serverId = this.#committedIdOf(member.name);
+    const link = this.#links.get(member.name);
+    if (link === undefined) {
+      const lanes = {
+        control: this.#createLane(member, "control"),
+        bulk: this.#createLane(member, "bulk"),
+        snapshot: this.#createLane(member, "snapshot"),
+      };
+      const forward = new ForwardLane(this.#dialling(member), this.#options.forwarding);
+      this.#links.set(member.name, { address: member.peer, serverId, lanes, forward });
+      for (const lane of LANES) lanes[lane].dial();
+      return;
+    }
+    if (link.serverId === serverId || !formation.formed) return;
+    link.serverId = serverId;
+    for (const lane of LANES) link.lanes[lane].redial();
   }
 
   /**
@@ -215,7 +223,8 @@ export class PeerTransport {
       lanes?.[lane].up,
       this.#acceptor.has(id, lane),
     ]);
-    return up.every(Boolean) ? "both" : up.some(Boolean) ? "one" : "none";
+    if (up.every(Boolean)) return "both";
+    return up.some(Boolean) ? "one" : "none";
   }
 
   whyUnreachable(name: string): string | null {
@@ -273,10 +282,13 @@ export class PeerTransport {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);
     const { advertisePeer, clusterId, name } = peer;
-    if (refusal === null) formation.foreign.forget(name);
-    else if (clusterId !== null) this.#metForeign({ name, peer: address ?? advertisePeer, clusterId });
-    const evidence = refusal === null ? this.#watermarks.meet(peer) : null;
-    if (evidence === null) return refusal;
+    if (refusal !== null) {
+      if (clusterId !== null) this.#metForeign({ name, peer: address ?? advertisePeer, clusterId });
+      return refusal;
+    }
+    formation.foreign.forget(name);
+    const evidence = this.#watermarks.meet(peer);
+    if (evidence === null) return null;
     try {
       formation.foundOlder(evidence);
     } finally {
@@ -300,26 +312,6 @@ export class PeerTransport {
     if (formation.foreign.met(member)) logger.error(member, foreignWarning([member]) ?? "");
   }
 
-  #ensureLink(member: MemberRecord): void {
-    const { formation } = this.#options;
-    const serverId = this.#committedIdOf(member.name);
-    const link = this.#links.get(member.name);
-    if (link === undefined) {
-      const lanes = {
-        control: this.#createLane(member, "control"),
-        bulk: this.#createLane(member, "bulk"),
-        snapshot: this.#createLane(member, "snapshot"),
-      };
-      const forward = new ForwardLane(this.#dialling(member), this.#options.forwarding);
-      this.#links.set(member.name, { address: member.peer, serverId, lanes, forward });
-      for (const lane of LANES) lanes[lane].dial();
-      return;
-    }
-    if (link.serverId === serverId || !formation.formed) return;
-    link.serverId = serverId;
-    for (const lane of LANES) link.lanes[lane].redial();
-  }
-
   #warnIfMoved(name: string, address: string): void {
     const configured = this.#links.get(name)?.address ?? address;
     if (configured === address) return;
@@ -339,6 +331,24 @@ export class PeerTransport {
     const from = serverId(peer.serverId);
     if (peer.lane === "snapshot") onDataMessage(from, decodeDataMessage(bytes));
     else onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
+  }
+
+  #pinged(peer: PeerHello, data: Buffer): void {
+    const watermark = decodeFloorPing(peer.serverId, data);
+    if (watermark !== null && this.#options.formation.member(peer.serverId) !== null)
+      this.#watermarks.heard(watermark);
+    const report = peer.lane === "control" ? decodeRoomPing(data) : null;
+    if (report === null) return;
+    this.rooms.set(peer.serverId, report);
+    this.#options.onRoom();
+  }
+
+  /** Heartbeats use the control lane, so its loss is the first sign that a leader has died (R4). */
+  #incomingLost(peer: PeerHello): void {
+    if (peer.lane !== "control") return;
+    this.rooms.delete(peer.serverId);
+    if (this.#closing === null) void this.#watermarks.save();
+    this.#options.onConnectionLost(serverId(peer.serverId));
   }
 
   get #greeting() {
@@ -367,29 +377,36 @@ export class PeerTransport {
   }
 
   #createLane(member: MemberRecord, lane: Lane): MemberLane {
-    const { formation, logger, onUnreachable } = this.#options;
-    // The lane for forwarded requests follows the control lane: it gets its address from it, and closes with it.
-    const forward = (): ForwardLane | null => (lane === "control" ? this.forwardLane(member.name) : null);
     return new MemberLane({
       ...this.#dialling(member),
       lane,
       address: member.peer,
-      onUp: ({ version }, address) => {
-        logger.debug({ peer: member.name, lane }, `connected to ${member.name}`);
-        if (lane === "control") this.#warnIfMoved(member.name, address);
-        forward()?.found(address, version);
-        // The watermark may have risen since the hello was sent, so it is sent again.
-        this.#sentWatermark = null;
-        if (this.#roomPing !== null) this.#links.get(member.name)?.lanes.control.ping(this.#roomPing);
-      },
-      onDown: () => {
-        logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);
-        forward()?.close();
-        const lanes = lane === "control" ? this.#links.get(member.name)?.lanes : undefined;
-        for (const other of LANES) lanes?.[other].redialIfResting();
-        const id = formation.serverIdOf(member.name);
-        if (lane === "bulk" && id !== null) onUnreachable(serverId(id));
-      },
+      onUp: ({ version }, address) => this.#laneUp(member.name, lane, address, version),
+      onDown: () => this.#laneDown(member.name, lane),
     });
+  }
+
+  /** The forward lane follows the control lane: it gets its address from it, and closes with it. */
+  #laneUp(name: string, lane: Lane, address: string, version: number): void {
+    this.#options.logger.debug({ peer: name, lane }, `connected to ${name}`);
+    if (lane === "control") {
+      this.#warnIfMoved(name, address);
+      this.forwardLane(name)?.found(address, version);
+    }
+    // The watermark may have risen since the hello was sent, so it is sent again.
+    this.#sentWatermark = null;
+    if (this.#roomPing !== null) this.#links.get(name)?.lanes.control.ping(this.#roomPing);
+  }
+
+  #laneDown(name: string, lane: Lane): void {
+    const { formation, logger, onUnreachable } = this.#options;
+    logger.info({ peer: name, lane }, `lost the connection to ${name}`);
+    if (lane === "control") {
+      this.forwardLane(name)?.close();
+      const lanes = this.#links.get(name)?.lanes;
+      for (const other of LANES) lanes?.[other].redialIfResting();
+    }
+    const id = formation.serverIdOf(name);
+    if (lane === "bulk" && id !== null) onUnreachable(serverId(id));
   }
 }

@@ -13,17 +13,29 @@ const SAME_SETTINGS_ADVICE =
 const ACCEPT = "`raftkv backup accept`";
 const OR_ACCEPT = `${SAME_SETTINGS_ADVICE} If the change is meant, make it on all members, and run ${ACCEPT}.`;
 
-/** For each kind of finding: whether it concerns one member, the predicate of its title, and the advice. */
+interface Wording {
+  readonly subject: "member" | "backup";
+  /** Follows the subject in the title. */
+  readonly predicate: string;
+  readonly advice: string;
+}
+
 // prettier-ignore
-const FINDINGS: Readonly<Record<BackupFinding["kind"], readonly [isOfMember: boolean, is: string, advice: string]>> = {
-  stopped: [true, "has no backup", `Restart it with backup-to and backup-key-file. To end the backup, remove those from all members, and run ${ACCEPT}.`],
-  location: [true, "backs up elsewhere", OR_ACCEPT],
-  key: [true, "has other backup keys", `${OR_ACCEPT} Leave the old key as a second line of the key files, or that gives up all earlier moments.`],
-  retention: [true, "asks for a shorter backup", OR_ACCEPT],
-  strayKey: [false, "needs a second key", `Add it to every key file, also to the one that you keep, and run ${ACCEPT}. Without that key, the command gives up the earlier moments.`],
-  loss: [false, "has lost a part of its period", `Put the objects back, or give up those moments with ${ACCEPT}.`],
-  shared: [false, "shares its location", `Give the copy a backup-to of its own. Then delete its folder there, or run ${ACCEPT}.`],
-  unverified: [false, "is not being verified", "Give every member backup-verify-ms, and read the followers' logs."],
+const FINDINGS: Readonly<Record<BackupFinding["kind"], Wording>> = {
+  stopped: { subject: "member", predicate: "has no backup", advice: `Restart it with backup-to and backup-key-file. To end the backup, remove those from all members, and run ${ACCEPT}.` },
+  location: { subject: "member", predicate: "backs up elsewhere", advice: OR_ACCEPT },
+  key: { subject: "member", predicate: "has other backup keys", advice: `${OR_ACCEPT} Leave the old key as a second line of the key files, or that gives up all earlier moments.` },
+  retention: { subject: "member", predicate: "asks for a shorter backup", advice: OR_ACCEPT },
+  strayKey: { subject: "backup", predicate: "needs a second key", advice: `Add it to every key file, also to the one that you keep, and run ${ACCEPT}. Without that key, the command gives up the earlier moments.` },
+  loss: { subject: "backup", predicate: "has lost a part of its period", advice: `Put the objects back, or give up those moments with ${ACCEPT}.` },
+  shared: { subject: "backup", predicate: "shares its location", advice: `Give the copy a backup-to of its own. Then delete its folder there, or run ${ACCEPT}.` },
+  unverified: { subject: "backup", predicate: "is not being verified", advice: "Give every member backup-verify-ms, and read the followers' logs." },
+};
+/** A newer node may know further kinds. */
+const UNKNOWN_FINDING: Wording = {
+  subject: "backup",
+  predicate: "is at risk",
+  advice: "Read the leader's log.",
 };
 
 export interface BackupConcern {
@@ -35,73 +47,77 @@ export interface BackupConcern {
   readonly advice: string;
 }
 
+type ClusterView = BackupStatus & { readonly promise: BackupPromise | null };
+
 /** Returns the leader's view of the backup, or else the view that reaches furthest. It is null if nobody has one. */
-export function backupOf(
-  statuses: readonly NodeStatus[],
-): (BackupStatus & { readonly promise: BackupPromise | null }) | null {
+export function backupOf(statuses: readonly NodeStatus[]): ClusterView | null {
   const rank = ({ backup, role }: NodeStatus): number =>
     role === "leader" ? Number.MAX_SAFE_INTEGER : (backup?.revision ?? -1);
   const [best] = statuses.filter(({ backup }) => backup).sort((a, b) => rank(b) - rank(a));
   return best?.backup ? { ...best.backup, promise: best.backupPromise ?? null } : null;
 }
 
+/** Several members may report the same problem, so only the first concern with each title is kept. */
 export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[] {
   const clusterView = backupOf(statuses);
-  const lagOf = ({ lagMs }: BackupStatus): string => `${Math.floor(lagMs / 60_000)} minutes`;
-  const concerns: BackupConcern[] = [];
-  const add = (name: string | null, predicate: string, reason: string, advice: string): void => {
-    const title = `${name ?? "the backup"} ${predicate}`;
-    if (!concerns.some((concern) => concern.title === title)) concerns.push({ name, title, reason, advice });
-  };
-  for (const { backupPromise, name } of statuses)
-    for (const { kind, message } of backupPromise?.findings ?? []) {
-      // A newer node may know further kinds.
-      const [isOfMember, predicate, advice] = FINDINGS[kind] ?? [
-        false,
-        "is at risk",
-        "Read the leader's log.",
-      ];
-      add(isOfMember ? name : null, predicate, message, advice);
+  const concerns = statuses.flatMap(promiseConcerns);
+  if (clusterView !== null) {
+    if (clusterView.lagMs > LAG_MS_MAX) {
+      concerns.push({
+        ...headline(null, "is behind"),
+        reason: `it lacks the writes of the last ${lagOf(clusterView)}`,
+        advice: "Check the location and the link to it, and read the leader's log.",
+      });
     }
-  if (clusterView === null) return concerns;
-  if (clusterView.lagMs > LAG_MS_MAX)
-    add(
-      null,
-      "is behind",
-      `it lacks the writes of the last ${lagOf(clusterView)}`,
-      "Check the location and the link to it, and read the leader's log.",
-    );
-  for (const { backup, history, name, witness } of statuses) {
-    // An older node has no such field. One whose store is not open yet has neither a backup nor a history.
-    if (!witness && (backup === undefined || (backup === null && history)))
-      add(
-        name,
-        "has no backup",
-        "nothing is backed up while it leads",
-        backup === undefined ? "Upgrade it, and give it the same backup-to." : SAME_SETTINGS_ADVICE,
-      );
-    if (!backup) continue;
-    if (backup.failure !== null)
-      add(
-        name,
-        "cannot use the backup",
-        `${backup.failure.message} (${backup.failure.code})`,
-        "It keeps trying, and the cluster keeps serving.",
-      );
-    if (clusterView.promise === null && backup.location !== clusterView.location)
-      add(
-        name,
-        "backs up elsewhere",
-        `its location is ${backup.location}, and not ${clusterView.location}`,
-        SAME_SETTINGS_ADVICE,
-      );
-    else if (backup.failure === null && backup.lagMs > LAG_MS_MAX && clusterView.lagMs <= LAG_MS_MAX)
-      add(
-        name,
-        "does not see the backup grow",
-        `it finds none of the writes of the last ${lagOf(backup)} in ${backup.location}`,
-        "Check that all members share that location.",
-      );
+    for (const status of statuses) concerns.push(...memberConcerns(status, clusterView));
   }
-  return concerns;
+  return concerns.filter(({ title }, at) => concerns.findIndex((other) => other.title === title) === at);
+}
+
+function promiseConcerns({ backupPromise, name }: NodeStatus): BackupConcern[] {
+  return (backupPromise?.findings ?? []).map(({ kind, message }) => {
+    const { advice, predicate, subject } = FINDINGS[kind] ?? UNKNOWN_FINDING;
+    return { ...headline(subject === "member" ? name : null, predicate), reason: message, advice };
+  });
+}
+
+function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generator<BackupConcern> {
+  const { backup, history, name, witness } = status;
+  const isOlderRelease = backup === undefined;
+  // A node whose store is not open yet has neither a backup nor a history.
+  const isNotConfigured = backup === null && Boolean(history);
+  if (!witness && (isOlderRelease || isNotConfigured))
+    yield {
+      ...headline(name, "has no backup"),
+      reason: "nothing is backed up while it leads",
+      advice: isOlderRelease ? "Upgrade it, and give it the same backup-to." : SAME_SETTINGS_ADVICE,
+    };
+  if (!backup) return;
+  if (backup.failure !== null)
+    yield {
+      ...headline(name, "cannot use the backup"),
+      reason: `${backup.failure.message} (${backup.failure.code})`,
+      advice: "It keeps trying, and the cluster keeps serving.",
+    };
+  const lagsAlone = backup.lagMs > LAG_MS_MAX && clusterView.lagMs <= LAG_MS_MAX;
+  if (clusterView.promise === null && backup.location !== clusterView.location)
+    yield {
+      ...headline(name, "backs up elsewhere"),
+      reason: `its location is ${backup.location}, and not ${clusterView.location}`,
+      advice: SAME_SETTINGS_ADVICE,
+    };
+  else if (backup.failure === null && lagsAlone)
+    yield {
+      ...headline(name, "does not see the backup grow"),
+      reason: `it finds none of the writes of the last ${lagOf(backup)} in ${backup.location}`,
+      advice: "Check that all members share that location.",
+    };
+}
+
+function headline(name: string | null, predicate: string): Pick<BackupConcern, "name" | "title"> {
+  return { name, title: `${name ?? "the backup"} ${predicate}` };
+}
+
+function lagOf({ lagMs }: BackupStatus): string {
+  return `${Math.floor(lagMs / 60_000)} minutes`;
 }

@@ -29,6 +29,8 @@ export interface Finding {
   readonly label?: string;
 }
 
+type Headline = Pick<Finding, "level" | "about" | "title">;
+
 interface Circumstances {
   readonly nowMs: number;
   /** Returns the entries that a member lacks if they are too many, for a caller that knows more than the statuses. */
@@ -48,7 +50,11 @@ export function findingsOf(
     return lag > LAG_ENTRIES ? lag : null;
   };
   return [
-    ...statuses.flatMap((status) => [...memberFindings(status, lagOf(status), nowMs)]),
+    ...statuses.flatMap((status) => [
+      ...servingFindings(status, lagOf(status)),
+      ...diskFindings(status),
+      ...certificateFindings(status, nowMs),
+    ]),
     ...clusterFindings(statuses),
     ...(leader === undefined ? [] : leaderFindings(leader)),
   ];
@@ -58,16 +64,10 @@ export function findingLine({ advice, label, reason, title }: Finding): string {
   return `${label ?? title}: ${reason}. ${advice}`;
 }
 
-function* memberFindings(status: NodeStatus, lag: number | null, nowMs: number): Generator<Finding> {
-  const { certificateEnd, diskFull, diskLow, failure, healing, name } = status;
-  const headline = (level: Finding["level"], word: string, predicate: string) => ({
-    level,
-    about: { name, word },
-    title: `${name} ${predicate}`,
-  });
+function* servingFindings({ failure, healing, name }: NodeStatus, lag: number | null): Generator<Finding> {
   if (failure)
     yield {
-      ...headline("bad", "failed", "has failed"),
+      ...headline(name, "bad", "failed", "has failed"),
       label: `${name} is not serving`,
       reason: failure.message,
       advice:
@@ -75,17 +75,21 @@ function* memberFindings(status: NodeStatus, lag: number | null, nowMs: number):
     };
   else if (healing)
     yield {
-      ...headline("warn", "healing", "is healing its store"),
+      ...headline(name, "warn", "healing", "is healing its store"),
       label: `${name} is temporarily not serving`,
       reason: healing,
       advice: "Wait until it has another member's snapshot, then check its disk.",
     };
   else if (lag !== null)
     yield {
-      ...headline("warn", "lagging", "is lagging"),
+      ...headline(name, "warn", "lagging", "is lagging"),
       reason: `it lacks ${lag.toLocaleString("en")} log entries`,
       advice: "If the lag does not shrink, look for a slow disk with `raftkv top`.",
     };
+}
+
+function* diskFindings(status: NodeStatus): Generator<Finding> {
+  const { diskFull, diskLow, name } = status;
   const freeSpaceText =
     diskLow === "inodes"
       ? "few inodes are free"
@@ -97,24 +101,27 @@ function* memberFindings(status: NodeStatus, lag: number | null, nowMs: number):
     : "";
   if (diskFull)
     yield {
-      ...headline("bad", "disk full", "has a full disk"),
+      ...headline(name, "bad", "disk full", "has a full disk"),
       label: `alarm of ${name}`,
       reason: `its disk is full: ${freeSpaceText}`,
       advice: `${advice} If a compaction fails or leaves it full, add space or replace the member.${witnessNote}`,
     };
   else if (diskLow)
     yield {
-      ...headline("warn", "disk low", "is short of disk space"),
+      ...headline(name, "warn", "disk low", "is short of disk space"),
       reason: `it will soon refuse writes: ${freeSpaceText}`,
       advice,
     };
+}
+
+function* certificateFindings({ certificateEnd, name }: NodeStatus, nowMs: number): Generator<Finding> {
   if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_WARNING_MS) return;
   const { atMs, issuer } = certificateEnd;
   const whichCertificate = issuer === null ? "its certificate" : `the certificate of its CA (${issuer})`;
   yield {
     ...(atMs <= nowMs
-      ? headline("bad", "certificate", "has an expired certificate")
-      : headline("warn", "certificate", "has a certificate that expires within a week")),
+      ? headline(name, "bad", "certificate", "has an expired certificate")
+      : headline(name, "warn", "certificate", "has a certificate that expires within a week")),
     reason: `${whichCertificate} is valid until ${new Date(atMs).toISOString()}, and new connections fail from then on`,
     advice:
       issuer === null
@@ -186,6 +193,10 @@ function* leaderFindings({ clockAlarm, history, members, name: leader }: NodeSta
     };
 }
 
-function warning(title: string): Pick<Finding, "level" | "about" | "title"> {
+function headline(name: string, level: Finding["level"], word: string, predicate: string): Headline {
+  return { level, about: { name, word }, title: `${name} ${predicate}` };
+}
+
+function warning(title: string): Headline {
   return { level: "warn", about: null, title };
 }

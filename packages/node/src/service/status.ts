@@ -114,8 +114,8 @@ export interface StatusSource {
 /** @param hash true to compute both hashes, or a revision to compute only `hash` at that revision. */
 export async function nodeStatus(source: StatusSource, hash: boolean | number): Promise<NodeStatus> {
   // Hashing comes first, because it is slow and may detect damage that the other fields must report.
-  const hashes =
-    hash === false ? null : await hashOf(source.serving()?.store ?? null, hash === true ? null : hash);
+  const hashRevision = typeof hash === "number" ? hash : null;
+  const hashes = hash === false ? null : await hashOf(source.serving()?.store ?? null, hashRevision);
   const { options, formation } = source;
   const { record } = formation;
   const serving = source.serving();
@@ -125,6 +125,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   const healing = failure === null ? (serving?.group.healing?.reason ?? null) : null;
   const leases = serving?.group.leaderLeases ?? null;
   const checks = serving?.data?.hashChecks.state ?? null;
+  const roleWithoutRaft = formation.isJoining ? "joining" : "forming";
   return {
     name: record.name,
     serverId: record.serverId,
@@ -132,7 +133,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     pid: process.pid,
     version: VERSION,
     witness: isWitness(record),
-    role: failure !== null ? "failed" : (raft?.role ?? (formation.isJoining ? "joining" : "forming")),
+    role: failure === null ? (raft?.role ?? roleWithoutRaft) : "failed",
     voting: failure === null && formation.isVoter,
     term: raft?.currentTerm ?? 0,
     leader: leader?.name ?? null,
@@ -172,12 +173,9 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
 /** Returns whether the status has one of the reports that may name a key. */
 export function reportsDamage({ failure, serving }: StatusSource): boolean {
   const servingGroup = serving();
-  return (
-    (failure() ??
-      servingGroup?.group.healing?.reason ??
-      servingGroup?.data?.hashChecks.state.alarm ??
-      null) !== null
-  );
+  const report =
+    failure() ?? servingGroup?.group.healing?.reason ?? servingGroup?.data?.hashChecks.state.alarm ?? null;
+  return report !== null;
 }
 
 export function whyNotServing({ failure, formation, serving }: StatusSource, authority: Authority): string {
@@ -210,19 +208,17 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Sto
 /** Removes stored keys from the status's error messages, so that any client may see the status (A3). */
 export function forAnybody(status: NodeStatus, authority: Authority): NodeStatus {
   const { backup = null, failure, hashAlarm, healing } = status;
-  const backupFailure = backup?.failure ?? null;
   return {
     ...status,
-    backup: backup && {
-      ...backup,
-      // A snapshot that meets a damaged record fails with a message that names its key.
-      failure:
-        backupFailure?.code === "STORE_CORRUPT"
-          ? { ...backupFailure, message: authority.forAnybody(backupFailure.message) }
-          : backupFailure,
-    },
+    backup: backup && { ...backup, failure: backupFailureForAnybody(backup, authority) },
     failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
     hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),
     healing: healing && authority.forAnybody(healing),
   };
+}
+
+/** A snapshot that meets a damaged record fails with a message that names its key. */
+function backupFailureForAnybody({ failure }: BackupStatus, authority: Authority): BackupStatus["failure"] {
+  if (failure?.code !== "STORE_CORRUPT") return failure ?? null;
+  return { ...failure, message: authority.forAnybody(failure.message) };
 }

@@ -40,9 +40,11 @@ export function locationOf(given: Given, around: Surroundings): string {
   throw new ConfigurationError(given.setting, `${scheme}://…`, FORM + hint + stray);
 }
 
+type Refusal = (allowed: string) => Error;
+
 /** @throws {ConfigurationError} */
 export function s3AddressOf(text: string, setting = "--backup-to"): S3Address {
-  const refusal = (allowed: string): Error => new ConfigurationError(setting, "s3://…", allowed);
+  const refusal: Refusal = (allowed) => new ConfigurationError(setting, "s3://…", allowed);
   if (text.includes("@"))
     throw refusal("free of credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead");
   const [, path, query = ""] = /^s3:\/\/([^?]*)(?:\?(.*))?$/is.exec(text) ?? [];
@@ -55,31 +57,30 @@ export function s3AddressOf(text: string, setting = "--backup-to"): S3Address {
   const parts = rest.filter((part) => part !== "");
   if (!parts.every((part) => PREFIX_PART.test(part)))
     throw refusal(`${FORM}, where PREFIX has only letters, digits and / . _ = -`);
+  return { bucket, prefix: parts.join("/"), ...parametersOf(query, refusal) };
+}
+
+function parametersOf(query: string, refusal: Refusal): Omit<S3Address, "bucket" | "prefix"> {
   const parameters = new URLSearchParams(query);
   if ([...parameters.keys()].some((name) => !PARAMETERS.includes(name) || parameters.getAll(name).length > 1))
     throw refusal(
       "a URL with no parameters but region, endpoint, credentials and addressing, each once and joined by &",
     );
-  const [region = null, endpoint = null, credentials = null, addressing = null] = PARAMETERS.map((name) =>
-    parameters.get(name),
-  );
+  const region = parameters.get("region");
   if (region !== null && !REGION.test(region))
     throw refusal("a URL whose region is a name such as eu-west-1, and whose parameters are joined by &");
+  const credentials = parameters.get("credentials");
   if (credentials !== null && credentials !== "role")
     throw refusal("a URL with credentials=role, or without credentials= if the AWS_* variables hold a key");
+  const endpoint = parameters.get("endpoint");
   const origin = endpoint === null ? null : originOf(endpoint);
   if (endpoint !== null && origin === null)
     throw refusal("a URL whose endpoint is https://HOST or http://HOST, with an optional port and no path");
-  if (addressing !== null && (addressing !== "host" || !/\/\/[^[]*[a-z]/.test(origin ?? "")))
+  const addressing = parameters.get("addressing");
+  const hasHostName = origin !== null && /\/\/[^[]*[a-z]/.test(origin);
+  if (addressing !== null && (addressing !== "host" || !hasHostName))
     throw refusal("a URL with addressing=host and an endpoint that has a host name, or without addressing=");
-  return {
-    bucket,
-    prefix: parts.join("/"),
-    region,
-    endpoint: origin,
-    usesRole: credentials !== null,
-    isInHost: addressing !== null,
-  };
+  return { region, endpoint: origin, usesRole: credentials !== null, isInHost: addressing !== null };
 }
 
 function originOf(text: string): string | null {
@@ -88,16 +89,18 @@ function originOf(text: string): string | null {
 }
 
 function urlOf({ bucket, endpoint, isInHost, prefix, region, usesRole }: S3Address): string {
-  const values = [region, endpoint, usesRole ? "role" : null, isInHost ? "host" : null];
-  const query = PARAMETERS.flatMap((name, at) => (values[at] === null ? [] : `${name}=${values[at]}`));
-  return `s3://${bucket}${prefix === "" ? "" : "/"}${prefix}${query.length === 0 ? "" : "?"}${query.join("&")}`;
+  const parameters: string[] = [];
+  if (region !== null) parameters.push(`region=${region}`);
+  if (endpoint !== null) parameters.push(`endpoint=${endpoint}`);
+  if (usesRole) parameters.push("credentials=role");
+  if (isInHost) parameters.push("addressing=host");
+  const url = prefix === "" ? `s3://${bucket}` : `s3://${bucket}/${prefix}`;
+  return parameters.length === 0 ? url : `${url}?${parameters.join("&")}`;
 }
 
 /** Returns the command that restores a node, from its location if it has one. A shell would split a URL at `&`. */
 export function restoreCommand(location: string | undefined): string {
-  const word =
-    location === undefined || /^[\w/.:-]+$/.test(location)
-      ? location
-      : `'${location.replaceAll("'", "'\\''")}'`;
-  return `raftkv ${word === undefined ? "snapshot restore FILE" : `backup restore ${word}`} --config SETTINGS`;
+  if (location === undefined) return "raftkv snapshot restore FILE --config SETTINGS";
+  const word = /^[\w/.:-]+$/.test(location) ? location : `'${location.replaceAll("'", "'\\''")}'`;
+  return `raftkv backup restore ${word} --config SETTINGS`;
 }

@@ -98,13 +98,15 @@ function textOf(setting: string, option: string, value: unknown): string {
     yaml().isScalar(value) && ["string", "number", "boolean"].includes(typeof value.value);
   if (!isSingleValue) {
     const list = option === "initialCluster" ? ", or a list of NAME=HOST:PORT" : "";
-    throw new ConfigurationError(
-      setting,
-      yaml().isScalar(value) ? (value.source ?? "") : yaml().isSeq(value) ? "a list" : "more than one value",
-      `one value${list}; leave the key out for the default`,
-    );
+    const allowed = `one value${list}; leave the key out for the default`;
+    throw new ConfigurationError(setting, shown(value), allowed);
   }
   return typeof value.value === "string" ? value.value : (value.source ?? String(value.value));
+}
+
+function shown(value: unknown): string {
+  if (yaml().isScalar(value)) return value.source ?? "";
+  return yaml().isSeq(value) ? "a list" : "more than one value";
 }
 
 /** Lists the valid keys for an error message, starting with the likely intended key. */

@@ -77,34 +77,8 @@ export function clusterIn(refusal: string): string | null {
 export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record } = formation;
   const peerAsKnownHere = formation.members.find((member) => member.name === peer.name);
-  if (record.clusterId !== null && peer.clusterId !== null && record.clusterId !== peer.clusterId) {
-    return {
-      code: "WRONG_CLUSTER",
-      message: `${record.name} belongs to cluster ${record.clusterId}, but ${peer.name} belongs to ${peer.clusterId}`,
-    };
-  }
-  // Founding members must all be restored from the same snapshot, or all start empty. Once the cluster has formed, the
-  // comparison of cluster ids above covers this.
-  const source = record.restored?.source ?? null;
-  if (record.clusterId === null && peer.clusterId === null && source !== peer.restored) {
-    return {
-      code: "WRONG_CLUSTER",
-      message:
-        `${record.name} ${beginning(source)}, ${peer.name} ${beginning(peer.restored)}: ` +
-        "all members must start empty, or be restored from the same snapshot with the same options",
-    };
-  }
-  const isKnownThere = peer.members.some((member) => member.serverId === record.serverId);
-  if (record.clusterId === null && record.start === "init" && peer.membersIndex > 0 && !isKnownThere) {
-    return {
-      code: "WRONG_CLUSTER",
-      message:
-        `the cluster of ${peer.name} has formed, and ${record.name} was started with --init, for a new one: ` +
-        "start it with --join, in an empty directory",
-    };
-  }
-  const difference = differentLists(record, peer);
-  if (difference !== null) return { code: "WRONG_CLUSTER", message: difference };
+  const wrongCluster = differentClusters(record, peer) ?? differentLists(record, peer);
+  if (wrongCluster !== null) return { code: "WRONG_CLUSTER", message: wrongCluster };
   if (formation.wasRemoved(peer.serverId)) {
     return {
       code: "REMOVED",
@@ -119,9 +93,36 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
         `and ${peer.name} understands formats up to ${peer.logFormat}: start it with a newer version`,
     };
   }
-  const refusal =
-    peerAsKnownHere === undefined || peer.name === record.name ? checkUnknownName(formation, peer) : null;
-  return refusal ?? checkChangedIdentity(record, peerAsKnownHere ?? null, peer);
+  const isOtherMember = peerAsKnownHere !== undefined && peer.name !== record.name;
+  const unknownName = isOtherMember ? null : checkUnknownName(formation, peer);
+  return (
+    unknownName ??
+    checkChangedIdentity(record, peerAsKnownHere, peer) ??
+    checkKind(record, peerAsKnownHere, peer)
+  );
+}
+
+/** Returns a message if the two nodes belong to different clusters, or are about to, otherwise null. */
+function differentClusters(record: NodeRecord, peer: PeerIdentity): string | null {
+  if (record.clusterId !== null) {
+    if (peer.clusterId === null || peer.clusterId === record.clusterId) return null;
+    return `${record.name} belongs to cluster ${record.clusterId}, but ${peer.name} belongs to ${peer.clusterId}`;
+  }
+  const source = record.restored?.source ?? null;
+  if (peer.clusterId === null && source !== peer.restored) {
+    return (
+      `${record.name} ${beginning(source)}, ${peer.name} ${beginning(peer.restored)}: ` +
+      "all members must start empty, or be restored from the same snapshot with the same options"
+    );
+  }
+  const isKnownThere = peer.members.some((member) => member.serverId === record.serverId);
+  if (record.start === "init" && peer.membersIndex > 0 && !isKnownThere) {
+    return (
+      `the cluster of ${peer.name} has formed, and ${record.name} was started with --init, for a new one: ` +
+      "start it with --join, in an empty directory"
+    );
+  }
+  return null;
 }
 
 /**
@@ -131,7 +132,8 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
  */
 function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
   if (record.clusterId !== null || record.start === "join" || peer.membersIndex > 0) return null;
-  const [ownList, peerList] = [listOf(record.members), listOf(peer.members)];
+  const ownList = listOf(record.members);
+  const peerList = listOf(peer.members);
   if (ownList === peerList) return null;
   const remedy =
     record.restored === null
@@ -170,53 +172,51 @@ function checkUnknownName(formation: OwnState, peer: PeerIdentity): PeerRefusal 
   };
 }
 
-/** Rejects a peer if either side knows the other under a different server id, or if it is the wrong kind of member. */
+/** Rejects a peer if either side knows the other under a different server id. */
 function checkChangedIdentity(
   record: NodeRecord,
-  peerAsKnownHere: PeerMember | null,
+  peerAsKnownHere: PeerMember | undefined,
   peer: PeerIdentity,
 ): PeerRefusal | null {
-  if (
-    peerAsKnownHere !== null &&
-    peerAsKnownHere.serverId !== null &&
-    peerAsKnownHere.serverId !== peer.serverId
-  ) {
-    return {
-      code: "IDENTITY_CHANGED",
-      message:
-        `${record.name} knows ${peer.name} as server ${peerAsKnownHere.serverId}, now it is ${peer.serverId}: ` +
-        "its data directory was replaced, so it has lost its votes and its log",
-    };
-  }
-  const selfAsKnownThere = peer.members.find((member) => member.name === record.name);
+  const peerIdKnownHere = peerAsKnownHere?.serverId ?? null;
+  if (peerIdKnownHere !== null && peerIdKnownHere !== peer.serverId)
+    return identityChanged(record.name, peer, peerIdKnownHere);
+  const ownIdKnownThere = peer.members.find((member) => member.name === record.name)?.serverId ?? null;
   // An empty node may have met an earlier server of this name. It drops that id when it adopts the cluster's members.
   const willAdopt = record.clusterId !== null && isEmptyWithAuto(peer);
-  if (
-    selfAsKnownThere !== undefined &&
-    selfAsKnownThere.serverId !== null &&
-    selfAsKnownThere.serverId !== record.serverId &&
-    !willAdopt
-  ) {
-    return {
-      code: "IDENTITY_CHANGED",
-      message:
-        `${peer.name} knows ${record.name} as server ${selfAsKnownThere.serverId}, now it is ${record.serverId}: ` +
-        "its data directory was replaced, so it has lost its votes and its log",
-    };
-  }
-  // An added member must run as a witness if and only if it was added as one. Founding members need no such check,
-  // because the cluster id depends on which of them are witnesses.
-  const peerAsItRuns = peer.members.find((member) => member.name === peer.name);
-  if (record.clusterId !== null && peerAsKnownHere?.serverId === null && peerAsItRuns !== undefined) {
-    if (peerAsItRuns.witness === peerAsKnownHere.witness) return null;
-    return {
-      code: "WRONG_KIND",
-      message: peerAsKnownHere.witness
-        ? `${peer.name} was added as a witness, but is running as a data member: start it with --witness, in an empty directory`
-        : `${peer.name} was added as a data member, but is running as a witness: start it without --witness, in an empty directory`,
-    };
-  }
+  if (ownIdKnownThere !== null && ownIdKnownThere !== record.serverId && !willAdopt)
+    return identityChanged(peer.name, record, ownIdKnownThere);
   return null;
+}
+
+function identityChanged(observer: string, changed: NodeRecord | PeerIdentity, knownId: string): PeerRefusal {
+  return {
+    code: "IDENTITY_CHANGED",
+    message:
+      `${observer} knows ${changed.name} as server ${knownId}, now it is ${changed.serverId}: ` +
+      "its data directory was replaced, so it has lost its votes and its log",
+  };
+}
+
+/**
+ * An added member must run as a witness if and only if it was added as one. Founding members need no such check,
+ * because the cluster id depends on which of them are witnesses.
+ */
+function checkKind(
+  record: NodeRecord,
+  peerAsKnownHere: PeerMember | undefined,
+  peer: PeerIdentity,
+): PeerRefusal | null {
+  const isNewlyAdded = record.clusterId !== null && peerAsKnownHere?.serverId === null;
+  const peerAsItRuns = peer.members.find((member) => member.name === peer.name);
+  if (!isNewlyAdded || peerAsItRuns === undefined || peerAsItRuns.witness === peerAsKnownHere.witness)
+    return null;
+  return {
+    code: "WRONG_KIND",
+    message: peerAsKnownHere.witness
+      ? `${peer.name} was added as a witness, but is running as a data member: start it with --witness, in an empty directory`
+      : `${peer.name} was added as a data member, but is running as a witness: start it without --witness, in an empty directory`,
+  };
 }
 
 function beginning(source: string | null): string {

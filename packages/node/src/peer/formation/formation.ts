@@ -215,31 +215,43 @@ export class Formation extends Roster {
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
     if (hasMissedRemoval(this.record, peer)) this.#context.onRemoved();
     if (this.members.some(({ name }) => name === peer.name)) this.refusals.met(peer);
-    if (!this.formed && peer.clusterId !== null && !lists(peer, this.record)) {
-      // A cluster also probes the nodes that it has removed. That must not keep them from founding a new cluster.
-      if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
-      this.callers.called(peer, this.record.name);
+    // A cluster also probes the nodes that it has removed. That must not keep them from founding a new cluster.
+    if (this.#isOutsiderTo(peer) && !peer.members.some(({ name }) => name === this.record.name))
+      return NOT_THEIRS;
+    this.#noteSignsOfCluster(peer);
+    const wrongCluster = otherCluster(this, peer);
+    if (wrongCluster !== null) return this.#reject(peer, wrongCluster);
+    this.#adopt(peer, address);
+    // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
+    if (this.#founding?.metCluster(this.record, peer) === true) {
+      this.refusals.welcomedCluster();
+      return null;
     }
+    const refusal = this.#check(peer, address);
+    if (refusal !== null) return this.#reject(peer, refusal);
+    this.#accept(peer, address);
+    return null;
+  }
+
+  /** Notes what the peer reveals about an existing cluster. That counts even if the peer is then rejected. */
+  #noteSignsOfCluster(peer: PeerIdentity): void {
+    if (this.#isOutsiderTo(peer)) this.callers.called(peer, this.record.name);
     if (!this.formed && peer.clusterId === null) this.callers.emptied(peer);
     this.hold.met(peer);
     // The peer's cluster was founded with this node, so its backup is no reason for this node to wait.
     if (this.hold.reason !== null && peer.clusterId === clusterIdOf(this.record)) this.hold.reason = null;
-    const wrongCluster = otherCluster(this, peer);
-    if (wrongCluster === null) this.#adopt(peer, address);
-    // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
-    if (wrongCluster === null && this.#founding?.metCluster(this.record, peer) === true) {
-      this.refusals.welcomedCluster();
-      return null;
-    }
-    const refusal = wrongCluster ?? this.#check(peer, address);
-    if (refusal !== null) {
-      if (!this.formed && peer.clusterId !== null) this.refusals.refusedCluster(refusal);
-      // The peer may have restarted with a different member list, which voids its earlier confirmation.
-      if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
-      return refusal;
-    }
-    this.#accept(peer, address);
-    return null;
+  }
+
+  /** Whether this node has no cluster, and the peer has one that does not list this node's server id. */
+  #isOutsiderTo(peer: PeerIdentity): boolean {
+    return !this.formed && peer.clusterId !== null && !lists(peer, this.record);
+  }
+
+  #reject(peer: PeerIdentity, refusal: PeerRefusal): PeerRefusal {
+    if (!this.formed && peer.clusterId !== null) this.refusals.refusedCluster(refusal);
+    // The peer may have restarted with a different member list, which voids its earlier confirmation.
+    if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
+    return refusal;
   }
 
   /** Records a peer that has passed the checks, and counts its confirmation if the cluster is still forming. */
@@ -253,8 +265,8 @@ export class Formation extends Roster {
     this.#remember(peer);
     this.#learnAddresses(peer, address);
     if (this.formed) return;
-    if (this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer))
-      this.#confirmedBy.add(peer.name);
+    const confirms = this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer);
+    if (confirms) this.#confirmedBy.add(peer.name);
     this.#formWhenComplete({ hasPeerFormed: peer.clusterId === clusterIdOf(this.record) });
   }
 
@@ -265,19 +277,27 @@ export class Formation extends Roster {
       const member = this.members.find(({ name }) => name === peer.name);
       const isSuccessor = basicRefusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
       // A learner may be too far behind to tell the empty server what happens next.
-      return isSuccessor && this.isVoter && member !== undefined
-        ? this.#successors.meet(peer, member, address)
-        : basicRefusal;
+      if (!isSuccessor || !this.isVoter || member === undefined) return basicRefusal;
+      return this.#successors.meet(peer, member, address);
     }
     if (this.#founding === null || peer.clusterId !== null) return basicRefusal;
-    const { nextRound } = this.#founding;
-    const verdict = this.#founding.metFounder(this.record, peer, basicRefusal);
-    const renewedRecord = this.#founding.renewed(this.record);
+    return this.#checkFounder(this.#founding, peer, basicRefusal);
+  }
+
+  /** Meeting another founder may start a new round, which voids all confirmations and changes this node's identity. */
+  #checkFounder(
+    founding: Founding,
+    peer: PeerIdentity,
+    basicRefusal: PeerRefusal | null,
+  ): PeerRefusal | null {
+    const nextRoundBefore = founding.nextRound;
+    const verdict = founding.metFounder(this.record, peer, basicRefusal);
+    const renewedRecord = founding.renewed(this.record);
     if (renewedRecord !== null) {
       this.save(renewedRecord);
       this.#confirmedBy.clear();
     }
-    if (renewedRecord !== null || this.#founding.nextRound !== nextRound) this.#context.onIdentity();
+    if (renewedRecord !== null || founding.nextRound !== nextRoundBefore) this.#context.onIdentity();
     return verdict;
   }
 
@@ -310,10 +330,12 @@ export class Formation extends Roster {
     // An initial member normally forms the cluster with the other initial members. If the cluster's membership has
     // already changed, some of them may be gone, so this node joins like a new one.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
-    if (!joins && (peer.clusterId !== clusterId || peer.membersIndex <= membersIndex)) return;
-    // A joining node starts with an empty configuration, and learns the voters from the leader's log (R21).
-    this.take(peer, joins ? "join" : start);
-    if (joins) this.#context.onFormed();
+    const hasNewerList = peer.clusterId === clusterId && peer.membersIndex > membersIndex;
+    if (joins) {
+      // A joining node starts with an empty configuration, and learns the voters from the leader's log (R21).
+      this.take(peer, "join");
+      this.#context.onFormed();
+    } else if (hasNewerList) this.take(peer, start);
   }
 
   /** Stores the peer's server id and client address in node.json, if they are new. */

@@ -152,16 +152,12 @@ export class Forwarder {
     this.answered.look(Infinity);
   }
 
-  /** Takes the result of a write at log index `index`. "notKept" means that it ran, but its result is unavailable. */
+  /** Takes the result of a write at log index `index`. */
   result(id: number, result: CommandResult, index: number): void {
     const call = this.#inFlight.take(id);
     if (call === undefined) return;
-    if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, NO_ANSWER);
+    if (call instanceof RequestCall || leavesOutcomeUnknown(call, result)) this.#fail(call, NO_ANSWER);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // A resent copy normally gets the first copy's result from the session. UNAUTHENTICATED is different: it says only
-    // that this copy was rejected. An earlier copy may have succeeded, so the outcome is unknown.
-    else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
-      this.#fail(call, NO_ANSWER);
     else if (isToBeSentAgain(call, result)) this.#toRetry.push(call);
     else this.#succeed(call, result, index);
   }
@@ -180,13 +176,15 @@ export class Forwarder {
     this.#session?.remove(call);
     this.answered.note(index, "revision" in result ? result.revision : 0);
     if (mayAcknowledgeBeforeApply(result)) call.succeed(result);
-    else {
-      const succeed = (): void => call.succeed(result);
-      // This kind of write is acknowledged only after this node has applied it, so that later reads here see it. If the
-      // node stops first, it serves no more reads, so the write can be acknowledged anyway.
-      const onNotApplied = (): void => (this.#stopped ? succeed() : call.refused(NOT_APPLIED_HERE));
-      this.answered.whenApplied(call.expiresAtMs, succeed, onNotApplied);
-    }
+    else this.#succeedOnceApplied(call, result);
+  }
+
+  /** Acknowledges a write only after this node has applied it, so that later reads here see it. */
+  #succeedOnceApplied(call: WriteCall, result: CommandResult): void {
+    const succeed = (): void => call.succeed(result);
+    // A node that has stopped serves no more reads, so the write can be acknowledged anyway.
+    const onNotApplied = (): void => (this.#stopped ? succeed() : call.refused(NOT_APPLIED_HERE));
+    this.answered.whenApplied(call.expiresAtMs, succeed, onNotApplied);
   }
 
   #refused(id: number, refusal: RequestRefusal): void {
@@ -257,13 +255,15 @@ export class Forwarder {
       return;
     }
     const lane = this.#options.laneTo(leader.name);
-    if (lane?.isUnknownThere === true) {
-      // The leader's version does not support forwarding, so the waiting calls fail. A call that may have taken effect
-      // under an earlier leader keeps waiting, because a later leader may still report its outcome.
-      const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
-      this.#failUnsent((call) => !call.mayBeDone, unavailable(message));
-    } else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
+    if (lane?.isUnknownThere === true) this.#failForOlderLeader(leader);
+    else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
   };
+
+  /** A call that may have taken effect keeps waiting, because a later leader may still report its outcome. */
+  #failForOlderLeader(leader: LeaderHint): void {
+    const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
+    this.#failUnsent((call) => !call.mayBeDone, unavailable(message));
+  }
 
   /** Removes and returns the calls that can be sent now. Writes that need a session stay queued until one is open. */
   #takeReady(nowMs: number): Call[] {
@@ -349,26 +349,49 @@ export class Forwarder {
   }
 
   #sendAll(calls: readonly Call[], lane: LeaderLane, nowMs: number): void {
-    const { answeredBelow = 0, id: session = 0 } = this.#session ?? {};
+    const session = this.#session?.id ?? 0;
+    const answeredBelow = this.#session?.answeredBelow ?? 0;
     const head = { hasLightClients: this.#hasLightClients, session, answeredBelow };
     this.#hasLightClients = false;
-    for (let from = 0, to = 0; from < calls.length; from = to) {
-      for (let bytes = 0; to < calls.length && bytes < FRAME_BYTES; to += 1) {
-        const call = calls[to] as Call;
-        this.#noteSent(call, this.#leader?.name ?? "");
-        if (!(call instanceof WriteCall)) continue;
-        if (typeof call.client === "string" && (this.#options.logFormatOf(call.sentTo) ?? 0) < STAMPS_FORMAT)
-          call.dropClient();
-        bytes += call.commandBytes;
-      }
+    let from = 0;
+    while (from < calls.length) {
+      const to = this.#prepareFrame(calls, from);
       const frameCalls = calls.slice(from, to);
-      if (lane.send(callsFrame(frameCalls, head, nowMs))) continue;
-      // The lane did not take the frame, so its calls and all later ones are retried.
-      for (const call of frameCalls) this.#inFlight.delete(call.id);
-      this.#toRetry = this.#toRetry.concat(calls.slice(from));
-      return;
+      const isSent = lane.send(callsFrame(frameCalls, head, nowMs));
+      if (!isSent) {
+        for (const call of frameCalls) this.#inFlight.delete(call.id);
+        this.#toRetry = this.#toRetry.concat(calls.slice(from));
+        return;
+      }
+      from = to;
     }
   }
+
+  /** Notes the calls from `from` on as sent, until they fill a frame. Returns the position after the last one. */
+  #prepareFrame(calls: readonly Call[], from: number): number {
+    let to = from;
+    for (let bytes = 0; to < calls.length && bytes < FRAME_BYTES; to += 1) {
+      const call = calls[to] as Call;
+      this.#noteSent(call, this.#leader?.name ?? "");
+      if (!(call instanceof WriteCall)) continue;
+      if (typeof call.client === "string" && !this.#supportsStamps(call.sentTo)) call.dropClient();
+      bytes += call.commandBytes;
+    }
+    return to;
+  }
+
+  /** Whether the member's log format can record which client made a write. */
+  #supportsStamps(member: string): boolean {
+    return (this.#options.logFormatOf(member) ?? 0) >= STAMPS_FORMAT;
+  }
+}
+
+function leavesOutcomeUnknown({ mayBeDone }: Call, result: CommandResult): boolean {
+  // "notKept" means that the write ran, but its result is unavailable.
+  if (result.kind === "notKept") return true;
+  // A resent copy normally gets the first copy's result from the session. UNAUTHENTICATED is different: it says only
+  // that this copy was rejected, and an earlier copy may have succeeded.
+  return result.kind === "refused" && result.code === "UNAUTHENTICATED" && mayBeDone;
 }
 
 /**

@@ -160,24 +160,28 @@ export class ReadPath {
     const { read } = attempt;
     // The data is looked up each time, because a snapshot may have replaced it (S10).
     const data = readableData(this.#options.serving());
-    const denial = data === null ? null : read.denial(data.machine.users);
-    if (data === null) attempt.refused();
-    else if (denial !== null) this.#refuse(attempt, denial);
-    else {
-      let result: unknown;
-      try {
-        result = read.run(data, attempt);
-      } catch (error) {
-        this.#failed(attempt, error);
-        return null;
-      }
-      if (result instanceof Promise)
-        return result.then(
-          (value) => this.#send(attempt, value),
-          (error: unknown) => this.#failed(attempt, error),
-        );
-      this.#send(attempt, result);
+    if (data === null) {
+      attempt.refused();
+      return null;
     }
+    const denial = read.denial(data.machine.users);
+    if (denial !== null) {
+      this.#refuse(attempt, denial);
+      return null;
+    }
+    let result: unknown;
+    try {
+      result = read.run(data, attempt);
+    } catch (error) {
+      this.#failed(attempt, error);
+      return null;
+    }
+    if (result instanceof Promise)
+      return result.then(
+        (value) => this.#send(attempt, value),
+        (error: unknown) => this.#failed(attempt, error),
+      );
+    this.#send(attempt, result);
     return null;
   }
 

@@ -77,7 +77,8 @@ export class CatchingUp {
   }
 
   async #run(): Promise<void> {
-    for (let servesFurthestBehind = false; ; servesFurthestBehind = !servesFurthestBehind) {
+    let servesFurthestBehind = false;
+    for (;;) {
       await nextTurn();
       const leadWatcher = servesFurthestBehind
         ? this.#furthestBehind()
@@ -87,6 +88,7 @@ export class CatchingUp {
       const { revision: from, takesFloor: fromFloor } = leadWatcher;
       const chunk = await this.#read(store, from, fromFloor);
       if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
+      servesFurthestBehind = !servesFurthestBehind;
     }
   }
 
@@ -107,40 +109,33 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      // The history is compacted, so cancel the watchers at or below the compaction floor. A watcher with `takesFloor`
-      // is allowed to start exactly at the floor, and is kept. The exception is a failed read at the floor itself
-      // (`isFloorGone`). That happens if an older raftkv version did the compaction, and discarded the floor's
-      // deletions.
+      // A read at the floor itself fails if an older raftkv version compacted, and discarded the floor's deletions.
       const isFloorGone = fromFloor && from === error.floor;
-      for (const watcher of this.#watchers) {
-        if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;
-        this.remove(watcher);
-        this.#options.onCompacted(watcher, error);
-      }
+      this.#cancelCompacted(error, { isFloorGone });
       return null;
     }
   }
 
+  /** Cancels the watchers at or below the compaction floor. One with `takesFloor` may start exactly at the floor. */
+  #cancelCompacted(error: CompactedError, { isFloorGone }: { readonly isFloorGone: boolean }): void {
+    for (const watcher of this.#watchers) {
+      const firstReadable = watcher.takesFloor && !isFloorGone ? error.floor : error.floor + 1;
+      if (watcher.revision >= firstReadable) continue;
+      this.remove(watcher);
+      this.#options.onCompacted(watcher, error);
+    }
+  }
+
   /**
-   * Delivers a chunk that starts at revision `from` to the watchers positioned within it.
-   *
-   * `mayBeFloor` means that the read was allowed to start at the compaction floor. A watcher at `from` that may not
-   * start there is then left for a read of its own.
+   * Delivers a chunk that starts at revision `from` to the watchers positioned within it. `mayBeFloor` means that the
+   * read was allowed to start at the compaction floor.
    */
   async #deliverChunk(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
     // The store can already hold revisions that have not been published yet.
     const published = this.#options.publishedRevision();
     const next = Math.min(chunk.nextRevision, published + 1);
     const changes = chunk.changes.filter(({ revision }) => revision < next);
-    const recipients = new Set<Watcher>();
-    let rangeSlotsLeft = Math.max(1, Math.floor(MATCHES_MAX / changes.length));
-    for (const watcher of this.#watchers) {
-      if (watcher.revision < from || watcher.revision >= next) continue;
-      if (mayBeFloor && watcher.revision === from && !watcher.takesFloor) continue;
-      // A range watcher may match every change, so only so many of them are served as fit within MATCHES_MAX. The
-      // remaining range watchers keep their position, and the chunk is read again for them.
-      if (watcher.keys.kind === "key" || rangeSlotsLeft-- > 0) recipients.add(watcher);
-    }
+    const recipients = this.#recipientsOf({ from, next, mayBeFloor }, changes.length);
     const changesByWatcher = await this.#matchChanges(recipients, changes);
     // A watcher may be cancelled during any `await`, so `#watchers` is checked again here and below.
     for (const watcher of recipients)
@@ -148,7 +143,8 @@ export class CatchingUp {
     let eventsLeftInTurn = 0;
     let events: ChangeEvents | null = null;
     for (const [watcher, matching] of changesByWatcher) {
-      for (let at = 0; at < matching.length && this.#watchers.has(watcher);) {
+      let at = 0;
+      while (at < matching.length && this.#watchers.has(watcher)) {
         // Start a new event-loop turn before the first event, and whenever this turn's events are used up.
         if (events === null || eventsLeftInTurn <= 0) {
           await nextTurn();
@@ -164,6 +160,27 @@ export class CatchingUp {
         at = to;
       }
     }
+  }
+
+  /** Picks the watchers to serve from the revisions [from, next). The others stay in place for a later read. */
+  #recipientsOf(
+    { from, mayBeFloor, next }: { from: number; next: number; mayBeFloor: boolean },
+    changeCount: number,
+  ): Set<Watcher> {
+    const recipients = new Set<Watcher>();
+    // A range watcher may match every change, so only so many of them are served as fit within MATCHES_MAX.
+    let rangeSlotsLeft = Math.max(1, Math.floor(MATCHES_MAX / changeCount));
+    for (const watcher of this.#watchers) {
+      const isInChunk = watcher.revision >= from && watcher.revision < next;
+      const needsOwnRead = mayBeFloor && watcher.revision === from && !watcher.takesFloor;
+      if (!isInChunk || needsOwnRead) continue;
+      if (watcher.keys.kind === "key") recipients.add(watcher);
+      else if (rangeSlotsLeft > 0) {
+        recipients.add(watcher);
+        rangeSlotsLeft -= 1;
+      }
+    }
+    return recipients;
   }
 
   async #matchChanges(
@@ -203,7 +220,8 @@ export class CatchingUp {
       return;
     }
     watcher.seenBefore(firstUnsent.revision, firstUnsent.sub);
-    if (sentTo === to) return;
+    const isClientFull = sentTo !== to;
+    if (!isClientFull) return;
     this.remove(watcher);
     this.#options.onFull(watcher);
   }

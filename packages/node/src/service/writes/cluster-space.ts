@@ -32,17 +32,24 @@ export interface ClusterSpaceOptions {
 
 type Voter = RoomReport & { readonly id: ServerId };
 
+/** The latest poll of a member. `atMs` and `spentBytes` are as of its start. */
+interface Poll {
+  report: RoomReport;
+  isInFlight: boolean;
+  readonly atMs: number;
+  readonly spentBytes: number;
+}
+
+const NEVER_POLLED: Readonly<Poll> = { report: UNLIMITED, atMs: -Infinity, isInFlight: false, spentBytes: 0 };
+
 /**
  * Reports this member's disk space and, on the leader, tracks which writes both it and a majority of the voters can
  * store (W14). An entry that a majority cannot store would block the log, and with it the compaction that frees space.
  */
 export class ClusterSpace implements WriteSpace {
   readonly #options: ClusterSpaceOptions;
-  /**
-   * Members of earlier releases report nothing, so their room is derived from their status (vitals), which is polled.
-   * `atMs` is Infinity while a poll is in flight.
-   */
-  readonly #polledMembers = new Map<ServerId, { report: RoomReport; atMs: number; spentBytes: number }>();
+  /** Members of earlier releases report nothing, so their room is derived from their polled status (vitals). */
+  readonly #polledMembers = new Map<ServerId, Poll>();
   /** The members that can help to commit, the roomiest first. It is empty on a follower. */
   #voters: readonly Voter[] = [];
   /** The report of the fullest member within the majority that has the most space. */
@@ -101,13 +108,12 @@ export class ClusterSpace implements WriteSpace {
 
   tick(nowMs: number, group: Group, storeBytes: number): void {
     this.#report(storeBytes);
-    if (nowMs - this.#commitSamples.atMs < LAG_MS && this.#polledMembers.size === 0) return;
-    if (nowMs - this.#commitSamples.atMs >= LAG_MS)
-      this.#commitSamples = {
-        older: this.#commitSamples.newer,
-        newer: group.status.commitIndex,
-        atMs: nowMs,
-      };
+    const isSampleDue = nowMs - this.#commitSamples.atMs >= LAG_MS;
+    if (!isSampleDue && this.#polledMembers.size === 0) return;
+    if (isSampleDue) {
+      const older = this.#commitSamples.newer;
+      this.#commitSamples = { older, newer: group.status.commitIndex, atMs: nowMs };
+    }
     this.#pollOlderMembers(nowMs, group);
     this.count(group);
   }
@@ -115,18 +121,27 @@ export class ClusterSpace implements WriteSpace {
   /** Finds the majority's room anew. Call it when a report arrives, and when the leader changes. */
   count(group: Group | undefined): void {
     const previousRoom = this.#limitingReport.room;
-    const status = group?.leads === true ? group.status : null;
-    // A new leader has heard no follower yet, so it takes none for lagging.
-    if (status === null) this.#commitSamples.older = this.#commitSamples.newer = 0;
-    this.#voters = status === null ? [] : this.#usableReports(status).sort(byRoom);
     this.#limitingReport = UNLIMITED;
-    // Joint consensus needs a majority of both sets of voters, so the fuller of the two results counts.
-    for (const ids of [status?.configuration.voters ?? [], status?.configuration.outgoing ?? []]) {
-      const majority = this.#voters.filter(({ id }) => ids.includes(id)).slice(0, (ids.length >> 1) + 1);
-      const fullest = majority.at(-1) ?? UNLIMITED;
-      if (byRoom(fullest, this.#limitingReport) > 0) this.#limitingReport = fullest;
+    if (group?.leads === true) {
+      const { status } = group;
+      this.#voters = this.#usableReports(status).sort(byRoom);
+      // Joint consensus needs a majority of both sets of voters.
+      this.#limitToMajorityOf(status.configuration.voters);
+      this.#limitToMajorityOf(status.configuration.outgoing);
+    } else {
+      this.#voters = [];
+      // A new leader has heard no follower yet, so it takes none for lagging.
+      this.#commitSamples.older = 0;
+      this.#commitSamples.newer = 0;
     }
     if (this.#limitingReport.room < previousRoom) this.#options.onLess();
+  }
+
+  #limitToMajorityOf(ids: readonly ServerId[]): void {
+    const majority = Math.floor(ids.length / 2) + 1;
+    const roomiest = this.#voters.filter(({ id }) => ids.includes(id)).slice(0, majority);
+    const fullest = roomiest.at(-1) ?? UNLIMITED;
+    if (byRoom(fullest, this.#limitingReport) > 0) this.#limitingReport = fullest;
   }
 
   /** Returns the reports of the leader and of the reachable members that are not lagging. */
@@ -146,36 +161,40 @@ export class ClusterSpace implements WriteSpace {
   #report(storeBytes: number): void {
     const { disk, peers } = this.#options;
     const { headroomBytes, room } = disk;
-    const lastReport = this.#lastReport;
-    if (lastReport?.room === room && Object.is(lastReport.storeBytes, storeBytes)) {
-      const smallerBytes = Math.min(Math.abs(headroomBytes), Math.abs(lastReport.headroomBytes));
-      // The test is negated so that NaN, the difference of two equal infinite headrooms, counts as no change.
-      if (!(Math.abs(headroomBytes - lastReport.headroomBytes) > REPORTED_PART * smallerBytes)) return;
-    }
-    this.#lastReport = { room, headroomBytes, storeBytes };
-    peers.reportRoom(this.#lastReport);
+    const report = { room, headroomBytes, storeBytes };
+    if (this.#lastReport !== null && !differsEnough(this.#lastReport, report)) return;
+    this.#lastReport = report;
+    peers.reportRoom(report);
   }
 
   #pollOlderMembers(nowMs: number, group: Group): void {
-    const { peers, vitalsOf } = this.#options;
+    const { peers } = this.#options;
     const voters = group.leads ? group.status.configuration.voters : [];
     const olderMembers = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
     for (const id of this.#polledMembers.keys())
       if (!olderMembers.includes(id)) this.#polledMembers.delete(id);
     for (const id of olderMembers) {
-      const lastPoll = this.#polledMembers.get(id) ?? { report: UNLIMITED, atMs: -Infinity, spentBytes: 0 };
-      const { headroomBytes, room } = lastPoll.report;
-      const isSpent =
-        room === ROOM.writes && this.#spentBytes - lastPoll.spentBytes > POLL.part * headroomBytes;
-      if (lastPoll.atMs === Infinity || (!isSpent && nowMs - lastPoll.atMs < POLL.everyMs)) continue;
-      const poll = { report: lastPoll.report, atMs: Infinity, spentBytes: this.#spentBytes };
-      this.#polledMembers.set(id, poll);
-      const onVitals = (vitals: Vitals | null): void => {
-        poll.atMs = nowMs;
-        if (vitals !== null) poll.report = this.#reportFrom(vitals);
-      };
-      void vitalsOf(id).then(onVitals);
+      const lastPoll = this.#polledMembers.get(id) ?? NEVER_POLLED;
+      if (this.#isPollDue(lastPoll, nowMs)) this.#poll(id, lastPoll, nowMs);
     }
+  }
+
+  #isPollDue({ atMs, isInFlight, report, spentBytes }: Poll, nowMs: number): boolean {
+    if (isInFlight) return false;
+    const spentSince = this.#spentBytes - spentBytes;
+    const isSpent = report.room === ROOM.writes && spentSince > POLL.part * report.headroomBytes;
+    return isSpent || nowMs - atMs >= POLL.everyMs;
+  }
+
+  #poll(id: ServerId, lastPoll: Poll, nowMs: number): void {
+    const { vitalsOf } = this.#options;
+    const poll: Poll = { ...lastPoll, atMs: nowMs, isInFlight: true, spentBytes: this.#spentBytes };
+    this.#polledMembers.set(id, poll);
+    const onVitals = (vitals: Vitals | null): void => {
+      poll.isInFlight = false;
+      if (vitals !== null) poll.report = this.#reportFrom(vitals);
+    };
+    void vitalsOf(id).then(onVitals);
   }
 
   /** An earlier release drops all entries soon after its disk counts as full, so writes stop a segment before that. */
@@ -188,6 +207,13 @@ export class ClusterSpace implements WriteSpace {
     if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2) room = ROOM.upkeep;
     return { ...UNLIMITED, headroomBytes, room };
   }
+}
+
+function differsEnough(last: RoomReport, next: RoomReport): boolean {
+  // `storeBytes` may be NaN, which only `Object.is` finds equal to itself.
+  if (last.room !== next.room || !Object.is(last.storeBytes, next.storeBytes)) return true;
+  const smallerBytes = Math.min(Math.abs(next.headroomBytes), Math.abs(last.headroomBytes));
+  return Math.abs(next.headroomBytes - last.headroomBytes) > REPORTED_PART * smallerBytes;
 }
 
 /** Sorts reports from the most space to the least. */

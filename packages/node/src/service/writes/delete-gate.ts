@@ -50,8 +50,9 @@ export class DeleteGate {
   pass(proposal: LogProposal): void {
     const { bytes, command } = proposal;
     // With an empty queue, any write that needs no scan passes. Otherwise only keep-alives may overtake the queue.
-    if (this.#waitingBytes === 0 ? !this.#mayNotFit(command) : isRenewal(command))
-      return this.#admit(proposal);
+    const isQueueEmpty = this.#waitingBytes === 0;
+    const passesAtOnce = isQueueEmpty ? !this.#needsScan(command) : isRenewal(command);
+    if (passesAtOnce) return this.#admit(proposal);
     if (this.#waitingBytes > WAITING_BYTES_MAX)
       return proposal.refused(overloaded("too many writes wait behind a range delete"));
     detachFromFrame(proposal);
@@ -64,7 +65,7 @@ export class DeleteGate {
     });
   }
 
-  #mayNotFit(command: Command): boolean {
+  #needsScan(command: Command): boolean {
     if (command.kind !== "delete" && command.kind !== "txn") return false;
     const ampleBytes = Math.min(AMPLE_BYTES.inAll, AMPLE_BYTES.perKey * (this.#store()?.keys ?? 0));
     return this.#roomBytes() < ampleBytes && rangesOf(command).length > 0;
@@ -72,11 +73,14 @@ export class DeleteGate {
 
   /** Estimates the space that deleting `ranges` takes. If that fits, adds it to `#charged` and returns true. */
   async #tryCharge(ranges: KeyRange[]): Promise<boolean> {
-    const [store, atMs] = [this.#store(), performance.now()];
+    const store = this.#store();
+    const atMs = performance.now();
     if (store === null) return true;
     const rangesKey = ranges.map(({ end, start }) => `${start.join()}-${end?.join()}`).join(" ");
     if (rangesKey === this.#lastRefusal.ranges && atMs < this.#lastRefusal.untilMs) return false;
-    let bytes = this.#charged.bytes / 2 ** ((atMs - this.#charged.atMs) / HALF_LIFE_MS);
+    const halfLives = (atMs - this.#charged.atMs) / HALF_LIFE_MS;
+    let bytes = this.#charged.bytes / 2 ** halfLives;
+    // `ranges` is a stack of what is left to scan. A range with more than a page of keys puts its rest back.
     for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
       const { entries, more } = await store.range({
         range,
@@ -86,7 +90,8 @@ export class DeleteGate {
       });
       for (const { key } of entries) bytes += 2 * (key.length + RECORD_BYTES);
       if (bytes > this.#roomBytes()) {
-        this.#lastRefusal = { ranges: rangesKey, untilMs: atMs + REFUSAL_SCANS * (performance.now() - atMs) };
+        const scanMs = performance.now() - atMs;
+        this.#lastRefusal = { ranges: rangesKey, untilMs: atMs + REFUSAL_SCANS * scanMs };
         return false;
       }
       const last = entries.at(-1);
