@@ -41,6 +41,13 @@ export interface WindowOptions {
   readonly isStopped: () => boolean;
 }
 
+/** A note that is being scanned. Its packs with the indexes [nextPack, packsEnd) remain to be processed. */
+interface NoteScan {
+  readonly noted: NotedPacks;
+  nextPack: number;
+  readonly packsEnd: number;
+}
+
 /**
  * Finds the garbage in a range of consecutive revisions (a window). Each change makes the previous version of its key
  * obsolete, and a deletion also makes itself obsolete.
@@ -57,23 +64,22 @@ export class CollectionWindow {
   readonly #database: Database;
   /** Only counts bytes, to decide where a LevelDB compaction pays. `#dead` holds the changes to remove. */
   readonly #garbage: Garbage;
+  readonly #dead: DeadChanges;
+  readonly #pace: CollectionPace;
+
   readonly #collectedBefore: number;
   readonly #floor: number;
   readonly #firstRevision: number;
   readonly #lastRevision: number;
   /** The last revision of the whole collection run, which may be beyond this window. */
   readonly #runLastRevision: number;
-  readonly #dead: DeadChanges;
-  readonly #pace: CollectionPace;
   /** True if the last pack extends beyond `#lastRevision`, in which case the next window reads it again. */
   #endsInsidePack = false;
+
   /** The iterator over raw LevelDB records, or null while a note is being scanned. */
   #iterator: DatabaseIterator | null = null;
   #recordsPerRead = RECORDS_PER_READ;
-  /** The note being scanned. Its packs in [#nextPack, #packsEnd) remain to be processed. */
-  #currentNote: NotedPacks | null = null;
-  #nextPack = 0;
-  #packsEnd = 0;
+  #currentNote: NoteScan | null = null;
   readonly #notedPacksMin: number;
   readonly #noteKeys: Buffer[] = [];
   readonly #ref = new ChangeRef();
@@ -164,18 +170,23 @@ export class CollectionWindow {
     for (const [key, record] of records) {
       if (isNote(key, record)) {
         if (await this.#beginNote(key, record)) return true;
-      } else if (isPack(key, record)) this.#scanPack(record, deletions);
-      else if (!isMark(record) && revisionOfChange(key) >= this.#firstRevision)
-        this.#visitChange(
-          record,
-          { headerFrom: 0, to: record.length, key: userKeyOf(key) },
-          key.length,
-          deletions,
-        );
+      } else {
+        this.#scanRecord(key, record, deletions);
+      }
     }
     // Appending a zero byte gives the smallest key after the last one read.
     this.next = this.#endsInsidePack ? null : Buffer.concat([last[0], Buffer.alloc(1)]);
     return true;
+  }
+
+  #scanRecord(key: Buffer, record: Buffer, deletions: Map<string, number>): void {
+    if (isPack(key, record)) {
+      this.#scanPack(record, deletions);
+      return;
+    }
+    if (isMark(record) || revisionOfChange(key) < this.#firstRevision) return;
+    const change = { headerFrom: 0, to: record.length, key: userKeyOf(key) };
+    this.#visitChange(record, change, key.length, deletions);
   }
 
   /**
@@ -202,42 +213,43 @@ export class CollectionWindow {
     this.#noteKeys.push(key);
     const noted = new NotedPacks(key, note, this.#database.location);
     const packsInWindow = Math.floor((this.#lastRevision + 1 - noted.first) / PACK_REVISIONS);
-    this.#packsEnd = Math.min(noted.length, packsInWindow);
-    this.#nextPack = 1;
-    if (this.#packsEnd - 1 < this.#notedPacksMin) return false;
-    this.#currentNote = noted;
-    this.next = packKey(noted.first + PACK_REVISIONS);
+    const packsEnd = Math.min(noted.length, packsInWindow);
+    const nextPack = 1;
+    if (packsEnd - nextPack < this.#notedPacksMin) return false;
+    this.#currentNote = { noted, nextPack, packsEnd };
+    this.next = packKey(firstRevisionOf(noted, nextPack));
     await this.#iterator?.close();
     this.#iterator = null;
     return true;
   }
 
   /** Processes the next packs of a note. A pack itself is read only if `#isNoteEnough` returns false for it. */
-  async #scanNote(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
-    const from = this.#nextPack;
-    const to = Math.min(this.#packsEnd, from + NOTED_PACKS_PER_READ);
-    const keysToRead: Buffer[] = [];
-    for (let i = from; i < to; i++) {
-      const first = noted.first + i * PACK_REVISIONS;
-      this.#dead.addPack(first);
-      if (!this.#isNoteEnough(noted, i)) keysToRead.push(packKey(first));
+  async #scanNote(scan: NoteScan, deletions: Map<string, number>): Promise<void> {
+    const { noted, nextPack: from, packsEnd } = scan;
+    const to = Math.min(packsEnd, from + NOTED_PACKS_PER_READ);
+
+    const indexesToRead: number[] = [];
+    for (let index = from; index < to; index++) {
+      this.#dead.addPack(firstRevisionOf(noted, index));
+      if (!this.#isNoteEnough(noted, index)) indexesToRead.push(index);
     }
+    const keysToRead = indexesToRead.map((index) => packKey(firstRevisionOf(noted, index)));
     const packs = keysToRead.length === 0 ? [] : await this.#database.getMany(keysToRead);
-    let packsUsed = 0;
-    for (let i = from; i < to; i++) {
-      const first = noted.first + i * PACK_REVISIONS;
-      if (packsUsed === keysToRead.length || revisionOfChange(keysToRead[packsUsed] as Buffer) !== first) {
-        this.#visitNotedPack(noted, i);
+
+    for (let index = from; index < to; index++) {
+      if (!indexesToRead.includes(index)) {
+        this.#visitNotedPack(noted, index);
         continue;
       }
-      const pack = packs[packsUsed++];
+      const pack = packs.shift();
       // A pack can be missing if an earlier, interrupted run deleted it. That run removed the versions that the pack's
       // changes replaced before it deleted the pack, so there is nothing left to do.
       if (pack !== undefined) this.#scanPack(pack, deletions);
     }
-    this.#nextPack = to;
-    this.next = packKey(noted.first + to * PACK_REVISIONS);
-    if (to < this.#packsEnd) return;
+
+    scan.nextPack = to;
+    this.next = packKey(firstRevisionOf(noted, to));
+    if (to < packsEnd) return;
     this.#currentNote = null;
     this.#recordsPerRead = RECORDS_BETWEEN_NOTES;
   }
@@ -259,7 +271,7 @@ export class CollectionWindow {
   #visitNotedPack(noted: NotedPacks, index: number): void {
     const bytes = noted.packBytes(index) / PACK_REVISIONS;
     for (let i = 0; i < PACK_REVISIONS; i++) {
-      this.#garbage.passed(noted.first + index * PACK_REVISIONS + i, bytes);
+      this.#garbage.passed(firstRevisionOf(noted, index) + i, bytes);
       const superseded = noted.superseded(index, i);
       if (superseded !== 0) this.#dead.add(superseded, PACKED_CHANGE);
     }
@@ -304,4 +316,8 @@ export class CollectionWindow {
     if (modRevision < this.#floor) this.#dead.add(modRevision, change);
     deletions.set(change.key.toString("latin1"), modRevision);
   }
+}
+
+function firstRevisionOf(noted: NotedPacks, packIndex: number): number {
+  return noted.first + packIndex * PACK_REVISIONS;
 }

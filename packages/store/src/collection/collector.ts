@@ -53,24 +53,27 @@ export interface CollectorSource extends DurabilityTarget {
 export class Collector {
   readonly #source: CollectorSource;
   readonly #garbage: Garbage;
-  /** The next range to merge. It may be waiting for disk space or for a LevelDB snapshot to close. */
-  #pendingMerge: MergeRange | null = null;
-  #hasSurveyed = false;
-  #collected: number;
-  /** The key at which the next window starts, if the last window stopped early. */
-  #nextWindowKey: Buffer | null = null;
-  #running: Promise<void> | null = null;
-  #stopped = false;
   readonly #trigger: CollectionDue;
   readonly #pace: CollectionPace;
+
+  #running: Promise<void> | null = null;
+  #stopped = false;
+  #hasSurveyed = false;
+  /** True if `wake` was called during the loop's current iteration, so that the loop must look for work again. */
+  #isWoken = false;
+
+  #collected: number;
   /** The revision up to which the current run collects. */
   #goal = 0;
   /** True if the garbage beyond `#goal` is not worth collecting yet. `#recheck` clears it. */
   #isDeferred = false;
+  /** The key at which the next window starts, if the last window stopped early. */
+  #nextWindowKey: Buffer | null = null;
+
+  /** The next range to merge. It may be waiting for disk space or for a LevelDB snapshot to close. */
+  #pendingMerge: MergeRange | null = null;
   /** True if the pending merge lacked disk space. `#recheck` clears it. */
   #lacksRoom = false;
-  /** True if `wake` was called during the loop's current iteration, so that the loop must look for work again. */
-  #isWoken = false;
 
   constructor(source: CollectorSource) {
     this.#source = source;
@@ -97,19 +100,6 @@ export class Collector {
     this.#recheck();
   }
 
-  #recheck(): void {
-    this.#isDeferred = false;
-    this.#lacksRoom = false;
-    this.wake();
-    // The survey and the upkeep wait for a checkpoint or a quiet moment, so that they do not slow down startup.
-    if (!this.#stopped && !this.#hasSurveyed) this.#running ??= this.#run();
-  }
-
-  get #isUpkeepDue(): boolean {
-    const { database, pins } = this.#source;
-    return !pins.hasSnapshot && database.upkeep?.isDue === true;
-  }
-
   wake(): void {
     this.#isWoken = true;
     if (this.#stopped || this.#running !== null) return;
@@ -124,42 +114,62 @@ export class Collector {
     await this.#running;
   }
 
+  #recheck(): void {
+    this.#isDeferred = false;
+    this.#lacksRoom = false;
+    this.wake();
+    // The survey and the upkeep wait for a checkpoint or a quiet moment, so that they do not slow down startup.
+    if (!this.#stopped && !this.#hasSurveyed) this.#running ??= this.#run();
+  }
+
+  get #isUpkeepDue(): boolean {
+    const { database, pins } = this.#source;
+    return !pins.hasSnapshot && database.upkeep?.isDue === true;
+  }
+
+  get #isBetweenRuns(): boolean {
+    return this.#collected >= this.#goal;
+  }
+
   #collectableUpTo(): number {
     const { pins, recorded } = this.#source;
     return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isDeferred ? this.#goal : Infinity);
   }
 
-  /**
-   * Works until nothing is due. In order of priority, an iteration merges a range, measures a range (`#probe`), or does
-   * LevelDB's upkeep and collects the next window. The first two wait until the run has reached `#goal`, except that
-   * merges do not wait when the disk is nearly full.
-   */
+  /** The background loop. Each iteration tries its tasks in order of priority. It ends when nothing is due. */
   async #run(): Promise<void> {
     try {
       if (!this.#hasSurveyed) await this.#survey();
       while (!this.#stopped) {
-        // A call to `wake` after this point causes another iteration.
         this.#isWoken = false;
+
         // Only a merge frees disk space. Under steady writes the next run is always due, so the merges must go first.
-        const mayMerge = this.#collected >= this.#goal || this.#pace.isUrgent;
+        const mayMerge = this.#isBetweenRuns || this.#pace.isUrgent;
         if (mayMerge && this.#nextMerge() !== null && (await this.#mergeNext())) continue;
-        const unprobed = this.#collected >= this.#goal ? this.#garbage.unprobed() : null;
+
+        const unprobed = this.#isBetweenRuns ? this.#garbage.unprobed() : null;
         if (unprobed !== null) {
           await this.#probe(unprobed);
           continue;
         }
+
         if (this.#isUpkeepDue && !this.#stopped) await this.#runUpkeep();
         if (this.#stopped) break;
+
         const limit = this.#collectableUpTo();
-        // Between runs, decide whether to start the next one.
-        if (this.#collected >= this.#goal && limit > this.#collected)
-          if (await this.#trigger.isDue(this.#collected, limit)) {
-            this.#goal = limit;
-            this.#pace.begin(limit - this.#collected);
-          } else this.#isDeferred = true;
+        if (this.#isBetweenRuns && limit > this.#collected) {
+          const isWorthCollecting = await this.#trigger.isDue(this.#collected, limit);
+          if (isWorthCollecting) this.#beginRun(limit);
+          else this.#isDeferred = true;
+        }
         const to = Math.min(limit, this.#goal);
-        if (to > this.#collected) await this.#collectWindow(to);
-        else if (!(await this.#mergeNext()) && !this.#isWoken && !this.#isUpkeepDue) break;
+        if (to > this.#collected) {
+          await this.#collectWindow(to);
+          continue;
+        }
+
+        const hasMerged = await this.#mergeNext();
+        if (!hasMerged && !this.#isWoken && !this.#isUpkeepDue) break;
       }
     } catch (error) {
       this.#source.onFailure(asError(error));
@@ -167,6 +177,11 @@ export class Collector {
       this.#source.collectable.clear();
       this.#running = null;
     }
+  }
+
+  #beginRun(goal: number): void {
+    this.#goal = goal;
+    this.#pace.begin(goal - this.#collected);
   }
 
   /** Estimates the disk space still used by records that were removed before the store was opened. */
@@ -234,10 +249,8 @@ export class Collector {
   /** A merge temporarily needs free disk space of twice what it keeps, with the tables at its edges (W12). */
   async #hasRoomFor({ bytes, deadBytes }: MergeRange): Promise<boolean> {
     const { database, fileSystem, tableBytes } = this.#source;
-    return (
-      2 * Math.min(bytes, bytes - deadBytes + 3 * tableBytes) <=
-      (await fileSystem.freeBytes(database.location))
-    );
+    const keptBytes = Math.min(bytes, bytes - deadBytes + 3 * tableBytes);
+    return 2 * keptBytes <= (await fileSystem.freeBytes(database.location));
   }
 
   async #merge({ from, to }: MergeRange): Promise<void> {
@@ -287,29 +300,6 @@ export class Collector {
     }
   }
 
-  /**
-   * Durably removes the tombstones of the keys in `collectable` from the tables of latest versions. The collector finds
-   * a tombstone only by scanning the matching deletion in the history, so the tombstone must be removed first.
-   *
-   * This cannot erase a concurrent put of the same key. A put before this call has taken the key out of `collectable`,
-   * and a put after this call is queued behind the batch.
-   */
-  async #removeCollectable(): Promise<void> {
-    const { database, queue, collectable } = this.#source;
-    const batch = database.batch();
-    for (const name of collectable) batch.del(latestKey(Buffer.from(name, "latin1")));
-    collectable.clear();
-    await queue.writeAside(batch, true);
-  }
-
-  /**
-   * Writes the batch durably. Otherwise a crash could lose this batch but keep a later one, which would break the order
-   * that `DeadChanges.removals` requires.
-   */
-  async #remove(batch: DatabaseBatch): Promise<void> {
-    await writeIsolated(this.#source, batch);
-  }
-
   /** Adds to `collectable` the keys whose tombstone is still their latest version. */
   async #addCollectable(tombstones: ReadonlyMap<string, number>): Promise<void> {
     const { database, latest, collectable } = this.#source;
@@ -331,5 +321,28 @@ export class Collector {
       const storedVersion = record === undefined ? null : decodeRecord(name, record, database.location);
       if (storedVersion?.modRevision !== tombstones.get(name)) collectable.delete(name);
     }
+  }
+
+  /**
+   * Durably removes the tombstones of the keys in `collectable` from the tables of latest versions. The collector finds
+   * a tombstone only by scanning the matching deletion in the history, so the tombstone must be removed first.
+   *
+   * This cannot erase a concurrent put of the same key. A put before this call has taken the key out of `collectable`,
+   * and a put after this call is queued behind the batch.
+   */
+  async #removeCollectable(): Promise<void> {
+    const { database, queue, collectable } = this.#source;
+    const batch = database.batch();
+    for (const name of collectable) batch.del(latestKey(Buffer.from(name, "latin1")));
+    collectable.clear();
+    await queue.writeAside(batch, true);
+  }
+
+  /**
+   * Writes the batch durably. Otherwise a crash could lose this batch but keep a later one, which would break the order
+   * that `DeadChanges.removals` requires.
+   */
+  async #remove(batch: DatabaseBatch): Promise<void> {
+    await writeIsolated(this.#source, batch);
   }
 }

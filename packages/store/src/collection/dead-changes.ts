@@ -99,34 +99,34 @@ export class DeadChanges {
    */
   async *removals(notes: readonly Buffer[]): AsyncGenerator<DatabaseBatch, void, void> {
     yield* this.#removalsBefore.takeAll();
-    const { database, first: windowFirst, pace, removalsMax } = this.#options;
+    const { database, pace, removalsMax } = this.#options;
     const removals = new Removals(database, removalsMax);
-    const unpackedKeys = this.#unpackedInOrder();
-    let at = 0;
+    const unpacked = new KeyQueue(this.#unpackedKeys);
     try {
-      let hasMore = true;
-      // The loop merges two lists by revision: the packs, each named by its first revision, and the unpacked changes.
-      for (let from = firstOfPack(windowFirst); hasMore;) {
-        const packs = this.#packsWithDead(from, PACKS_PER_READ);
-        hasMore = packs.length === PACKS_PER_READ;
-        from = (packs.at(-1) ?? 0) + PACK_REVISIONS;
+      // A pack is named by its `first` revision. The unpacked changes are interleaved with the packs, in order.
+      for (const packs of this.#groupsOfPacksWithDead()) {
         const partlyDeadKeys = packs.filter((first) => !this.#isAllDead(first)).map(packKey);
         const partlyDeadPacks = partlyDeadKeys.length === 0 ? [] : await database.getMany(partlyDeadKeys);
-        let packsUsed = 0;
-        // The sentinel `Infinity` flushes the unpacked changes that follow the last pack.
-        for (const first of hasMore ? packs : [...packs, Infinity]) {
-          for (; at < unpackedKeys.length && revisionOfChange(unpackedKeys[at] as Buffer) < first; at += 1) {
-            removals.put(unpackedKeys[at] as Buffer, MARK);
+        for (const first of packs) {
+          while (unpacked.hasKeyBefore(first)) {
+            removals.put(unpacked.take(), MARK);
             pace.passed(1);
             if (pace.isDue && (yield* this.#pause(removals))) return;
           }
-          if (first === Infinity) break;
           pace.passed(PACK_REVISIONS);
           if (this.#isAllDead(first)) removals.del(packKey(first));
-          else this.#removeFrom(packKey(first), partlyDeadPacks[packsUsed++], removals);
+          else this.#removeFrom(packKey(first), partlyDeadPacks.shift(), removals);
         }
-        if (yield* this.#pause(removals)) return;
+        if (packs.length === PACKS_PER_READ && (yield* this.#pause(removals))) return;
       }
+
+      while (!unpacked.isEmpty) {
+        removals.put(unpacked.take(), MARK);
+        pace.passed(1);
+        if (pace.isDue && (yield* this.#pause(removals))) return;
+      }
+      if (yield* this.#pause(removals)) return;
+
       for (const note of notes) {
         removals.del(note);
         pace.passed(1);
@@ -142,12 +142,6 @@ export class DeadChanges {
     await this.#removalsBefore.close();
   }
 
-  #unpackedInOrder(): Buffer[] {
-    // Only the revisions are sorted, because sorting the keys would block the event loop for about 100 ms.
-    const revisions = Float64Array.from(this.#unpackedKeys.keys()).sort();
-    return Array.from(revisions, (revision) => this.#unpackedKeys.get(revision) ?? []).flat();
-  }
-
   /** Yields the full batches and pauses if necessary. Returns true if the window must stop. */
   async *#pause(removals: Removals): AsyncGenerator<DatabaseBatch, boolean, void> {
     yield* removals.takeFull();
@@ -155,13 +149,15 @@ export class DeadChanges {
     return this.#options.isStopped();
   }
 
-  /** Finds up to `count` packs with obsolete changes, starting at `from`. Returns the first revision of each. */
-  #packsWithDead(from: number, count: number): number[] {
-    const { last } = this.#options;
+  /** Yields the first revisions of the packs that have obsolete changes, PACKS_PER_READ at a time. */
+  *#groupsOfPacksWithDead(): Generator<number[], void, void> {
+    const { first: windowFirst, last } = this.#options;
     const packs: number[] = [];
-    for (let first = from; first <= last && packs.length < count; first += PACK_REVISIONS)
+    for (let first = firstOfPack(windowFirst); first <= last; first += PACK_REVISIONS) {
       if (this.#deadRevisions.ofPack(first) !== 0) packs.push(first);
-    return packs;
+      if (packs.length === PACKS_PER_READ) yield packs.splice(0);
+    }
+    yield packs;
   }
 
   #isAllDead(first: number): boolean {
@@ -185,6 +181,30 @@ export class DeadChanges {
     if (liveChanges.length === 0) removals.del(key);
     else if (liveChanges.length <= deadKeys.length) removals.put(key, Buffer.concat(liveChanges));
     else for (const deadKey of deadKeys) removals.put(deadKey, MARK);
+  }
+}
+
+/** Hands out the record keys of changes in revision order. */
+class KeyQueue {
+  readonly #keys: readonly Buffer[];
+  #next = 0;
+
+  constructor(keysByRevision: ReadonlyMap<number, Buffer[]>) {
+    // Only the revisions are sorted, because sorting the keys would block the event loop for about 100 ms.
+    const revisions = Float64Array.from(keysByRevision.keys()).sort();
+    this.#keys = Array.from(revisions, (revision) => keysByRevision.get(revision) ?? []).flat();
+  }
+
+  get isEmpty(): boolean {
+    return this.#next === this.#keys.length;
+  }
+
+  hasKeyBefore(revision: number): boolean {
+    return !this.isEmpty && revisionOfChange(this.#keys[this.#next] as Buffer) < revision;
+  }
+
+  take(): Buffer {
+    return this.#keys[this.#next++] as Buffer;
   }
 }
 

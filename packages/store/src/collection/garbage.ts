@@ -94,11 +94,7 @@ export class Garbage {
   passed(revision: number, bytes: number, change?: Keyed): void {
     this.#isNothingDue = false;
     let block = this.#blocks.at(-1);
-    // A new block starts only between revisions, when the last block is full or has not been sampled.
-    if (
-      block === undefined ||
-      (revision > this.#lastRevision && (block.bytes >= this.#blockBytes || block.probes !== "set"))
-    ) {
+    if (block === undefined || this.#endsBefore(block, revision)) {
       block = { from: revision, records: 0, bytes: 0, dead: 0, probes: "set" };
       this.#blocks.push(block);
     }
@@ -108,6 +104,12 @@ export class Garbage {
     if (revision === this.#lastRevision) return;
     this.#lastRevision = revision;
     this.#revisions += 1;
+  }
+
+  /** The last block ends only between revisions, when it is full or has not been sampled. */
+  #endsBefore(lastBlock: Block, revision: number): boolean {
+    if (revision <= this.#lastRevision) return false;
+    return lastBlock.bytes >= this.#blockBytes || lastBlock.probes !== "set";
   }
 
   get recordsPerRevision(): number {
@@ -143,22 +145,32 @@ export class Garbage {
   /** Returns the next range worth merging and counts that range as merged. Returns null if there is none. */
   takeDue(): MergeRange | null {
     if (this.#isNothingDue) return null;
-    const blocks = this.#blocks;
     // The last block is still being filled, unless it is overfull. It then counts, as no further block may ever come.
-    const fullBlocks = blocks.length - ((blocks.at(-1)?.bytes ?? 0) > this.#blockBytes ? 0 : 1);
-    // Find consecutive blocks that are each at least half dead, and together have half a block of dead bytes.
+    const isLastFull = (this.#blocks.at(-1)?.bytes ?? 0) > this.#blockBytes;
+    const fullBlocks = isLastFull ? this.#blocks.length : this.#blocks.length - 1;
     for (let begin = 0; begin < fullBlocks; begin++) {
-      let [end, bytes, dead] = [begin, 0, 0];
-      for (; end < fullBlocks && bytes < BLOCKS_PER_MERGE * this.#blockBytes; end++) {
-        const block = blocks[end] as Block;
-        if (2 * block.dead < block.bytes) break;
-        bytes += block.bytes;
-        dead += block.dead;
-      }
-      if (2 * dead >= this.#blockBytes) return this.#take(begin, end);
+      const end = this.#endOfDueMerge(begin, fullBlocks);
+      if (end !== null) return this.#take(begin, end);
     }
     this.#isNothingDue = true;
     return null;
+  }
+
+  /**
+   * A merge is due for consecutive blocks that are each at least half dead, and together have half a block of dead
+   * bytes. Returns the end of such blocks that start at `begin`, or null.
+   */
+  #endOfDueMerge(begin: number, endMax: number): number | null {
+    let end = begin;
+    let bytes = 0;
+    let dead = 0;
+    for (; end < endMax && bytes < BLOCKS_PER_MERGE * this.#blockBytes; end++) {
+      const block = this.#blocks[end] as Block;
+      if (2 * block.dead < block.bytes) break;
+      bytes += block.bytes;
+      dead += block.dead;
+    }
+    return 2 * dead >= this.#blockBytes ? end : null;
   }
 
   #rangeOf(begin: number, end: number): MergeRange {
@@ -180,6 +192,7 @@ export class Garbage {
       block.bytes -= block.dead;
       block.dead = 0;
     }
+    // The shrunken blocks are appended again, which joins the small ones.
     const laterBlocks = this.#blocks.splice(end);
     for (const block of this.#blocks.splice(begin)) this.#append(block);
     for (const block of laterBlocks) this.#blocks.push(block);

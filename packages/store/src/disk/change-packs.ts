@@ -1,3 +1,9 @@
+// LevelDB stores most changes in packs. A pack is one record with the changes of eight revisions. The other records in
+// the key range of the changes are:
+// - single changes, which are not packed;
+// - removal marks, which hide a collected change without rewriting its pack (`isMark`);
+// - notes, which summarize packs for the collector and contain no change (`isNote`).
+// This file reads single changes and ranges out of that mixture, and rewrites packs without their removed changes.
 import { ChangeRef, LENGTHS_BYTES, PACKED, PACK_REVISIONS } from "../record/change-ref.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase, Records } from "./database.js";
 import { StoreCorruptError, invariant } from "../bytes/errors.js";
@@ -22,13 +28,20 @@ const NO_KEY = Buffer.alloc(0);
 
 type Entry = [key: Buffer, record: Buffer];
 
-/** Returns the key of the pack for `revision`. A pack is one LevelDB record with the changes of eight revisions. */
 export function packKey(revision: number): Buffer {
   return changeKey(firstOfPack(revision), NO_KEY);
 }
 
 export function firstOfPack(revision: number): number {
   return revision - (revision % PACK_REVISIONS);
+}
+
+export function isPack(key: Buffer, record: Buffer): boolean {
+  return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === PACKED;
+}
+
+function isRemovalMark([key, record]: Entry): boolean {
+  return key[0] === CHANGE && isMark(record);
 }
 
 /**
@@ -47,23 +60,19 @@ export function barrierKey(revision: number): Buffer {
 }
 
 /**
- * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. The garbage collector
- * may remove a packed change by writing a separate record, a removal mark, and leaving the pack as it is. This function
- * ignores such marks, so it may return a change that was already collected.
+ * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. A removal mark does not
+ * hide a packed change here, so the result may be a change that was already collected.
  */
 export function getChange(records: Pick<Records, "getSync" | "location">, key: Buffer): Buffer | undefined {
   const keyOfPack = packKey(revisionOfChange(key));
   const pack = records.getSync(keyOfPack);
-  const packed =
-    pack !== undefined && isPack(keyOfPack, pack) ? findPacked(pack, key, records.location) : undefined;
-  if (packed !== undefined) return packed;
-  const separateRecord = records.getSync(key);
-  return separateRecord === undefined ||
-    isMark(separateRecord) ||
-    isPack(key, separateRecord) ||
-    isNote(key, separateRecord)
-    ? undefined
-    : separateRecord;
+  if (pack !== undefined && isPack(keyOfPack, pack)) {
+    const packed = findPacked(pack, key, records.location);
+    if (packed !== undefined) return packed;
+  }
+  const record = records.getSync(key);
+  if (record === undefined || isMark(record) || isPack(key, record) || isNote(key, record)) return undefined;
+  return record;
 }
 
 /** Finds the change with `key` in a pack, which has at most one change per revision. */
@@ -94,18 +103,23 @@ export function readPacked(pack: Buffer, at: number, ref: ChangeRef, location: s
  * splits a pack, so it may return a few more records than requested.
  */
 export function unpacked(level: LevelDatabase, options: IteratorOptions): DatabaseIterator {
-  const { gte, lt } = options;
-  if (lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
+  if (options.lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
   invariant(!options.reverse, "changes are read in ascending order");
-  const startsAtChange = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
-  // The read normally starts at the key of the pack that may contain `gte`. If no such pack exists, it starts at `gte`
-  // itself, so that a caller who resumes inside a large revision does not read that revision from its start again.
-  const hasPack = (key: Buffer): boolean => isPack(key, level.getSync(key) ?? NO_KEY);
-  const startsOutsidePack =
-    startsAtChange && gte.length > CHANGE_PREFIX_BYTES && !hasPack(packKey(revisionOfChange(gte)));
-  const range =
-    startsAtChange && !startsOutsidePack ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
-  return expanded(level.iterator(range), level.location, options);
+  const stored = level.iterator({ ...options, gte: startOfRead(level, options.gte) });
+  return expanded(stored, level.location, options);
+}
+
+/**
+ * A read normally starts at the key of the pack that may contain `gte`. If no such pack exists, it starts at `gte`
+ * itself, so that a caller who resumes inside a large revision does not read that revision from its start again.
+ */
+function startOfRead(level: LevelDatabase, gte: Buffer): Buffer {
+  const isChangeKey = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
+  if (!isChangeKey) return gte;
+  const keyOfPack = packKey(revisionOfChange(gte));
+  const isStartOfRevision = gte.length === CHANGE_PREFIX_BYTES;
+  if (isStartOfRevision) return keyOfPack;
+  return isPack(keyOfPack, level.getSync(keyOfPack) ?? NO_KEY) ? keyOfPack : gte;
 }
 
 /** Like `unpacked`, for an iterator that is already open and does not begin inside a pack. */
@@ -118,11 +132,10 @@ export function expanded(
   return {
     nextv: async (count) => {
       const entries: Entry[] = [];
-      // Return what is already loaded rather than read more, so that a large `count` cannot exhaust memory.
-      while (
-        entries.length < count &&
-        (blocks.isLoaded || (entries.length === 0 && (await blocks.load(count))))
-      ) {
+      while (entries.length < count) {
+        // Return what is already loaded rather than read more, so that a large `count` cannot exhaust memory.
+        if (!blocks.isLoaded && entries.length > 0) break;
+        if (!blocks.isLoaded && !(await blocks.load(count))) break;
         for (const entry of blocks.take()) {
           const [key] = entry;
           if (!isBefore(key, gte) && isBefore(key, lt)) entries.push(entry);
@@ -138,7 +151,7 @@ function isBefore(key: Buffer, other: Buffer): boolean {
   return compareKeys(key, 0, key.length, other, 0, other.length) < 0;
 }
 
-/** Calls `act` for each change in a raw LevelDB record. Removal marks and notes contain no changes. */
+/** Calls `act` for each change in a raw LevelDB record. */
 export function eachChange(
   key: Buffer,
   record: Buffer,
@@ -173,26 +186,18 @@ export async function* repacked(
   let bytes = 0;
   try {
     while (blocks.isLoaded || (await blocks.load(PACKS_PER_TURN))) {
-      for (let i = 0; i < PACKS_PER_TURN && blocks.isLoaded; i++, blocks.pass()) {
-        const { pack, records } = blocks;
-        const removals = records.filter((entry) => !isLive(entry));
-        if (removals.length === 0) continue;
-        batch ??= newBatch();
-        for (const [key] of removals) {
-          batch.del(key);
-          bytes += key.length;
+      for (let i = 0; i < PACKS_PER_TURN && blocks.isLoaded; i++) {
+        const removals = blocks.records.filter(isRemovalMark);
+        if (removals.length > 0) {
+          batch ??= newBatch();
+          bytes += rewriteBlock(batch, blocks.pack, removals, level.location);
         }
-        if (pack === null) continue;
-        const remainingPack = Buffer.concat(
-          unpack(pack[1], level.location, removals).map(([, , whole]) => whole),
-        );
-        if (remainingPack.length === 0) batch.del(pack[0]);
-        else batch.put(pack[0], remainingPack);
-        bytes += remainingPack.length;
+        blocks.advance();
       }
       if (batch === null || bytes < BATCH_BYTES) continue;
       const full: DatabaseBatch = batch;
-      [batch, bytes] = [null, 0];
+      batch = null;
+      bytes = 0;
       yield full;
     }
     if (batch !== null) yield batch;
@@ -203,30 +208,45 @@ export async function* repacked(
   }
 }
 
-export function isPack(key: Buffer, record: Buffer): boolean {
-  return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === PACKED;
+/** Adds to `batch` the deletion of a block's removal marks, and what remains of its pack. Returns the bytes added. */
+function rewriteBlock(
+  batch: DatabaseBatch,
+  pack: Entry | null,
+  removals: readonly Entry[],
+  location: string,
+): number {
+  let bytes = 0;
+  for (const [key] of removals) {
+    batch.del(key);
+    bytes += key.length;
+  }
+  if (pack === null) return bytes;
+  const [keyOfPack, packedChanges] = pack;
+  const remainingPack = Buffer.concat(unpack(packedChanges, location, removals).map(({ packed }) => packed));
+  if (remainingPack.length === 0) batch.del(keyOfPack);
+  else batch.put(keyOfPack, remainingPack);
+  return bytes + remainingPack.length;
 }
 
-/** Returns the changes of a pack, except those in `removals`. `whole` is the change in its packed form. */
-function unpack(
-  pack: Buffer,
-  location: string,
-  removals: readonly Entry[] = [],
-): [key: Buffer, record: Buffer, whole: Buffer][] {
-  const entries: [Buffer, Buffer, Buffer][] = [];
+interface UnpackedChange {
+  readonly key: Buffer;
+  readonly record: Buffer;
+  /** The whole change as it lies in the pack. */
+  readonly packed: Buffer;
+}
+
+/** Returns the changes of a pack, except those in `removals`. */
+function unpack(pack: Buffer, location: string, removals: readonly Entry[]): UnpackedChange[] {
+  const changes: UnpackedChange[] = [];
   const ref = new ChangeRef();
   for (let at = 0; at < pack.length; at = ref.to) {
     readPacked(pack, at, ref, location);
     const { recordKeyFrom, headerFrom, to } = ref;
     const key = pack.subarray(recordKeyFrom, headerFrom);
     if (removals.some(([removed]) => removed.equals(key))) continue;
-    entries.push([key, pack.subarray(headerFrom, to), pack.subarray(at, to)]);
+    changes.push({ key, record: pack.subarray(headerFrom, to), packed: pack.subarray(at, to) });
   }
-  return entries;
-}
-
-function isLive([key, record]: Entry): boolean {
-  return key[0] !== CHANGE || !isMark(record);
+  return changes;
 }
 
 /**
@@ -237,6 +257,7 @@ class Blocks {
   readonly #iterator: DatabaseIterator;
   readonly #location: string;
   #loadedEntries: Entry[] = [];
+  /** The current block is #loadedEntries[#blockStart, #blockEnd). It is empty until it is fully loaded. */
   #blockStart = 0;
   #blockEnd = 0;
   #hasEnded = false;
@@ -258,7 +279,7 @@ class Blocks {
       this.#loadedEntries = this.#loadedEntries.slice(this.#blockStart);
       for (const entry of more) if (!isNote(entry[0], entry[1])) this.#loadedEntries.push(entry);
       this.#blockStart = 0;
-      this.#findEnd();
+      this.#blockEnd = this.#findEnd();
     }
     return this.isLoaded;
   }
@@ -269,43 +290,39 @@ class Blocks {
     return first !== undefined && isPack(first[0], first[1]) ? first : null;
   }
 
+  /** The records of the current block other than its pack. */
   get records(): readonly Entry[] {
-    return this.#loadedEntries.slice(
-      this.pack === null ? this.#blockStart : this.#blockStart + 1,
-      this.#blockEnd,
-    );
+    const from = this.pack === null ? this.#blockStart : this.#blockStart + 1;
+    return this.#loadedEntries.slice(from, this.#blockEnd);
   }
 
-  pass(): void {
+  advance(): void {
     this.#blockStart = this.#blockEnd;
-    this.#findEnd();
+    this.#blockEnd = this.#findEnd();
   }
 
   /** Returns the live records of the current block in key order, and advances to the next block. */
   take(): readonly Entry[] {
     const { pack, records } = this;
-    this.pass();
-    if (pack === null) return records.every(isLive) ? records : [];
-    const live = records.filter(isLive);
-    const changes = unpack(pack[1], this.#location, records).map(([key, record]): Entry => [key, record]);
+    this.advance();
+    if (pack === null) return records.some(isRemovalMark) ? [] : records;
+    const live = records.filter((entry) => !isRemovalMark(entry));
+    const changes = unpack(pack[1], this.#location, records).map(({ key, record }): Entry => [key, record]);
     // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
     return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));
   }
 
-  /** Sets `#blockEnd` to the end of the current block, or to `#blockStart` if the block is not fully loaded yet. */
-  #findEnd(): void {
+  #findEnd(): number {
     const { pack } = this;
-    let end = this.#blockStart;
-    if (pack === null) end = Math.min(this.#blockStart + 1, this.#loadedEntries.length);
-    else {
-      const nextPackRevision = revisionOfChange(pack[0]) + PACK_REVISIONS;
-      const isInBlock = ([key]: Entry): boolean =>
-        key[0] === CHANGE && revisionOfChange(key) < nextPackRevision;
-      for (end += 1; end < this.#loadedEntries.length && isInBlock(this.#loadedEntries[end] as Entry);)
-        end += 1;
-      if (end === this.#loadedEntries.length && !this.#hasEnded) end = this.#blockStart;
+    const loaded = this.#loadedEntries;
+    if (pack === null) return Math.min(this.#blockStart + 1, loaded.length);
+    const nextPackRevision = revisionOfChange(pack[0]) + PACK_REVISIONS;
+    for (let end = this.#blockStart + 1; end < loaded.length; end++) {
+      const [key] = loaded[end] as Entry;
+      if (key[0] !== CHANGE || revisionOfChange(key) >= nextPackRevision) return end;
     }
-    this.#blockEnd = end;
+    // The next read may bring more records of this block.
+    return this.#hasEnded ? loaded.length : this.#blockStart;
   }
 
   async close(): Promise<void> {

@@ -70,21 +70,18 @@ export class LevelUpkeep {
     await nodeFileSystem.remove(join(this.#level.location, "LOG.old"));
     await this.#tables.follow();
     const runs = this.#tables.runs();
-    const tables = runs.flat();
+    this.#planMerges(runs);
+    const freshBytes = freshManifestBytes(runs);
+    const areLogsSmall = (await this.#logsBytes()) <= LOGS_BYTES_MAX + LOGS_RATIO_MAX * freshBytes;
+    if (areLogsSmall) return;
+    if (await hasRoomFor(freshBytes)) await this.#level.reopen(this.#readerOfFiles());
+  }
+
+  #planMerges(runs: Runs): void {
     this.#merges = planTableMerges(runs);
     // Inspect again sooner if merges are planned, because they leave small tables and log lines of their own.
-    this.#inspectAtFlushes =
-      this.#level.flushes + TABLES_MIN + (this.#merges.length > 0 ? 0 : tables.length / TABLES_PER_FLUSH);
-    const freshManifestBytes = tables.reduce(
-      (sum, { largest, smallest }) => sum + smallest.length + largest.length + LISTED_BYTES,
-      0,
-    );
-    if (
-      (await this.#logsBytes()) <= LOGS_BYTES_MAX + LOGS_RATIO_MAX * freshManifestBytes ||
-      !(await hasRoomFor(freshManifestBytes))
-    )
-      return;
-    await this.#level.reopen(this.#readerOfFiles());
+    const extraFlushes = this.#merges.length > 0 ? 0 : runs.flat().length / TABLES_PER_FLUSH;
+    this.#inspectAtFlushes = this.#level.flushes + TABLES_MIN + extraFlushes;
   }
 
   /**
@@ -92,7 +89,8 @@ export class LevelUpkeep {
    * so this method writes one, with the deletions of two keys that do not exist.
    */
   async rewrite({ largest, smallest }: KeySpan): Promise<void> {
-    const [start, end] = [unusedKeyNear(smallest, 0x00), unusedKeyNear(largest, 0xff)];
+    const start = unusedKeyNear(smallest, 0x00);
+    const end = unusedKeyNear(largest, 0xff);
     // An older iterator keeps LevelDB from dropping the two deletions before they have reached the deepest level.
     const olderIterator = this.#level.iterator({
       gte: EMPTY_RANGE.start,
@@ -126,19 +124,29 @@ export class LevelUpkeep {
     return (key) => {
       for (let listings = 1; ; listings++) {
         try {
-          if (runs === null) this.#tables.followSync();
-          return reads.get((runs ??= this.#tables.runs()), key);
+          if (runs === null) {
+            this.#tables.followSync();
+            runs = this.#tables.runs();
+          }
+          return reads.get(runs, key);
         } catch (cause) {
           // A compaction or the opening may have replaced the file.
           runs = null;
           const isGone = isError(cause) && "code" in cause && cause.code === "ENOENT";
           if (isGone && listings < LISTINGS_MAX) continue;
-          if (!isGone && !(cause instanceof RangeError)) throw cause;
+          const isDamage = isGone || cause instanceof RangeError;
+          if (!isDamage) throw cause;
           throw new StoreCorruptError(location, "tables that can be read", messageOf(cause), { cause });
         }
       }
     };
   }
+}
+
+function freshManifestBytes(runs: Runs): number {
+  let bytes = 0;
+  for (const { smallest, largest } of runs.flat()) bytes += smallest.length + largest.length + LISTED_BYTES;
+  return bytes;
 }
 
 /** Returns a dummy key next to `key`. Its suffix is random, because a user could write any predictable key (S7). */

@@ -26,25 +26,32 @@ class PendingBatch {
   sync = false;
   /** True if the batch must end up in its own LevelDB table. See `writeIsolated`. */
   isIsolated = false;
-  /** Settles when the batch is written. It is created on demand. */
-  done: Promise<void> | null = null;
+  #done: Promise<void> | null = null;
+  /** Settles the promise of `whenDone`, if a caller has asked for one. */
   settle: ((error: Error | null) => void) | null = null;
 
   constructor(batch: DatabaseBatch) {
     this.batch = batch;
   }
 
+  get isAwaited(): boolean {
+    return this.#done !== null;
+  }
+
   whenDone(): Promise<void> {
-    this.done ??= new Promise((resolve, reject) => {
+    this.#done ??= new Promise((resolve, reject) => {
       this.settle = (error) => (error === null ? resolve() : reject(error));
     });
-    return this.done;
+    return this.#done;
   }
 }
 
 /**
  * Serializes all writes to LevelDB, one batch at a time (S5). Changes that arrive during a write go into the next
  * batch. Readers need not wait for the queue, because the memtables hold every change that LevelDB lacks.
+ *
+ * A log entry calls `open`, then `change`, `attach` and `delete`, and then `handOver`. Its records go into `#filling`.
+ * That batch becomes `#writing` when it is due, no entry is open, and the batches in `#aside` have been written.
  */
 export class WriteQueue {
   readonly #database: Database;
@@ -237,9 +244,8 @@ export class WriteQueue {
     }
     const pending = this.#filling;
     if (pending === null || this.#entryOpen) return;
-    // `done` exists only if a caller is waiting for the batch.
-    const due = pending.done !== null || pending.bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
-    if (due) this.#writeNext();
+    const isFull = pending.bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
+    if (pending.isAwaited || isFull) this.#writeNext();
     else this.#timer ??= setTimeout(() => this.#delayPassed(), WRITE_DELAY_MS);
   }
 
@@ -256,18 +262,21 @@ export class WriteQueue {
   #writeNext(): void {
     this.#stopTimer();
     if (this.#failure !== null) return;
-    let pending = this.#aside.shift() ?? null;
-    if (pending === null && !this.#entryOpen) {
-      pending = this.#filling;
-      this.#filling = null;
-      if (pending !== null) this.#changes.end(pending.batch);
-    }
+    const pending = this.#aside.shift() ?? this.#takeFilling();
     if (pending === null) return;
     this.#writing = pending;
     this.#write(pending).then(
       () => this.#written(pending),
       (error: unknown) => this.onFailure(asError(error)),
     );
+  }
+
+  #takeFilling(): PendingBatch | null {
+    const pending = this.#filling;
+    if (pending === null || this.#entryOpen) return null;
+    this.#filling = null;
+    this.#changes.end(pending.batch);
+    return pending;
   }
 
   async #write({ batch, isIsolated, sync }: PendingBatch): Promise<void> {

@@ -7,12 +7,17 @@ import { VarintReader } from "../bytes/varint.js";
  */
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
-const [FULL, LAST] = [1, 4];
+const FULL = 1;
+const LAST = 4;
 const CASTAGNOLI = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;
 
 /** The tags of the fields in a record of LevelDB's manifest (db/version_edit.cc). */
-const [COMPARATOR, LAST_SEQUENCE, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 4, 5, 6, 7];
+const COMPARATOR = 1;
+const LAST_SEQUENCE = 4;
+const COMPACT_POINTER = 5;
+const DELETED_FILE = 6;
+const NEW_FILE = 7;
 
 /** Four CRC lookup tables of 256 entries each, for processing four bytes per step. */
 const CRC_TABLES = new Int32Array(1024);
@@ -29,7 +34,8 @@ for (let i = 256; i < CRC_TABLES.length; i++) {
 /** Returns the checksum that LevelDB stores for these bytes: CRC-32C, rotated and offset (util/crc32c.h). */
 export function levelChecksum(bytes: Buffer): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let [crc, at] = [-1, 0];
+  let crc = -1;
+  let at = 0;
   for (; at + 4 <= bytes.length; at += 4) {
     crc ^= view.getInt32(at, true);
     crc =
@@ -102,31 +108,55 @@ export class LevelManifest {
 
   #apply(edit: Buffer): void {
     const reader = new VarintReader();
-    const string = (): Buffer => {
-      const length = reader.next();
-      return edit.subarray(reader.at, (reader.at += length));
-    };
-    // A key gets memory of its own, since a view would keep a whole pool of buffers alive.
-    const readKey = (): Buffer => Buffer.from(new Uint8Array(string().subarray(0, -KEY_SUFFIX_BYTES)).buffer);
-    for (reader.open(edit, 0); reader.at < edit.length;) {
-      const tag = reader.next();
-      // Every field but the comparator's name begins with a number.
-      const firstNumber = tag === COMPARATOR ? 0 : reader.next();
-      if (tag === LAST_SEQUENCE) this.lastSequence = firstNumber;
-      if (tag === COMPARATOR || tag === COMPACT_POINTER) string();
-      if (tag === DELETED_FILE) this.tables.delete(reader.next());
-      if (tag !== NEW_FILE) continue;
-      const number = reader.next();
-      const [bytes, smallest] = [reader.next(), readKey()];
-      const firstSequence = sequenceAt(edit, reader.at - KEY_SUFFIX_BYTES);
-      this.tables.set(number, {
-        number,
-        level: firstNumber,
-        bytes,
-        smallest,
-        largest: readKey(),
-        firstSequence,
-      });
+    reader.open(edit, 0);
+    while (reader.at < edit.length) {
+      switch (reader.next()) {
+        case COMPARATOR:
+          readString(reader);
+          break;
+        case LAST_SEQUENCE:
+          this.lastSequence = reader.next();
+          break;
+        case COMPACT_POINTER:
+          reader.next(); // The level.
+          readString(reader);
+          break;
+        case DELETED_FILE:
+          reader.next(); // The level.
+          this.tables.delete(reader.next());
+          break;
+        case NEW_FILE: {
+          const table = readTable(reader);
+          this.tables.set(table.number, table);
+          break;
+        }
+        default:
+          // Every other field is one number.
+          reader.next();
+      }
     }
   }
+}
+
+function readTable(reader: VarintReader): LevelTable {
+  const level = reader.next();
+  const number = reader.next();
+  const bytes = reader.next();
+  const smallest = readKey(reader);
+  const firstSequence = sequenceAt(reader.bytes, reader.at - KEY_SUFFIX_BYTES);
+  const largest = readKey(reader);
+  return { number, level, bytes, smallest, largest, firstSequence };
+}
+
+/** A key gets memory of its own, since a view would keep a whole pool of buffers alive. */
+function readKey(reader: VarintReader): Buffer {
+  const key = readString(reader).subarray(0, -KEY_SUFFIX_BYTES);
+  return Buffer.from(new Uint8Array(key).buffer);
+}
+
+function readString(reader: VarintReader): Buffer {
+  const length = reader.next();
+  const from = reader.at;
+  reader.at += length;
+  return reader.bytes.subarray(from, reader.at);
 }
