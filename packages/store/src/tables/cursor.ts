@@ -7,6 +7,8 @@ import type { Table } from "./table.js";
 const READ_BYTES_MAX = 64 * 1024;
 /** A long scan reads a range of up to this size in one call, because each call costs as much as 200 entries. */
 const WHOLE_BYTES_MAX = 512 * 1024;
+/** A read takes at least one block, however small its limit is. */
+const ONE_BLOCK = 1;
 
 /** The keys in [from, to), in ascending or descending order. */
 export interface Span {
@@ -111,28 +113,34 @@ export class TableCursor extends EntryCursor {
   /** The blocks in [#blockFrom, #blockTo) have not been read yet. */
   #blockFrom: number;
   #blockTo: number;
-  /** The size limit of the next read. A read takes at least one block, so 1 means a single block. */
+  /** The size limit of the next read. */
   #nextReadBytes: number;
 
   constructor(table: Table, span: Span, options: { readonly rank: number; readonly isLong: boolean }) {
     super(span, options.rank);
     this.#table = table;
-    this.#nextReadBytes = options.isLong ? READ_BYTES_MAX : 1;
     this.#blockFrom = Math.max(0, table.blockOf(span.from));
     this.#blockTo = table.blockOf(span.to) + 1;
-    const bytes = table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
-    if (options.isLong && bytes <= WHOLE_BYTES_MAX) this.#nextReadBytes = WHOLE_BYTES_MAX;
+    if (!options.isLong) this.#nextReadBytes = ONE_BLOCK;
+    else if (this.#unreadBytes <= WHOLE_BYTES_MAX) this.#nextReadBytes = WHOLE_BYTES_MAX;
+    else this.#nextReadBytes = READ_BYTES_MAX;
+  }
+
+  get #unreadBytes(): number {
+    return this.#bytesOf(this.#blockFrom, this.#blockTo);
+  }
+
+  #bytesOf(blockFrom: number, blockTo: number): number {
+    return this.#table.blockStart(blockTo) - this.#table.blockStart(blockFrom);
   }
 
   override seek(rest: Span): void {
     super.seek(rest);
-    const table = this.#table;
-    const unreadBytes = (): number => table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
-    const unreadBefore = unreadBytes();
-    if (rest.reverse) this.#blockTo = Math.min(this.#blockTo, table.blockOf(rest.to) + 1);
-    else this.#blockFrom = Math.max(this.#blockFrom, table.blockOf(rest.from));
+    const unreadBefore = this.#unreadBytes;
+    if (rest.reverse) this.#blockTo = Math.min(this.#blockTo, this.#table.blockOf(rest.to) + 1);
+    else this.#blockFrom = Math.max(this.#blockFrom, this.#table.blockOf(rest.from));
     // A long jump is often followed by another, which would waste a large read.
-    if (unreadBefore > unreadBytes()) this.#nextReadBytes = 1;
+    if (unreadBefore > this.#unreadBytes) this.#nextReadBytes = ONE_BLOCK;
   }
 
   override async load(): Promise<void> {
@@ -143,9 +151,10 @@ export class TableCursor extends EntryCursor {
   async #loadBlocks(): Promise<void> {
     const table = this.#table;
     const { from, to, reverse } = this.span;
-    const [first, end] = this.#planRead();
-    if (reverse) this.#blockTo = first;
-    else this.#blockFrom = end;
+    const bytesMax = this.#nextReadBytes;
+    // Each read is four times larger than the last, up to READ_BYTES_MAX.
+    this.#nextReadBytes = Math.min(4 * Math.max(bytesMax, table.blockStart(1)), READ_BYTES_MAX);
+    const [first, end] = reverse ? this.#takeLastBlocks(bytesMax) : this.#takeFirstBlocks(bytesMax);
     const bytes = await table.readBlocks(first, end);
     const starts: number[] = [];
     const start = table.blockStart(first);
@@ -161,20 +170,19 @@ export class TableCursor extends EntryCursor {
     this.take(view, firstEntry, Math.max(firstEntry, lowerBound(view, to)), reverse);
   }
 
-  /** Chooses the blocks [first, end) of the next read. Each read is four times larger, up to READ_BYTES_MAX. */
-  #planRead(): readonly [number, number] {
-    const table = this.#table;
-    const bytesMax = this.#nextReadBytes;
-    this.#nextReadBytes = Math.min(4 * Math.max(bytesMax, table.blockStart(1)), READ_BYTES_MAX);
-    let [first, end] = [this.#blockFrom, this.#blockTo];
-    if (this.span.reverse) {
-      first = end - 1;
-      while (first > this.#blockFrom && table.blockStart(end) - table.blockStart(first - 1) <= bytesMax)
-        first -= 1;
-    } else {
-      end = first + 1;
-      while (end < this.#blockTo && table.blockStart(end + 1) - table.blockStart(first) <= bytesMax) end += 1;
-    }
+  #takeFirstBlocks(bytesMax: number): readonly [first: number, end: number] {
+    const first = this.#blockFrom;
+    let end = first + 1;
+    while (end < this.#blockTo && this.#bytesOf(first, end + 1) <= bytesMax) end += 1;
+    this.#blockFrom = end;
+    return [first, end];
+  }
+
+  #takeLastBlocks(bytesMax: number): readonly [first: number, end: number] {
+    const end = this.#blockTo;
+    let first = end - 1;
+    while (first > this.#blockFrom && this.#bytesOf(first - 1, end) <= bytesMax) first -= 1;
+    this.#blockTo = first;
     return [first, end];
   }
 }

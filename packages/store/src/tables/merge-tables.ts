@@ -1,5 +1,6 @@
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
+import type { EntryCursor } from "./cursor.js";
 import type { EntryOffsets } from "./entries.js";
 import { compareKeys } from "./key-order.js";
 import { performance } from "../bytes/timers.js";
@@ -58,23 +59,35 @@ export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise
   const cursors = tables.map((table, rank) => new TableCursor(table, ALL, { rank, isLong: true }));
   const merged = new MergedCursor(cursors, false);
   const writer = await TableWriter.create(fileSystem, path, entriesMax);
+
   let fillBytesLeft = filling?.bytesMax ?? 0;
+  const write = (entry: EntryCursor): void => {
+    if (filling !== null && fillBytesLeft > 0 && fillIfInRange(filling, entry.bytes, entry.offsets)) {
+      const { bytes, offsets: filled } = filling.filler;
+      writer.add(bytes, 0, filled);
+      const unfilledBytes = entry.offsets.to - entry.from;
+      fillBytesLeft -= filled.to - unfilledBytes;
+      return;
+    }
+    const isDropped = isLast && entry.offsets.isRemoval;
+    if (!isDropped) writer.add(entry.bytes, entry.from, entry.offsets);
+  };
+
   let turnEndMs = performance.now() + TURN_MS;
+  const isTurnOver = (entries: number): boolean => {
+    const checksClock = filling !== null && entries % ENTRIES_PER_CLOCK_CHECK === 0;
+    return (checksClock && performance.now() > turnEndMs) || entries % ENTRIES_PER_TURN === 0;
+  };
+
   try {
     for (let entries = 1; ; entries++) {
       if (!merged.isLoaded) await merged.load();
       const entry = merged.current;
       if (entry === null) return await writer.finish();
-      if (filling !== null && fillBytesLeft > 0 && fillIfInRange(filling, entry.bytes, entry.offsets)) {
-        const { bytes, offsets } = filling.filler;
-        writer.add(bytes, 0, offsets);
-        fillBytesLeft -= offsets.to - (entry.offsets.to - entry.from);
-      } else if (!isLast || !entry.offsets.isRemoval) writer.add(entry.bytes, entry.from, entry.offsets);
+      write(entry);
       merged.advance();
       if (writer.isFull) await writer.writeOut();
-      const isTurnOver =
-        filling !== null && entries % ENTRIES_PER_CLOCK_CHECK === 0 && performance.now() > turnEndMs;
-      if (entries % ENTRIES_PER_TURN !== 0 && !isTurnOver) continue;
+      if (!isTurnOver(entries)) continue;
       if (!(await pause())) return null;
       turnEndMs = performance.now() + TURN_MS;
     }

@@ -42,18 +42,20 @@ export class MergedCursor {
     let cursor = heads[0];
     if (cursor === undefined) return;
     cursor.advance();
-    // Move the cursor to its new position in `heads`, as in an insertion sort: `heads[at - 1]` is the vacant place. If
-    // two cursors are at the same key, the one with the newer entry (the lower rank) takes that place. The other skips
-    // its entry and moves on as `cursor`.
+    // The cursor moves to its new position in `heads`, as in an insertion sort. `heads[at - 1]` is the vacant place.
     let at = 1;
     for (; cursor.isAtEntry && at < heads.length; at += 1) {
       const other = heads[at] as EntryCursor;
       const order = this.#compare(cursor, other);
       if (order < 0) break;
-      const isNewer = order === 0 && cursor.rank < other.rank;
+      if (order > 0) {
+        heads[at - 1] = other;
+        continue;
+      }
+      // Both are at the same key. The newer one takes the place, and the older one skips its entry and moves on.
+      const isNewer = cursor.rank < other.rank;
       heads[at - 1] = isNewer ? cursor : other;
       if (isNewer) cursor = other;
-      if (order !== 0) continue;
       cursor.advance();
       this.shadowed += 1;
     }
@@ -79,21 +81,21 @@ export class MergedCursor {
   #insert(inserted: EntryCursor): void {
     const heads = this.#heads;
     let cursor = inserted;
-    for (let i = 0; cursor.isAtEntry;) {
-      const other = heads[i];
-      const order = other === undefined ? -1 : this.#compare(cursor, other);
-      if (order < 0) {
-        heads.splice(i, 0, cursor);
-        return;
+    let at = 0;
+    for (; cursor.isAtEntry && at < heads.length; at += 1) {
+      const other = heads[at] as EntryCursor;
+      const order = this.#compare(cursor, other);
+      if (order < 0) break;
+      if (order > 0) continue;
+      if (cursor.rank < other.rank) {
+        heads[at] = cursor;
+        cursor = other;
       }
-      if (order === 0 && other !== undefined) {
-        if (cursor.rank < other.rank) {
-          heads[i] = cursor;
-          cursor = other;
-        }
-        cursor.advance();
-      }
-      i += 1;
+      cursor.advance();
+    }
+    if (cursor.isAtEntry) {
+      heads.splice(at, 0, cursor);
+      return;
     }
     if (!cursor.hasEnded) this.#unloaded.push(cursor);
   }

@@ -38,11 +38,14 @@ async function countSurvivors(pruning: Pruning, writer: TableWriter | null): Pro
   const span = { ...ALL, from: await firstKeyOf(table) };
   const newerCursors = newer.map((other, rank) => new TableCursor(other, span, { rank, isLong: true }));
   const merged = new MergedCursor([...newerCursors, tableCursor], false);
-  let [survivors, bytes] = [0, 0];
+  let survivors = 0;
+  let bytes = 0;
   for (let entries = 1; bytes <= bytesMax && !isStopped(); entries++) {
     if (!merged.isLoaded) await merged.load();
     if (!tableCursor.isAtEntry) return survivors;
-    if (merged.current === tableCursor && !(hidesNothing && tableCursor.offsets.isRemoval)) {
+    const isHidden = merged.current !== tableCursor;
+    const isNeedlessRemoval = hidesNothing && tableCursor.offsets.isRemoval;
+    if (!isHidden && !isNeedlessRemoval) {
       writer?.add(tableCursor.bytes, tableCursor.from, tableCursor.offsets);
       survivors += 1;
       bytes += tableCursor.offsets.to - tableCursor.from + FILTER_BYTES;
@@ -90,16 +93,10 @@ export class Pruner {
   async pass(tables: readonly Table[]): Promise<boolean> {
     const { fileSystem, isStopped, location } = this.#host;
     if (this.hidden === 0 || isStopped()) return false;
-    const sum = (field: "bytes" | "entries"): number =>
-      tables.reduce((total, { size }) => total + size[field], 0);
     const freeBytes = await fileSystem.freeBytes(location);
+    if (!this.#isWorthwhile(tables, freeBytes)) return false;
+    // `this.hidden` may grow during the pass, which answers only for this many entries.
     const { hidden } = this;
-    const hasMoreRoom = freeBytes > (1 + WORTHWHILE_PART) * this.#leftover.freeBytes;
-    // The hidden entries are assumed to be of average size.
-    const hiddenBytes =
-      ((hidden - (hasMoreRoom ? 0 : this.#leftover.hidden)) * sum("bytes")) / sum("entries");
-    // No pass is needed if a merge of all tables fits on the disk, or if pruning would free too little.
-    if (2 * sum("bytes") <= freeBytes || !(hiddenBytes > WORTHWHILE_PART * freeBytes)) return false;
     // A pruned table shares no key with newer ones. So a table hides nothing if all older ones could be pruned.
     let hidesNothing = true;
     for (const [at, table] of [...tables.entries()].reverse()) {
@@ -114,26 +111,44 @@ export class Pruner {
     return true;
   }
 
+  #isWorthwhile(tables: readonly Table[], freeBytes: number): boolean {
+    const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);
+    const entries = tables.reduce((sum, { size }) => sum + size.entries, 0);
+    const hasRoomToMergeAll = 2 * bytes <= freeBytes;
+    if (hasRoomToMergeAll) return false;
+    const hasMoreRoom = freeBytes > (1 + WORTHWHILE_PART) * this.#leftover.freeBytes;
+    const prunableEntries = hasMoreRoom ? this.hidden : this.hidden - this.#leftover.hidden;
+    // The hidden entries are assumed to be of average size.
+    const prunableBytes = (prunableEntries * bytes) / entries;
+    return prunableBytes > WORTHWHILE_PART * freeBytes;
+  }
+
   /** Replaces a table by a copy of its survivors (W15). Returns false if there is no room for those. */
   async #prune(pruning: Pruning): Promise<boolean> {
     const { fileSystem, location, replace, takeNumber } = this.#host;
     // A dry run comes first. No copy is written if it would not fit, or would drop nothing.
     const survivors = await countSurvivors(pruning, null);
-    if (survivors === null || survivors === pruning.table.size.entries) return survivors !== null;
+    if (survivors === null) return false;
+    if (survivors === pruning.table.size.entries) return true;
     const number = takeNumber();
     const path = tablePath(location, number);
     let writer: TableWriter | null = null;
     let size: TableSize | null = null;
     try {
       writer = await TableWriter.create(fileSystem, path, Math.max(1, survivors));
-      if ((await countSurvivors(pruning, writer)) !== null) size = await writer.finish();
+      const isCopied = (await countSurvivors(pruning, writer)) !== null;
+      if (isCopied) size = await writer.finish();
     } catch (error) {
       // The collector and checkpoints use the same free space, and nothing refers to the copy yet.
       if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
     } finally {
       await writer?.close();
     }
-    await (size === null ? fileSystem.remove(path) : replace(pruning.table, { number, ...size }));
-    return size !== null;
+    if (size === null) {
+      await fileSystem.remove(path);
+      return false;
+    }
+    await replace(pruning.table, { number, ...size });
+    return true;
   }
 }

@@ -16,6 +16,7 @@ import { Gaps } from "./gaps/gaps.js";
 import { find, findMany } from "./look-up.js";
 import { isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
 import { isMergeOfAllDue, planMerge } from "./merge-plan.js";
+import type { MergePlan } from "./merge-plan.js";
 import { mergeTables } from "./merge-tables.js";
 import { Pruner } from "./prune-table.js";
 import { ScanWaste } from "./scan-waste.js";
@@ -41,6 +42,14 @@ const TABLES_PER_REST_MS = 12;
  */
 const FILLING_SHARE = 1 / 8;
 
+type NumberedTable = TableSize & { readonly number: number };
+
+interface Opened {
+  readonly tables: readonly Table[];
+  readonly next: number;
+  readonly revision: number | null;
+}
+
 /**
  * A log-structured merge tree (O'Neil et al., 1996). Writes are buffered in memory and flushed as immutable sorted
  * tables, and tables of similar size are merged. There is no write-ahead log, so a crash loses unflushed writes.
@@ -48,12 +57,15 @@ const FILLING_SHARE = 1 / 8;
  *
  * LevelDB's leveled compaction is a poor fit for random keys. With 10 million keys, LevelDB rewrites each key about
  * twenty times, which costs 10 µs of CPU per put. This class rewrites each key about three times.
+ *
+ * A write moves from `#writeBuffer` through `#flushing` into `#tables`. In the background, `#merge` shortens that list.
  */
 export class SortedTables implements Records {
   readonly location: string;
   readonly #fileSystem: FileSystem;
   readonly #writeBufferBytes: number;
   readonly #betweenTurns: () => Promise<void>;
+
   #writeBuffer = new EntryList();
   /** The previous write buffer, while it is being flushed. */
   #flushing: EntryList | null = null;
@@ -63,6 +75,7 @@ export class SortedTables implements Records {
   #revision: number | null;
   /** Changes to the table list and the manifest run one at a time, as steps. This promise is the last queued step. */
   #lastStep: Promise<unknown> = Promise.resolve();
+
   #merging: Promise<void> | null = null;
   /** Counts the work that scans would save if all tables were merged. */
   readonly #waste: ScanWaste;
@@ -75,6 +88,7 @@ export class SortedTables implements Records {
    * tree's own tombstone.
    */
   readonly #pruner: Pruner;
+
   #isClosed = false;
   /** Set when a step fails. The state of the disk is then unknown, so all further writes are rejected (S9). */
   #failure: Error | null = null;
@@ -121,6 +135,7 @@ export class SortedTables implements Records {
     await fileSystem.syncDirectory(location);
     const listedTables = manifest?.tables ?? [];
     const livePaths = new Set(listedTables.map(({ number }) => tablePath(location, number)));
+    // A crash can leave tables that the manifest does not list.
     for (const name of await fileSystem.list(location)) {
       const number = Number.parseInt(name, 10);
       if (isTableName(name) && !livePaths.has(tablePath(location, number)))
@@ -180,7 +195,8 @@ export class SortedTables implements Records {
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
     let bytes = 0;
     for (const table of this.#tables) {
-      const [from, to] = [Math.max(0, table.blockOf(start)), table.blockOf(end) + 1];
+      const from = Math.max(0, table.blockOf(start));
+      const to = table.blockOf(end) + 1;
       if (from < to) bytes += table.blockStart(to) - table.blockStart(from);
     }
     return Promise.resolve(bytes);
@@ -221,16 +237,6 @@ export class SortedTables implements Records {
     await this.#waitForMerges();
   }
 
-  /** Waits until there are at most TABLES_MAX tables. It does not wait for all merges, which could take minutes. */
-  async #waitForMerges(): Promise<void> {
-    while (this.#tables.length > TABLES_MAX && this.#merging !== null) await briefPause();
-  }
-
-  #assertWritable(): void {
-    if (this.#isClosed) throw new StoreClosedError();
-    if (this.#failure !== null) throw this.#failure;
-  }
-
   /** Aborts any merge, waits for the current step, and discards unflushed writes. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
@@ -239,6 +245,20 @@ export class SortedTables implements Records {
     await this.#merging;
     await this.#lastStep.catch(() => undefined);
     for (const table of this.#tables) await table.release();
+  }
+
+  get #isStopped(): boolean {
+    return this.#isClosed || this.#failure !== null;
+  }
+
+  /** Waits until there are at most TABLES_MAX tables. It does not wait for all merges, which could take minutes. */
+  async #waitForMerges(): Promise<void> {
+    while (this.#tables.length > TABLES_MAX && this.#merging !== null) await briefPause();
+  }
+
+  #assertWritable(): void {
+    if (this.#isClosed) throw new StoreClosedError();
+    if (this.#failure !== null) throw this.#failure;
   }
 
   async #write(list: EntryList, sync: boolean): Promise<void> {
@@ -296,25 +316,25 @@ export class SortedTables implements Records {
    * tables. A nested call from `#pause` considers only the tables newer than `newerThan`.
    */
   async #merge(newerThan: Table | null): Promise<void> {
+    const isOutermost = newerThan === null;
     for (;;) {
-      const hasPruned =
-        newerThan === null && this.#pruner.hidden > 0 && (await this.#pruner.pass(this.#tables));
-      const tables =
-        newerThan === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(newerThan));
+      // Pruning frees space and shrinks tables, so after it the loop tries again rather than give up.
+      const hasPruned = isOutermost && this.#pruner.hidden > 0 && (await this.#pruner.pass(this.#tables));
+
+      const tables = isOutermost ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(newerThan));
       const sizes = tables.map(({ size }) => size);
-      const isForScans = newerThan === null && this.#waste.isWorthMerging(sizes);
-      const planOfAll =
-        newerThan === null && (isForScans || isMergeOfAllDue(sizes)) ? { from: 0, to: tables.length } : null;
-      // A merge for the sake of scans comes first, then one of tables of similar size, then any other merge of all.
-      const plan = isForScans ? planOfAll : (planMerge(sizes) ?? planOfAll);
+      const isForScans = isOutermost && this.#waste.isWorthMerging(sizes);
+      const plan = isOutermost ? planAmongAllTables(sizes, { isForScans }) : planMerge(sizes);
       if (plan === null && hasPruned) continue;
       if (plan === null || this.#isStopped) return;
+
       const inputs = tables.slice(plan.from, plan.to);
       const isLast = newerThan === null && plan.to === tables.length;
       const fillRequest = isForScans ? this.#waste.take() : null;
       const spareBytes = await this.#spareBytes(inputs);
       if (spareBytes < 0 && hasPruned) continue;
       if (spareBytes < 0) return;
+
       const filling = fillRequest === null ? null : { ...fillRequest, bytesMax: spareBytes * FILLING_SHARE };
       const number = this.#takeNumber();
       const path = tablePath(this.location, number);
@@ -347,11 +367,7 @@ export class SortedTables implements Records {
     return (await this.#fileSystem.freeBytes(this.location)) / 2 - bytes;
   }
 
-  get #isStopped(): boolean {
-    return this.#isClosed || this.#failure !== null;
-  }
-
-  async #replace(inputs: readonly Table[], by: TableSize & { readonly number: number }): Promise<void> {
+  async #replace(inputs: readonly Table[], by: NumberedTable): Promise<void> {
     const from = this.#tables.findIndex((table) => table === inputs[0]);
     await this.#installTable(by, (table) => this.#tables.toSpliced(from, inputs.length, table));
     for (const input of inputs) await input.release();
@@ -360,7 +376,7 @@ export class SortedTables implements Records {
 
   /** Makes a newly written table live: syncs its directory entry, opens it and adds it to the manifest. */
   async #installTable(
-    newTable: TableSize & { readonly number: number },
+    newTable: NumberedTable,
     listWith: (table: Table) => readonly Table[],
     cutter?: GapCutter,
   ): Promise<void> {
@@ -383,9 +399,11 @@ export class SortedTables implements Records {
   }
 
   async #writeManifest(tables: readonly Table[]): Promise<void> {
-    const listed = tables.map(({ number, size }) => ({ number, ...size }));
-    const [next, revision] = [this.#nextTableNumber, this.#revision];
-    await writeManifest(this.#fileSystem, this.location, { next, revision, tables: listed.reverse() });
+    await writeManifest(this.#fileSystem, this.location, {
+      next: this.#nextTableNumber,
+      revision: this.#revision,
+      tables: tables.map(({ number, size }) => ({ number, ...size })).reverse(),
+    });
   }
 
   #view(): TablesView {
@@ -403,10 +421,14 @@ export class SortedTables implements Records {
   }
 }
 
-interface Opened {
-  readonly tables: readonly Table[];
-  readonly next: number;
-  readonly revision: number | null;
+/** A merge for the sake of scans comes first, then one of tables of similar size, then any other merge of all. */
+function planAmongAllTables(
+  sizes: readonly TableSize[],
+  { isForScans }: { readonly isForScans: boolean },
+): MergePlan | null {
+  const mergeOfAll = { from: 0, to: sizes.length };
+  if (isForScans) return mergeOfAll;
+  return planMerge(sizes) ?? (isMergeOfAllDue(sizes) ? mergeOfAll : null);
 }
 
 async function releaseView({ tables }: TablesView): Promise<void> {

@@ -26,7 +26,11 @@ export interface TableSize {
   readonly removals?: number;
 }
 
-/** Writes a table. Entries must be added in ascending key order, without duplicate keys. */
+/**
+ * Writes a table: blocks of entries, an index of the blocks, a Bloom filter and a footer. Entries must be added in
+ * ascending key order, without duplicate keys. They collect in `#out`, which holds complete blocks and then the current
+ * one.
+ */
 export class TableWriter {
   readonly #file: WritableFile;
   readonly #filter: BloomFilter;
@@ -68,15 +72,8 @@ export class TableWriter {
 
   add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
     const length = offsets.to - from;
-    // A block normally ends at BLOCK_BYTES, but may be larger if its separator is long (see `#beginBlock`). End such a
-    // block early if this key would make a short separator for the next block: under 1/16 of the current block's size.
-    const blockBytes = this.#outUsed - this.#blockFrom;
-    if (
-      blockBytes >= BLOCK_BYTES &&
-      BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < blockBytes
-    )
-      this.#endBlock();
-    if (this.#outUsed === this.#blockFrom) this.#beginBlock(bytes, offsets);
+    if (this.#shouldEndBlockBefore(bytes, offsets)) this.#endBlock();
+    if (this.#blockBytes === 0) this.#beginBlock(bytes, offsets);
     const out = withRoom(this.#out, this.#outUsed, length + CRC_BYTES);
     this.#out = out;
     copyBytes(bytes, from, offsets.to, out, this.#outUsed);
@@ -86,7 +83,20 @@ export class TableWriter {
     this.#entries += 1;
     if (offsets.isRemoval) this.#removals += 1;
     this.#filter.add(hashKey(bytes, offsets.keyFrom, offsets.keyTo));
-    if (this.#outUsed - this.#blockFrom >= this.#blockBytesMax) this.#endBlock();
+    if (this.#blockBytes >= this.#blockBytesMax) this.#endBlock();
+  }
+
+  get #blockBytes(): number {
+    return this.#outUsed - this.#blockFrom;
+  }
+
+  /**
+   * A block normally ends at BLOCK_BYTES, but may be larger if its separator is long (see `#beginBlock`). Such a block
+   * ends early at a key that makes a short separator for the next block: under 1/16 of the current block's size.
+   */
+  #shouldEndBlockBefore(bytes: Buffer, offsets: EntryOffsets): boolean {
+    if (this.#blockBytes < BLOCK_BYTES) return false;
+    return BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < this.#blockBytes;
   }
 
   /** Writes the complete blocks to the file, and moves any unfinished block to the start of `#out`. */
@@ -95,14 +105,13 @@ export class TableWriter {
     await this.#file.write(completeBlocks);
     this.#fileBytes += this.#blockFrom;
     this.#out.copyWithin(0, this.#blockFrom, this.#outUsed);
-    const writtenBytes = this.#blockFrom;
-    this.#outUsed -= writtenBytes;
+    this.#outUsed -= this.#blockFrom;
     this.#blockFrom = 0;
   }
 
   /** Finishes, syncs and closes the file. The caller must sync the directory. */
   async finish(): Promise<TableSize> {
-    if (this.#outUsed > this.#blockFrom) this.#endBlock();
+    if (this.#blockBytes > 0) this.#endBlock();
     await this.writeOut();
     const index = this.#index.subarray(0, this.#indexUsed);
     const { bytes: filter } = await this.#filter.folded(this.#entries);
@@ -136,10 +145,9 @@ export class TableWriter {
    * Computes the separator for a new block. This needs the previous block's last key, which is still in `#out`. Call
    * this method before copying the new block's first entry, because the copy may overwrite that key.
    */
-  #beginBlock(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): void {
-    this.#separator = Buffer.from(
-      bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
-    );
+  #beginBlock(bytes: Buffer, offsets: EntryOffsets): void {
+    const separatorTo = offsets.keyFrom + this.#separatorLength(bytes, offsets);
+    this.#separator = Buffer.from(bytes.subarray(offsets.keyFrom, separatorTo));
     // The index holds every separator and stays in memory. Long separators would make it large, so a block with a long
     // separator may grow to 16 times the separator's length.
     this.#blockBytesMax = Math.max(
@@ -148,7 +156,7 @@ export class TableWriter {
     );
   }
 
-  #separatorLength(bytes: Buffer, { keyFrom, keyTo }: Pick<EntryOffsets, "keyFrom" | "keyTo">): number {
+  #separatorLength(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): number {
     const shared = sharedBytes(this.#out, this.#lastKeyFrom, this.#lastKeyTo, bytes, keyFrom, keyTo);
     return Math.min(keyTo - keyFrom, shared + 1);
   }
@@ -158,15 +166,19 @@ export class TableWriter {
     this.#out = out;
     out.writeUInt32LE(crc32(out.subarray(this.#blockFrom, this.#outUsed)), this.#outUsed);
     this.#outUsed += CRC_BYTES;
+    this.#addBlockToIndex();
+    this.#blockFrom = this.#outUsed;
+  }
+
+  #addBlockToIndex(): void {
     const keyBytes = this.#separator.length;
     const index = withRoom(this.#index, this.#indexUsed, NUMBERS_BYTES_MAX + keyBytes);
     this.#index = index;
     let at = writeVarint(index, this.#indexUsed, keyBytes);
-    at = writeVarint(index, at, this.#outUsed - this.#blockFrom);
+    at = writeVarint(index, at, this.#blockBytes);
     this.#separator.copy(index, at);
     this.#indexUsed = at + keyBytes;
     this.#blocks += 1;
-    this.#blockFrom = this.#outUsed;
   }
 }
 

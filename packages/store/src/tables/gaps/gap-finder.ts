@@ -57,11 +57,12 @@ export class GapFinder {
 
   /** Ends the current run just before `entry`. Records it as a gap if it is long enough or extends a known gap. */
   end(entry: TableEntry | null): void {
-    if (this.#runStart !== null && this.#runKeys >= (this.#hasJumped ? 1 : GAP_KEYS_MIN)) {
-      const { from, reverse, to } = this.#span;
-      const end = entry === null ? (reverse ? from : to).toString("latin1") : this.#pointBefore(entry);
-      const [low, high] = reverse ? [end, this.#runStart] : [this.#runStart, end];
-      this.#gaps.add({ from: low, to: high, revision: this.#runRevision, keys: this.#runKeys });
+    const keysMin = this.#hasJumped ? 1 : GAP_KEYS_MIN;
+    if (this.#runStart !== null && this.#runKeys >= keysMin) {
+      const runEnd = entry === null ? this.#spanEnd() : this.#pointBefore(entry);
+      const from = this.#span.reverse ? runEnd : this.#runStart;
+      const to = this.#span.reverse ? this.#runStart : runEnd;
+      this.#gaps.add({ from, to, revision: this.#runRevision, keys: this.#runKeys });
     }
     this.#isAtStart = false;
     this.#runStart = null;
@@ -85,6 +86,11 @@ export class GapFinder {
   #spanStart(): string {
     const { from, reverse, to } = this.#span;
     return (reverse ? to : from).toString("latin1");
+  }
+
+  #spanEnd(): string {
+    const { from, reverse, to } = this.#span;
+    return (reverse ? from : to).toString("latin1");
   }
 
   /** Returns the bound between the keys that the scan has passed and this entry. */
