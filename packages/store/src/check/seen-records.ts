@@ -48,7 +48,8 @@ export class SeenRecords {
 
   add(number: number, key: Buffer): void {
     const print = fingerprint(number, key);
-    if ((this.#pairCount += 1) <= this.#inMemoryMax) this.#inMemory.add(partOf(number, print), print);
+    this.#pairCount += 1;
+    if (this.#pairCount <= this.#inMemoryMax) this.#inMemory.add(partOf(number, print), print);
     else this.#note(print, number);
   }
 
@@ -65,31 +66,18 @@ export class SeenRecords {
 
   /** Sorts the buffered notes by group, and appends them to the file. */
   async spill(): Promise<void> {
-    const [prints, numbers] = [this.#bufferedPrints, this.#bufferedNumbers];
-    if (prints.length === 0) return;
-    [this.#bufferedPrints, this.#bufferedNumbers] = [[], []];
-    const groupOf = (at: number): number => partOf(Math.abs(numbers[at] ?? 0), prints[at] ?? 0) % GROUPS;
-    const groups = new Uint8Array(prints.length).map((_, at) => groupOf(at));
-    // This is a counting sort. Each group's offset moves from its start to its end.
-    const offsets = Array.from({ length: GROUPS + 1 }, () => 0);
-    for (const group of groups) offsets[group + 1] = (offsets[group + 1] ?? 0) + NOTE_BYTES;
-    for (let group = 1; group < GROUPS; group++)
-      offsets[group] = (offsets[group] ?? 0) + (offsets[group - 1] ?? 0);
-    const bytes = Buffer.allocUnsafeSlow(prints.length * NOTE_BYTES);
-    const view = new DataView(bytes.buffer, bytes.byteOffset);
-    groups.forEach((group, at) => {
-      const offset = offsets[group] ?? 0;
-      view.setInt32(offset, prints[at] ?? 0, true);
-      view.setFloat64(offset + NUMBER_AT, numbers[at] ?? 0, true);
-      offsets[group] = offset + NOTE_BYTES;
-    });
-    if (this.#piecesByGroup[0]?.length === 0 && !(await this.#file.hasRoom())) {
+    if (this.#bufferedPrints.length === 0) return;
+    const { bytes, groupEnds } = encodeByGroup(this.#bufferedPrints, this.#bufferedNumbers);
+    this.#bufferedPrints = [];
+    this.#bufferedNumbers = [];
+    const isFirstSpill = this.#piecesByGroup[0]?.length === 0;
+    if (isFirstSpill && !(await this.#file.hasRoom())) {
       // The disk is full from the start. Keep all pairs in the set, which needs several times less memory than notes.
       this.#inMemoryMax = Infinity;
       this.#missing = replay(bytes, this.#inMemory);
       return;
     }
-    const pieces = await this.#file.add(bytes, offsets.slice(0, GROUPS));
+    const pieces = await this.#file.add(bytes, groupEnds);
     pieces.forEach((piece, group) => this.#piecesByGroup[group]?.push(piece));
   }
 
@@ -104,7 +92,8 @@ export class SeenRecords {
         if (this.#missing !== null) return;
         // Pieces that had to stay in memory would otherwise all be compared in one turn (C5).
         await nextTurn();
-        if ((pieces += 1) % PIECES_PER_STEP === 0) yield;
+        pieces += 1;
+        if (pieces % PIECES_PER_STEP === 0) yield;
       }
     }
   }
@@ -113,6 +102,35 @@ export class SeenRecords {
     this.#bufferedPrints.push(print);
     this.#bufferedNumbers.push(number);
   }
+}
+
+/** Encodes the notes with a counting sort, which keeps the order within each group. */
+function encodeByGroup(
+  prints: readonly number[],
+  numbers: readonly number[],
+): { readonly bytes: Buffer; readonly groupEnds: number[] } {
+  const groupOf = (at: number): number => partOf(Math.abs(numbers[at] ?? 0), prints[at] ?? 0) % GROUPS;
+  const groups = new Uint8Array(prints.length).map((_, at) => groupOf(at));
+
+  const groupBytes = Array.from({ length: GROUPS }, () => 0);
+  for (const group of groups) groupBytes[group] = (groupBytes[group] ?? 0) + NOTE_BYTES;
+  // Each group is empty at first, so it ends where it starts.
+  const groupEnds: number[] = [];
+  let totalBytes = 0;
+  for (const size of groupBytes) {
+    groupEnds.push(totalBytes);
+    totalBytes += size;
+  }
+
+  const bytes = Buffer.allocUnsafeSlow(totalBytes);
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  groups.forEach((group, at) => {
+    const offset = groupEnds[group] ?? 0;
+    view.setInt32(offset, prints[at] ?? 0, true);
+    view.setFloat64(offset + NUMBER_AT, numbers[at] ?? 0, true);
+    groupEnds[group] = offset + NOTE_BYTES;
+  });
+  return { bytes, groupEnds };
 }
 
 /** Adds the noted pairs to `seen`, in order. Returns the number of the first deferred lookup that fails, or null. */

@@ -137,20 +137,28 @@ async function findBases(
     const records = await database.getMany(keys.map(latestKey));
     onOpening(keys.length);
     for (const [at, key] of keys.entries()) {
-      const [name, record] = [names[from + at] ?? "", records[at]];
+      const name = names[from + at] ?? "";
       const revision = bases.get(name) ?? 0;
+      const record = records[at];
       const base = record === undefined ? null : decodeRecord(name, record, database.location);
-      if (base?.modRevision === revision) onBase(base, key);
+      if (base?.modRevision === revision) {
+        onBase(base, key);
+        continue;
+      }
       // The record may be absent only if it was a deletion that has since been garbage-collected.
-      else if (base !== null || revision > checkpoint.floor || alive.has(name))
-        throw new StoreCorruptError(
-          database.location,
-          `the latest version of the key ${shownKey(key)}, of revision ${revision}`,
-          base === null ? "none" : `one of revision ${base.modRevision}`,
-          { keys: [key], revisions: { from: revision, to: revision } },
-        );
+      const isCorrupt = base !== null || revision > checkpoint.floor || alive.has(name);
+      if (isCorrupt) throw wrongBase(database.location, key, revision, base);
     }
   }
+}
+
+function wrongBase(location: string, key: Buffer, revision: number, found: Version | null): Error {
+  return new StoreCorruptError(
+    location,
+    `the latest version of the key ${shownKey(key)}, of revision ${revision}`,
+    found === null ? "none" : `one of revision ${found.modRevision}`,
+    { keys: [key], revisions: { from: revision, to: revision } },
+  );
 }
 
 /** Like `findBases`, but the tables may hold versions newer than the checkpoint, and those are overwritten. */

@@ -145,7 +145,7 @@ export class HeaderCache {
     this.#valueBytes = 0;
     this.#deletionBytes = 0;
     for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
-      const position = cells[cell + 1] ?? 0;
+      const position = this.#positionIn(cell);
       if (!this.#isLive(position)) continue;
       const at = this.#offsetOf(position);
       const headerFrom = this.#headerAt(at);
@@ -168,13 +168,13 @@ export class HeaderCache {
     const ring = this.#ring;
     const cells = this.#cells;
     for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
-      const position = cells[cell + 1] ?? 0;
+      const position = this.#positionIn(cell);
       if (!this.#isLive(position)) continue;
       const at = this.#offsetOf(position);
       const entryBytes = this.#entryBytes(at);
       const to = other.#allocate(entryBytes, newest);
       ring.copy(other.#ring, other.#offsetOf(to), at, at + entryBytes);
-      other.#claimCell((cells[cell] ?? 0) | 0, to);
+      other.#claimCell(this.#hashIn(cell), to);
       other.#adjustTotals(other.#offsetOf(to), 1);
     }
   }
@@ -187,10 +187,9 @@ export class HeaderCache {
 
   prefetchEntry(hash: number): void {
     const first = this.#firstCell(hash);
-    const cells = this.#cells;
     for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
-      if (((cells[cell] ?? 0) | 0) !== hash) continue;
-      const at = this.#offsetOf(cells[cell + 1] ?? 0);
+      if (this.#hashIn(cell) !== hash) continue;
+      const at = this.#offsetOf(this.#positionIn(cell));
       PREFETCHED[0] = (this.#ring[at] ?? 0) | (this.#ring[at + 2 * PREFIX_BYTES] ?? 0);
       return;
     }
@@ -199,10 +198,9 @@ export class HeaderCache {
   /** Looks up the key in source[from, to). The getters below describe its entry until the next `set`. */
   find(source: Uint8Array, from: number, to: number, hash: number): boolean {
     const first = this.#firstCell(hash);
-    const cells = this.#cells;
     for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
-      if (((cells[cell] ?? 0) | 0) !== hash) continue;
-      const position = cells[cell + 1] ?? 0;
+      if (this.#hashIn(cell) !== hash) continue;
+      const position = this.#positionIn(cell);
       if (!this.#isLive(position)) continue;
       const at = this.#offsetOf(position);
       if (!this.#hasKey(at, source, from, to)) continue;
@@ -240,7 +238,7 @@ export class HeaderCache {
   /** Decodes the found entry. The result includes the value only if the value is still in memory. */
   version(name: string, slabs: ValueSlabs): Version {
     const from = this.headerFrom;
-    const to = from + (this.#word(this.#foundAt, 0) >>> HALF_BITS);
+    const to = from + this.#headerBytes(this.#foundAt);
     const version = decodeRecord(name, this.#ring, this.#directory, from, to);
     const value = this.value(slabs);
     if (value === null) return version;
@@ -255,26 +253,35 @@ export class HeaderCache {
     const source = slabs.get(this.slab);
     if (source === undefined) return null;
     VALUE.source = source;
-    VALUE.valueStart = this.#word(this.#foundAt, ROOM_AT) >>> HALF_BITS;
+    VALUE.valueStart = this.#valueStart(this.#foundAt);
     VALUE.valueEnd = VALUE.valueStart + this.#word(this.#foundAt, VALUE_BYTES_AT);
     return VALUE;
   }
 
   /** Stores `entry` for the key of the last `find`. `newest` is the newest revision set in any cache. */
   set(entry: Entry, hash: number, newest: number): void {
-    const { keyFrom, headerFrom, headerTo } = entry;
-    const isDeletion = isDeletionAt(entry.source, headerFrom);
-    // The key's entry is updated in place if the new header fits. Otherwise the entry is dropped and appended anew.
     if (this.#foundCell >= 0) {
-      if (headerTo - keyFrom <= (this.#word(this.#foundAt, ROOM_AT) & LOW_HALF)) {
-        if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#foundAt);
-        this.#valueBytes += entry.valueBytes - this.#word(this.#foundAt, VALUE_BYTES_AT);
-        this.#fill(this.#foundAt, entry, headerFrom);
+      const fitsInPlace = entry.headerTo - entry.keyFrom <= this.#room(this.#foundAt);
+      if (fitsInPlace) {
+        this.#overwriteFound(entry);
         return;
       }
       this.#adjustTotals(this.#foundAt, -1);
       this.#cells[this.#foundCell + 1] = 0;
     }
+    this.#append(entry, hash, newest);
+  }
+
+  #overwriteFound(entry: Entry): void {
+    const isDeletion = isDeletionAt(entry.source, entry.headerFrom);
+    if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#foundAt);
+    this.#valueBytes += entry.valueBytes - this.#word(this.#foundAt, VALUE_BYTES_AT);
+    this.#fill(this.#foundAt, entry, entry.headerFrom);
+  }
+
+  #append(entry: Entry, hash: number, newest: number): void {
+    const { keyFrom, headerFrom } = entry;
+    const isDeletion = isDeletionAt(entry.source, headerFrom);
     const entryBytes = bytesOf(entry);
     if (headerFrom - keyFrom > KEY_BYTES_MAX || entryBytes > this.#ring.length) {
       this.#raiseLostRevision(entry.modRevision);
@@ -294,9 +301,7 @@ export class HeaderCache {
     this.#valueBytes += sign * this.#word(at, VALUE_BYTES_AT);
   }
 
-  #headerAt(at: number): number {
-    return at + PREFIX_BYTES + (this.#word(at, 0) & LOW_HALF);
-  }
+  // The ring's entries.
 
   /** Writes the entry at `at`. The bytes are copied starting at `from`, which lets an update skip the key. */
   #fill(at: number, entry: Entry, from: number): void {
@@ -305,8 +310,7 @@ export class HeaderCache {
     const words = this.#words;
     const word = at >>> WORD_SHIFT;
     words[word] = (headerFrom - keyFrom) | ((headerTo - headerFrom) << HALF_BITS);
-    const room = (words[word + ROOM_AT] ?? 0) & LOW_HALF;
-    words[word + ROOM_AT] = room | ((valueBytes === 0 ? 0 : valueStart) << HALF_BITS);
+    words[word + ROOM_AT] = this.#room(at) | ((valueBytes === 0 ? 0 : valueStart) << HALF_BITS);
     words[word + VALUE_BYTES_AT] = valueBytes;
     words[word + SLOT_AT] = slot;
     words[word + SLAB_AT] = slab;
@@ -319,7 +323,7 @@ export class HeaderCache {
 
   #hasKey(at: number, source: Uint8Array, from: number, to: number): boolean {
     const ring = this.#ring;
-    if ((this.#word(at, 0) & LOW_HALF) !== to - from) return false;
+    if (this.#keyBytes(at) !== to - from) return false;
     const shift = at + PREFIX_BYTES - from;
     for (let i = from; i < to; i++) if (ring[shift + i] !== source[i]) return false;
     return true;
@@ -329,28 +333,69 @@ export class HeaderCache {
     return this.#words[(at >>> WORD_SHIFT) + number] ?? 0;
   }
 
+  #keyBytes(at: number): number {
+    return this.#word(at, 0) & LOW_HALF;
+  }
+
+  #headerBytes(at: number): number {
+    return this.#word(at, 0) >>> HALF_BITS;
+  }
+
+  /** The bytes that the entry has for its key and header. */
+  #room(at: number): number {
+    return this.#word(at, ROOM_AT) & LOW_HALF;
+  }
+
+  #valueStart(at: number): number {
+    return this.#word(at, ROOM_AT) >>> HALF_BITS;
+  }
+
+  #headerAt(at: number): number {
+    return at + PREFIX_BYTES + this.#keyBytes(at);
+  }
+
+  #entryBytes(at: number): number {
+    return PREFIX_BYTES + this.#room(at);
+  }
+
+  // The hash table's cells.
+
+  #hashIn(cell: number): number {
+    return (this.#cells[cell] ?? 0) | 0;
+  }
+
+  #positionIn(cell: number): number {
+    return this.#cells[cell + 1] ?? 0;
+  }
+
   /** Points a cell of the hash's bucket to `position`. A full bucket evicts its oldest entry. */
   #claimCell(hash: number, position: number): void {
     const first = this.#firstCell(hash);
-    const cells = this.#cells;
-    let [oldest, oldestAge] = [first, -1];
+    let oldest = first;
+    let oldestAge = -1;
     for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
-      const occupant = cells[cell + 1] ?? 0;
+      const occupant = this.#positionIn(cell);
+      // A free cell counts as older than any entry, so it is taken first.
       const age = this.#isLive(occupant) ? this.#ageOf(occupant) : Infinity;
-      if (age > oldestAge) [oldest, oldestAge] = [cell, age];
+      if (age <= oldestAge) continue;
+      oldest = cell;
+      oldestAge = age;
     }
-    if (oldestAge < Infinity) {
-      const at = this.#offsetOf(cells[oldest + 1] ?? 0);
+    const isBucketFull = oldestAge < Infinity;
+    if (isBucketFull) {
+      const at = this.#offsetOf(this.#positionIn(oldest));
       this.#adjustTotals(at, -1);
       this.#raiseLostRevision(modRevisionOf(this.#ring, this.#headerAt(at)));
     }
-    cells[oldest] = hash;
-    cells[oldest + 1] = position | TAKEN;
+    this.#cells[oldest] = hash;
+    this.#cells[oldest + 1] = position | TAKEN;
   }
 
   #firstCell(hash: number): number {
     return ((hash >>> BUCKET_BITS_FROM) % this.#buckets) * BUCKET_WORDS;
   }
+
+  // Positions in the ring.
 
   /** Whether the position belongs to an entry that has not been overwritten. */
   #isLive(position: number): boolean {
@@ -366,10 +411,6 @@ export class HeaderCache {
   #offsetOf(position: number): number {
     const at = ((position & ~TAKEN) - this.#lapStart) | 0;
     return at < 0 ? at + this.#ring.length : at;
-  }
-
-  #entryBytes(at: number): number {
-    return PREFIX_BYTES + (this.#word(at, ROOM_AT) & LOW_HALF);
   }
 
   /** Allocates contiguous space in the ring, and returns its position. */
@@ -392,7 +433,7 @@ export class HeaderCache {
   #forgetOverwritten(): void {
     const cells = this.#cells;
     for (let cell = 0; cell < cells.length; cell += CELL_WORDS)
-      if (!this.#isLive(cells[cell + 1] ?? 0)) cells[cell + 1] = 0;
+      if (!this.#isLive(this.#positionIn(cell))) cells[cell + 1] = 0;
   }
 
   #raiseLostRevision(revision: number): void {

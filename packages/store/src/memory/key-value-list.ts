@@ -2,9 +2,17 @@ import type { KeyValue } from "../record/key-value.js";
 import type { ScannedKey } from "./latest-scan.js";
 import { copyBytes } from "../tables/entries.js";
 
-/** The numbers stored per entry. See `KeyValueList.numbers`. */
+/** Each entry has this many elements in `KeyValueList.numbers`, at the following offsets. */
 const NUMBERS = 8;
+const KEY_FROM_AT = 0;
+const KEY_TO_AT = 1;
+const VALUE_FROM_AT = 2;
+const VALUE_TO_AT = 3;
+const CREATE_REVISION_AT = 4;
+const MOD_REVISION_AT = 5;
+const VERSION_AT = 6;
 const LEASE_AT = 7;
+/** This is stored at VALUE_FROM_AT until `setValue` is called. */
 const NO_VALUE = -1;
 const ENTRIES_MIN = 1;
 /**
@@ -81,13 +89,13 @@ export class KeyValueList {
     sources[2 * length + 1] = bytes;
     const { numbers } = this;
     const at = length * NUMBERS;
-    numbers[at] = keyFrom;
-    numbers[at + 1] = keyTo;
-    numbers[at + 2] = NO_VALUE;
-    numbers[at + 4] = metadata.createRevision;
-    numbers[at + 5] = metadata.modRevision;
-    numbers[at + 6] = metadata.version;
-    numbers[at + 7] = metadata.lease;
+    numbers[at + KEY_FROM_AT] = keyFrom;
+    numbers[at + KEY_TO_AT] = keyTo;
+    numbers[at + VALUE_FROM_AT] = NO_VALUE;
+    numbers[at + CREATE_REVISION_AT] = metadata.createRevision;
+    numbers[at + MOD_REVISION_AT] = metadata.modRevision;
+    numbers[at + VERSION_AT] = metadata.version;
+    numbers[at + LEASE_AT] = metadata.lease;
     this.length = length + 1;
   }
 
@@ -99,12 +107,12 @@ export class KeyValueList {
       source = this.#copies;
     }
     this.sources[2 * entry + 1] = source;
-    this.numbers[entry * NUMBERS + 2] = valueStart;
-    this.numbers[entry * NUMBERS + 3] = valueEnd;
+    this.numbers[entry * NUMBERS + VALUE_FROM_AT] = valueStart;
+    this.numbers[entry * NUMBERS + VALUE_TO_AT] = valueEnd;
   }
 
   hasValue(entry: number): boolean {
-    return this.numbers[entry * NUMBERS + 2] !== NO_VALUE;
+    return this.numbers[entry * NUMBERS + VALUE_FROM_AT] !== NO_VALUE;
   }
 
   keySource(entry: number): Buffer {
@@ -112,11 +120,11 @@ export class KeyValueList {
   }
 
   keyFrom(entry: number): number {
-    return (this.numbers[entry * NUMBERS] as number) | 0;
+    return (this.numbers[entry * NUMBERS + KEY_FROM_AT] as number) | 0;
   }
 
   keyTo(entry: number): number {
-    return (this.numbers[entry * NUMBERS + 1] as number) | 0;
+    return (this.numbers[entry * NUMBERS + KEY_TO_AT] as number) | 0;
   }
 
   /** Returns a view of the key, not a copy. */
@@ -125,15 +133,14 @@ export class KeyValueList {
   }
 
   modRevision(entry: number): number {
-    return this.numbers[entry * NUMBERS + 5] as number;
+    return this.numbers[entry * NUMBERS + MOD_REVISION_AT] as number;
   }
 
   bytesOf(entry: number): number {
     const { numbers } = this;
     const at = entry * NUMBERS;
-    return (
-      this.keyTo(entry) - this.keyFrom(entry) + (numbers[at + 3] as number) - (numbers[at + 2] as number)
-    );
+    const valueBytes = (numbers[at + VALUE_TO_AT] as number) - (numbers[at + VALUE_FROM_AT] as number);
+    return this.keyTo(entry) - this.keyFrom(entry) + valueBytes;
   }
 
   truncate(length: number): void {
@@ -190,15 +197,15 @@ export class KeyValueList {
   toArray(): KeyValue[] {
     const { numbers, sources } = this;
     const entries: KeyValue[] = [];
-    for (let at = 0; entries.length < this.length; at += NUMBERS) {
-      const [keySource, valueSource] = [sources[2 * entries.length], sources[2 * entries.length + 1]];
+    for (let entry = 0; entry < this.length; entry++) {
+      const at = entry * NUMBERS;
       entries.push({
-        key: copyOf(keySource, numbers[at], numbers[at + 1]),
-        value: copyOf(valueSource, numbers[at + 2], numbers[at + 3]),
-        createRevision: numbers[at + 4] ?? 0,
-        modRevision: numbers[at + 5] ?? 0,
-        version: numbers[at + 6] ?? 0,
-        lease: numbers[at + 7] ?? 0,
+        key: copyOf(sources[2 * entry], numbers[at + KEY_FROM_AT], numbers[at + KEY_TO_AT]),
+        value: copyOf(sources[2 * entry + 1], numbers[at + VALUE_FROM_AT], numbers[at + VALUE_TO_AT]),
+        createRevision: numbers[at + CREATE_REVISION_AT] ?? 0,
+        modRevision: numbers[at + MOD_REVISION_AT] ?? 0,
+        version: numbers[at + VERSION_AT] ?? 0,
+        lease: numbers[at + LEASE_AT] ?? 0,
       });
     }
     return entries;

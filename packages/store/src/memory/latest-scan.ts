@@ -1,3 +1,4 @@
+import type { ChangeRef } from "../record/change-ref.js";
 import type { Database, LatestRecords } from "../disk/database.js";
 import type { History } from "../read/history.js";
 import type { KeyRange } from "../bytes/key-range.js";
@@ -18,6 +19,8 @@ const KEYS_PER_STEP = 256;
 const KEYS_PER_CLOCK_CHECK = 16;
 
 export type Order = "ascending" | "descending";
+
+type TableRecord = NonNullable<LatestRecords["current"]>;
 
 export interface ScanSource {
   readonly database: Database;
@@ -172,50 +175,48 @@ export class LatestScan {
   #moveToNextKey(): void {
     const records = this.#tableRecords;
     this.isAtKey = false;
-    for (; records.isLoaded && this.#keysLeft > 0; records.advance()) {
+    while (records.isLoaded && this.#keysLeft > 0) {
       const record = records.current;
       const inMemory = this.#memtableScan.head();
       this.#hasEnded = record === null && inMemory === null;
       if (this.#hasEnded) return;
       const order = this.#orderOf(record, inMemory);
-      if (order >= 0 && inMemory !== null) {
-        const { bytes, headerFrom, keyFrom, to } = inMemory;
-        this.at.read(bytes, keyFrom, headerFrom, to);
-        this.at.isHeld = true;
-        if (this.at.header.version === 0) this.#deletionsInMemory += 1;
+      if (inMemory !== null && order >= 0) {
+        this.#stopInMemory(inMemory);
         if (order === 0) records.advance();
         this.#memtableScan.pass();
-        this.isAtKey = true;
         return;
       }
-      if (record === null || record.offsets.isRemoval) {
-        this.#keysLeft -= 1;
-        continue;
+      if (record !== null && !record.offsets.isRemoval) {
+        this.#stopInTables(record);
+        records.advance();
+        return;
       }
-      const { keyFrom, keyTo, to } = record.offsets;
-      this.at.read(record.bytes, keyFrom + LATEST_PREFIX_BYTES, keyTo, to);
-      this.at.isHeld = false;
+      this.#keysLeft -= 1;
       records.advance();
-      this.isAtKey = true;
-      return;
     }
   }
 
+  #stopInMemory({ bytes, keyFrom, headerFrom, to }: ChangeRef): void {
+    this.at.read(bytes, keyFrom, headerFrom, to);
+    this.at.isHeld = true;
+    if (this.at.header.version === 0) this.#deletionsInMemory += 1;
+    this.isAtKey = true;
+  }
+
+  #stopInTables({ bytes, offsets }: TableRecord): void {
+    this.at.read(bytes, offsets.keyFrom + LATEST_PREFIX_BYTES, offsets.keyTo, offsets.to);
+    this.at.isHeld = false;
+    this.isAtKey = true;
+  }
+
   /** Returns a negative number if the table record comes first in scan order. */
-  #orderOf(record: LatestRecords["current"], inMemory: ReturnType<MemtableScan["head"]>): number {
+  #orderOf(record: TableRecord | null, inMemory: ChangeRef | null): number {
     if (record === null) return 1;
     if (inMemory === null) return -1;
-    const { keyFrom, keyTo } = record.offsets;
-    return (
-      this.#sign *
-      compareKeys(
-        record.bytes,
-        keyFrom + LATEST_PREFIX_BYTES,
-        keyTo,
-        inMemory.bytes,
-        inMemory.keyFrom,
-        inMemory.headerFrom,
-      )
-    );
+    const { bytes, offsets } = record;
+    const { keyFrom, headerFrom } = inMemory;
+    const userKeyFrom = offsets.keyFrom + LATEST_PREFIX_BYTES;
+    return this.#sign * compareKeys(bytes, userKeyFrom, offsets.keyTo, inMemory.bytes, keyFrom, headerFrom);
   }
 }

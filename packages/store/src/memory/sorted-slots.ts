@@ -13,6 +13,10 @@ const RUN_KEY_BYTES_MAX = 1024 * 1024;
 /** Runs are merged only up to this size. A larger merge would block for 15 to 30 ms and barely speed up scans. */
 const MERGED_SLOTS_MAX = 32 * 1024;
 
+/** Reusable key locations for comparisons. A located key is bytes[keyFrom, headerFrom). */
+const A = new MutableKeyRef();
+const B = new MutableKeyRef();
+
 /**
  * Keeps a numbered slot for each key of a memtable. The slot holds the address of the key's latest change.
  *
@@ -129,7 +133,12 @@ export class SortedSlots {
       sortByKey(run, (slot, keyRef: MutableKeyRef) => this.#keys.locate(slot, keyRef), [A, B]);
     this.#unsortedFrom = this.#size;
     this.#unsortedKeyBytes = 0;
-    let newRun: Uint32Array = run;
+    this.#addRun(run);
+  }
+
+  /** Appends the run, after merging into it the last runs that are less than twice its size. */
+  #addRun(run: Uint32Array): void {
+    let newRun = run;
     for (;;) {
       const previousRun = this.#runs.at(-1);
       if (previousRun === undefined || previousRun.length >= 2 * newRun.length) break;
@@ -153,7 +162,9 @@ export class SortedSlots {
       mergedRun.set(b, a.length);
       return mergedRun;
     }
-    let [fromA, fromB, to] = [0, 0, 0];
+    let fromA = 0;
+    let fromB = 0;
+    let to = 0;
     this.#keys.locate(a[0] ?? 0, A);
     this.#keys.locate(b[0] ?? 0, B);
     while (fromA < a.length && fromB < b.length) {
@@ -188,7 +199,3 @@ export class SortedSlots {
     return compareKeyRefs(A, B);
   }
 }
-
-/** Reusable key locations for comparisons. A located key is bytes[keyFrom, headerFrom). */
-const A = new MutableKeyRef();
-const B = new MutableKeyRef();

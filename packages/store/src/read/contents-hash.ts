@@ -59,12 +59,14 @@ export async function hashContents(
   pace: Pace | null = null,
 ): Promise<HashedPart> {
   const hash = createHash("sha256");
-  let [keys, bytes] = [0, 0];
+  let keys = 0;
+  let bytes = 0;
   const marksToRecheck: Version[] = [];
   const scan = new LatestScan(source, { start, end: null });
+  // This clock stands still while the scan waits for other scans.
+  const workedMs = (): number => performance.now() - scan.waitedMs;
   try {
-    // Time spent waiting for other scans does not count as part of the step.
-    let startMs = performance.now() - scan.waitedMs;
+    let startMs = workedMs();
     while (await scan.nextStep(pace === null ? undefined : PACED_KEYS)) {
       for (; scan.isAtKey; scan.advance()) {
         const version = aliveAt(source, scan.at, revision);
@@ -76,29 +78,34 @@ export async function hashContents(
           for (const earlier of marksToRecheck) await expectMark(source, earlier);
           return { hash: hash.digest("hex"), next: key };
         }
-        const readsValue = values === undefined || version.modRevision % values.of === values.turn;
-        const hashedVersion = readsValue
+        const hashedVersion = isSampled(version, values)
           ? source.history.withValue(version, key)
           : { ...version, valueStart: 0, valueEnd: 0 };
         addKey(hash, key, hashedVersion);
-        // A key expires only if it has a record (a mark) in the lease index. No other check would notice a lost mark,
-        // so the hash checks for it here (S13).
-        if (
-          isDueTime(version.lease) &&
-          source.database.getSync(attachedKey(version.lease, key)) === undefined
-        )
-          marksToRecheck.push(version);
+        if (seemsToLackMark(source, version, key)) marksToRecheck.push(version);
         keys += 1;
         bytes += key.length + hashedVersion.valueEnd - hashedVersion.valueStart;
       }
       for (const version of marksToRecheck.splice(0)) await expectMark(source, version);
-      await pace?.(performance.now() - scan.waitedMs - startMs, keys);
-      startMs = performance.now() - scan.waitedMs;
+      await pace?.(workedMs() - startMs, keys);
+      startMs = workedMs();
     }
     return { hash: hash.digest("hex"), next: null };
   } finally {
     await scan.close();
   }
+}
+
+function isSampled({ modRevision }: Version, values: KeysPart["values"]): boolean {
+  return values === undefined || modRevision % values.of === values.turn;
+}
+
+/**
+ * A key expires only if it has a record (a mark) in the lease index. No other check would notice a lost mark, so the
+ * hash looks for it (S13). A miss here is not final, and `expectMark` decides.
+ */
+function seemsToLackMark({ database }: MarkSource, { lease }: Version, key: Buffer): boolean {
+  return isDueTime(lease) && database.getSync(attachedKey(lease, key)) === undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { decodeRecord } from "../record/record.js";
 import { changesIn, userKeyOf } from "../record/record-keys.js";
 import { isDeletion } from "../record/version.js";
+import type { Version } from "../record/version.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { sampleSpans } from "./old-versions.js";
@@ -13,6 +14,8 @@ const READ_AHEAD_BYTES = 256 * 1024;
 const TRACKED_FOLDERS_MAX = 8_192;
 const NAME_BYTES_MAX = 256;
 const LISTED_FOLDERS_MAX = 1_000;
+
+type UsageSource = ScanSource & { readonly latest: LatestVersions };
 
 export interface UsageQuery {
   readonly prefix: Uint8Array;
@@ -42,29 +45,14 @@ export interface FolderUsage {
 
 /** Adds up the changes until `revision` by folder, which is the part of a key between the prefix and the next slash. */
 export async function folderUsage(
-  source: ScanSource & { readonly latest: LatestVersions },
+  source: UsageSource,
   query: UsageQuery,
   revision: number,
 ): Promise<FolderUsage> {
-  const { database, history, latest, queue } = source;
-  const prefix = Buffer.from(query.prefix);
+  const { database, queue } = source;
+  const tally = new Tally(source, Buffer.from(query.prefix), revision);
   if (queue.writtenRevision < revision) await queue.drained();
   const spans = await sampleSpans(database, revision, query.sampleBytes);
-  const [total, folders] = [noFigures(), new LargestFolders()];
-  // `weight` is the number of changes for which a sampled change stands. It is 1 if all changes are read.
-  const countChange = (key: Buffer, record: Buffer, weight: number): void => {
-    if (!prefix.equals(key.subarray(0, prefix.length))) return;
-    const change = decodeRecord("", record, database.location);
-    // Unlike `get`, `peek` does not move the key's value to the front of the cache.
-    const newest = isDeletion(change) ? null : (latest.peek(key) ?? latest.get(key));
-    const isLive = newest !== null && history.at(newest, key, revision)?.modRevision === change.modRevision;
-    const bytes = weight * (key.length + change.valueEnd - change.valueStart);
-    add(total, isLive, weight, bytes);
-    // Without a slash after the prefix, the folder's name is empty.
-    const nameEnd = Math.max(key.indexOf(SLASH, prefix.length) + 1, prefix.length);
-    if (nameEnd - prefix.length <= NAME_BYTES_MAX)
-      add(folders.of(key.toString("latin1", prefix.length, nameEnd)), isLive, weight, bytes);
-  };
   for (const { from, to, weight } of spans) {
     if (!query.isWanted()) break;
     const range = { ...changesIn(from, to), reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
@@ -75,20 +63,57 @@ export async function folderUsage(
         if (changes.length === 0) break;
         for (const [recordKey, record] of changes) {
           if (!isTimeLeft()) await scanTurn(false);
-          countChange(userKeyOf(recordKey), record, weight);
+          tally.addChange(userKeyOf(recordKey), record, weight);
         }
       }
     } finally {
       await iterator.close();
     }
   }
-  const largestFolders = folders.largest();
+  const largestFolders = tally.folders.largest();
   return {
     revision,
     isEstimate: spans.length > 1 || largestFolders.some(([, { missedMax }]) => missedMax > 0),
-    total: rounded(total),
+    total: rounded(tally.total),
     folders: largestFolders.map(([name, figures]) => ({ name, ...rounded(figures) })),
   };
+}
+
+/** The figures of the keys under one prefix, in total and by folder. */
+class Tally {
+  readonly total = noFigures();
+  readonly folders = new LargestFolders();
+  readonly #source: UsageSource;
+  readonly #prefix: Buffer;
+  readonly #revision: number;
+
+  constructor(source: UsageSource, prefix: Buffer, revision: number) {
+    this.#source = source;
+    this.#prefix = prefix;
+    this.#revision = revision;
+  }
+
+  /** `weight` is the number of changes for which a sampled change stands. It is 1 if all changes are read. */
+  addChange(key: Buffer, record: Buffer, weight: number): void {
+    const prefix = this.#prefix;
+    if (!prefix.equals(key.subarray(0, prefix.length))) return;
+    const change = decodeRecord("", record, this.#source.database.location);
+    const addTo = this.#isLive(key, change) ? addLive : addOld;
+    const bytes = weight * (key.length + change.valueEnd - change.valueStart);
+    addTo(this.total, weight, bytes);
+    // Without a slash after the prefix, the folder's name is empty.
+    const nameEnd = Math.max(key.indexOf(SLASH, prefix.length) + 1, prefix.length);
+    if (nameEnd - prefix.length > NAME_BYTES_MAX) return;
+    addTo(this.folders.of(key.toString("latin1", prefix.length, nameEnd)), weight, bytes);
+  }
+
+  #isLive(key: Buffer, change: Version): boolean {
+    if (isDeletion(change)) return false;
+    const { history, latest } = this.#source;
+    // Unlike `get`, `peek` does not move the key's value to the front of the cache.
+    const newest = latest.peek(key) ?? latest.get(key);
+    return newest !== null && history.at(newest, key, this.#revision)?.modRevision === change.modRevision;
+  }
 }
 
 /** `missedMax` is an upper bound on the folder's bytes that were lost because `LargestFolders` evicted it earlier. */
@@ -120,7 +145,8 @@ class LargestFolders {
 
   #evictSmallerHalf(): void {
     const boundOf = (folder: TrackedFolder): number => bytesOf(folder) + folder.missedMax;
-    this.#missedMax = Float64Array.from(this.#folders.values(), boundOf).sort()[TRACKED_FOLDERS_MAX / 2] ?? 0;
+    const sortedBounds = Float64Array.from(this.#folders.values(), boundOf).sort();
+    this.#missedMax = sortedBounds[TRACKED_FOLDERS_MAX / 2] ?? 0;
     for (const [name, folder] of this.#folders)
       if (boundOf(folder) <= this.#missedMax) this.#folders.delete(name);
   }
@@ -134,9 +160,14 @@ function bytesOf({ liveBytes, oldBytes }: Figures): number {
   return liveBytes + oldBytes;
 }
 
-function add(figures: Figures, isLive: boolean, changes: number, bytes: number): void {
-  figures[isLive ? "keys" : "oldVersions"] += changes;
-  figures[isLive ? "liveBytes" : "oldBytes"] += bytes;
+function addLive(figures: Figures, changes: number, bytes: number): void {
+  figures.keys += changes;
+  figures.liveBytes += bytes;
+}
+
+function addOld(figures: Figures, changes: number, bytes: number): void {
+  figures.oldVersions += changes;
+  figures.oldBytes += bytes;
 }
 
 function rounded({ keys, liveBytes, oldBytes, oldVersions }: Figures): Figures {

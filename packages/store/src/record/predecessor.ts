@@ -100,8 +100,8 @@ export class Predecessor {
     target[offset] = (isPut ? 0 : DELETED) | (lease === 0 ? 0 : LEASED) | (baseCount << BASES_SHIFT);
     let at = writeVarint(target, offset + 1, modRevision);
     at = writeVarint(target, at, sub);
-    // The create revision is 0 for a deletion, inherited from a live version, and otherwise this revision.
-    at = writeVarint(target, at, !isPut ? 0 : this.version > 0 ? this.createRevision : modRevision);
+    const createRevision = this.version > 0 ? this.createRevision : modRevision;
+    at = writeVarint(target, at, isPut ? createRevision : 0);
     at = writeVarint(target, at, isPut ? this.version + 1 : 0);
     if (lease !== 0) at = writeVarint(target, at, lease);
     at = writeVarint(target, at, this.modRevision);

@@ -53,12 +53,13 @@ export class SnapshotCheck {
     const { kind, number, isStamped, body } = decodeChunk(bytes);
     if (number !== this.#nextChunk)
       throw new SnapshotDamagedError(`chunk ${this.#nextChunk}`, `chunk ${number}`);
-    const inHead = this.#head === null;
-    if ((kind === "head" && !inHead) || (kind !== "head" && number === 0)) {
+    const isMisplaced = kind === "head" ? this.#head !== null : number === 0;
+    if (isMisplaced)
       throw new SnapshotDamagedError("the head first, and nowhere else", `${kind} as chunk ${number}`);
-    }
-    if (kind === "head") this.#headPieces.push(Buffer.from(body));
-    else {
+    if (kind === "head") {
+      this.#headPieces.push(Buffer.from(body));
+    } else {
+      // The first chunk of another kind shows that the head is complete.
       this.#head ??= decodeHead(Buffer.concat(this.#headPieces), isStamped);
       this.#headPieces = [];
       if (kind === "records") this.#eachRecord(body, take);
@@ -71,7 +72,9 @@ export class SnapshotCheck {
 
   #eachRecord(body: Buffer, take: TakeRecord | null): void {
     // The keys are compared in place, because a view of each would cost more than the rest of the check.
-    let [last, lastFrom, lastTo] = [this.#lastKey, 0, this.#lastKey.length];
+    let last = this.#lastKey;
+    let lastFrom = 0;
+    let lastTo = last.length;
     eachRecord(body, (keyFrom, keyTo, to) => {
       if (keyFrom === keyTo || !isSnapshotKind(body[keyFrom]))
         throw new SnapshotDamagedError("a record's key", `0x${shown(body.subarray(keyFrom, keyTo))}`);
@@ -93,14 +96,10 @@ export class SnapshotCheck {
   #end(body: Buffer): void {
     const end = decodeEnd(body);
     const digest = this.#hash.copy().digest();
-    if (end === null || !end.digest.equals(digest) || end.records !== this.#records) {
-      throw new SnapshotDamagedError(
-        end === null
-          ? "the end of a snapshot"
-          : `${end.records} records, SHA-256 ${end.digest.toString("hex")}`,
-        `${this.#records} records, SHA-256 ${digest.toString("hex")}`,
-      );
-    }
+    const found = shownTotals(this.#records, digest);
+    if (end === null) throw new SnapshotDamagedError("the end of a snapshot", found);
+    if (!end.digest.equals(digest) || end.records !== this.#records)
+      throw new SnapshotDamagedError(shownTotals(end.records, end.digest), found);
     this.#digest = digest;
   }
 }
@@ -113,6 +112,10 @@ function decodeHead(body: Buffer, isStamped: boolean): Checkpoint {
     if (!(error instanceof StoreCorruptError)) throw error;
     throw new SnapshotDamagedError(error.expected, error.found, { cause: error });
   }
+}
+
+function shownTotals(records: number, digest: Buffer): string {
+  return `${records} records, SHA-256 ${digest.toString("hex")}`;
 }
 
 function shown(key: Buffer): string {

@@ -58,24 +58,30 @@ interface ChunkLimits {
  * still in the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
-  readonly #level: Promise<DatabaseIterator>;
-  readonly #tables: LatestRecords;
-  readonly #audit: RecordsAudit;
-  readonly #spillFile: SpillFile;
-  readonly #body = new RecordsBody();
   readonly #limits: ChunkLimits;
   readonly #inlineValueBytesMax: number;
   readonly #isStamped: boolean;
-  readonly #inMemory: Iterator<Version, void, void>;
-  #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
+
+  // A snapshot begins with LevelDB's records.
+  readonly #level: Promise<DatabaseIterator>;
   #levelRecords: readonly SnapshotRecord[] = [];
   #nextLevelRecord = 0;
   /** The next records are read while these are audited and copied. */
   #readAhead: Promise<readonly SnapshotRecord[]> | null = null;
   #hasLevelEnded = false;
+
+  // The latest versions follow, merged from the tables and the memtables.
+  readonly #tables: LatestRecords;
+  #skippedRemovals = 0;
+  readonly #inMemory: Iterator<Version, void, void>;
+  #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
+
+  readonly #audit: RecordsAudit;
+  readonly #spillFile: SpillFile;
   /** The audit's last checks. This is null until all records have been listed. */
   #lastChecks: AsyncGenerator<void, void, void> | null = null;
-  #skippedRemovals = 0;
+
+  readonly #body = new RecordsBody();
   /** The size of the current chunk's keys and values, as they are stored. */
   #chunkBytes = 0;
 
@@ -115,7 +121,8 @@ export class SnapshotRecords {
   async close(): Promise<void> {
     try {
       await this.#readAhead?.catch(() => undefined);
-      await (await this.#level.catch(() => null))?.close();
+      const level = await this.#level.catch(() => null);
+      await level?.close();
     } finally {
       await Promise.all([this.#tables.close(), this.#spillFile.close()]);
     }
@@ -126,14 +133,18 @@ export class SnapshotRecords {
     while (this.#hasRoom && !this.#hasLevelEnded) {
       const levelRecord = this.#levelRecords[this.#nextLevelRecord++];
       if (levelRecord === undefined) await this.#readLevel();
-      else if (isSnapshotKind(levelRecord[0][0])) this.#addFromLevel(levelRecord[0], levelRecord[1]);
+      else this.#addFromLevel(levelRecord[0], levelRecord[1]);
     }
     while (this.#hasRoom) {
       if (!this.#tables.isLoaded) await this.#tables.load();
       if (this.#tables.current?.offsets.isRemoval === true) {
         this.#tables.advance();
-        if ((this.#skippedRemovals += 1) % REMOVALS_PER_TURN === 0) await nextTurn();
-      } else if (!this.#addLatest()) return;
+        this.#skippedRemovals += 1;
+        if (this.#skippedRemovals % REMOVALS_PER_TURN === 0) await nextTurn();
+        continue;
+      }
+      const hasAdded = this.#addLatest();
+      if (!hasAdded) return;
     }
   }
 
@@ -154,6 +165,7 @@ export class SnapshotRecords {
   }
 
   #addFromLevel(key: Buffer, record: Buffer): void {
+    if (!isSnapshotKind(key[0])) return;
     this.#audit.add(key, record);
     // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
     if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
@@ -170,9 +182,12 @@ export class SnapshotRecords {
       const { keyFrom, keyTo, to } = offsets;
       const order =
         inMemory === null ? -1 : compareKeys(bytes, keyFrom, keyTo, inMemory.key, 0, inMemory.key.length);
-      if (order < 0) this.#addJoined(bytes, keyFrom, keyTo, to);
-      if (order <= 0) this.#tables.advance();
-      if (order < 0) return true;
+      if (order < 0) {
+        this.#addJoined(bytes, keyFrom, keyTo, to);
+        this.#tables.advance();
+        return true;
+      }
+      if (order === 0) this.#tables.advance();
     }
     if (inMemory === null) return false;
     const joined = Buffer.concat([inMemory.key, encodeLatest(inMemory.version, this.#inlineValueBytesMax)]);
