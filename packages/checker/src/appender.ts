@@ -19,6 +19,9 @@ export interface AppenderResult {
   readonly reads: number;
 }
 
+type Report = (kind: AppenderFinding["kind"], appender: string, sequence: number, reason: string) => void;
+type SubmitsByAppender = ReadonlyMap<string, readonly Submit[]>;
+
 /**
  * Checks pipelined appends (C3). In every read of the log:
  * - each appender's elements appear in sequence order, without duplicates or gaps;
@@ -34,24 +37,31 @@ export function checkAppenders(history: readonly AppenderOperation[]): AppenderR
   let submitted = 0;
   let reads = 0;
   for (const [key, operations] of splitByKey(history)) {
-    const appenders = new Map<string, Submit[]>();
-    const logs: ReadLog[] = [];
-    for (const operation of operations) {
-      if (operation.op === "log") {
-        if (operation.outcome === "ok") logs.push(operation);
-        continue;
-      }
-      submitted += 1;
-      const appenderSubmits = appenders.get(operation.appender) ?? [];
-      appenders.set(operation.appender, appenderSubmits);
-      appenderSubmits.push(operation);
-    }
+    const allSubmits = operations.filter((operation) => operation.op === "submit");
+    const logs = operations.filter((each) => each.op === "log").filter(({ outcome }) => outcome === "ok");
+    const appenders = groupByAppender(allSubmits);
+    submitted += allSubmits.length;
     reads += logs.length;
     for (const [appender, submits] of appenders) checkAnswers(key, appender, submits, findings);
     const certain = new CertainElements(appenders, logs);
-    for (const log of logs) checkLog({ key, log, appenders, certain, findings });
+    for (const log of logs) {
+      const report: Report = (kind, appender, sequence, reason) =>
+        void findings.push({ kind, key, appender, sequence, operation: log, reason });
+      const contents = checkPresent(log, appenders, report);
+      checkMissing(contents, certain.missing(log.call, contents.names), appenders, report);
+    }
   }
   return { ok: findings.length === 0 && reads > 0, findings, submitted, reads };
+}
+
+function groupByAppender(submits: readonly Submit[]): Map<string, Submit[]> {
+  const groups = new Map<string, Submit[]>();
+  for (const submit of submits) {
+    const group = groups.get(submit.appender) ?? [];
+    groups.set(submit.appender, group);
+    group.push(submit);
+  }
+  return groups;
 }
 
 function checkAnswers(
@@ -74,15 +84,20 @@ function checkAnswers(
 
 const nameOf = (appender: string, sequence: number): string => `${appender}:${sequence}`;
 
-/** Tracks, for each element, the point in the history after which every read must contain the element. */
-class CertainElements {
-  /** By element name: the position (`at`) of the first response that proved the element to be stored. */
-  readonly #earliestProofs = new Map<
-    string,
-    { at: number; why: string; appender: string; sequence: number }
-  >();
+/** A response that proves an element to be stored. Every read that is called after it must contain the element. */
+interface Proof {
+  readonly appender: string;
+  readonly sequence: number;
+  /** The response's position in the history. */
+  readonly at: number;
+  readonly why: string;
+}
 
-  constructor(appenders: ReadonlyMap<string, readonly Submit[]>, logs: readonly ReadLog[]) {
+/** Keeps the earliest proof of each element. */
+class CertainElements {
+  readonly #earliestProofs = new Map<string, Proof>();
+
+  constructor(appenders: SubmitsByAppender, logs: readonly ReadLog[]) {
     for (const [appender, submits] of appenders)
       for (const { outcome, return: end, sequence } of submits)
         if (outcome === "ok" && end !== null)
@@ -93,10 +108,7 @@ class CertainElements {
   }
 
   /** Yields the elements that a read called at `call` must contain but that are not in `present`. */
-  *missing(
-    call: number,
-    present: ReadonlySet<string>,
-  ): Generator<{ appender: string; sequence: number; why: string }> {
+  *missing(call: number, present: ReadonlySet<string>): Generator<Proof> {
     for (const [name, element] of this.#earliestProofs)
       if (element.at < call && !present.has(name)) yield element;
   }
@@ -109,33 +121,24 @@ class CertainElements {
   }
 }
 
-interface LogCheck {
-  readonly key: string;
-  readonly log: ReadLog;
-  readonly appenders: ReadonlyMap<string, readonly Submit[]>;
-  readonly certain: CertainElements;
-  readonly findings: AppenderFinding[];
+/** What one read has returned: the names of its elements, and each appender's highest sequence number. */
+interface LogContents {
+  readonly names: ReadonlySet<string>;
+  readonly highestByAppender: ReadonlyMap<string, number>;
 }
 
-function checkLog({ appenders, certain, findings, key, log }: LogCheck): void {
-  const present = new Set<string>();
+/** Reports the elements of a read that are repeated, unexpected or out of order. */
+function checkPresent(log: ReadLog, appenders: SubmitsByAppender, report: Report): LogContents {
+  const names = new Set<string>();
   const highestByAppender = new Map<string, number>();
-  const report = (
-    kind: AppenderFinding["kind"],
-    appender: string,
-    sequence: number,
-    reason: string,
-  ): void => {
-    findings.push({ kind, key, appender, sequence, operation: log, reason });
-  };
   for (const [appender, sequence] of log.entries ?? []) {
     const name = nameOf(appender, sequence);
     const highestBefore = highestByAppender.get(appender) ?? 0;
-    if (present.has(name)) {
+    if (names.has(name)) {
       report("repeated", appender, sequence, "it is there twice");
       continue;
     }
-    present.add(name);
+    names.add(name);
     const submit = appenders.get(appender)?.find((candidate) => candidate.sequence === sequence);
     if (submit === undefined) report("unexpected", appender, sequence, "nobody submitted it");
     else if (submit.outcome === "fail") report("unexpected", appender, sequence, "it failed");
@@ -145,8 +148,18 @@ function checkLog({ appenders, certain, findings, key, log }: LogCheck): void {
       report("out of order", appender, sequence, `it stands behind ${highestBefore}`);
     highestByAppender.set(appender, Math.max(highestBefore, sequence));
   }
+  return { names, highestByAppender };
+}
+
+/** Reports the elements that a read lacks, if they were proved to be stored (`lost`) or if they leave a gap. */
+function checkMissing(
+  { names, highestByAppender }: LogContents,
+  lost: Iterable<Proof>,
+  appenders: SubmitsByAppender,
+  report: Report,
+): void {
   const reportedAsLost = new Set<string>();
-  for (const { appender, sequence, why } of certain.missing(log.call, present)) {
+  for (const { appender, sequence, why } of lost) {
     report("lost", appender, sequence, why);
     reportedAsLost.add(nameOf(appender, sequence));
   }
@@ -154,9 +167,9 @@ function checkLog({ appenders, certain, findings, key, log }: LogCheck): void {
   for (const [appender, highest] of highestByAppender) {
     for (const { outcome, sequence } of appenders.get(appender) ?? []) {
       const name = nameOf(appender, sequence);
-      if (sequence >= highest || outcome === "fail" || present.has(name) || reportedAsLost.has(name))
-        continue;
-      report("gap", appender, sequence, `it is missing, though ${highest} is there`);
+      const isGap = sequence < highest && outcome !== "fail" && !names.has(name);
+      if (isGap && !reportedAsLost.has(name))
+        report("gap", appender, sequence, `it is missing, though ${highest} is there`);
     }
   }
 }

@@ -74,7 +74,7 @@ function checkTokens(acquisitions: readonly Acquisition[], report: Report): void
         `process ${other.process} had been granted ${acquire.token} as well`,
       );
   }
-  forEachWithHighestEarlier(acquisitions, acquisitions, (acquire, highest) => {
+  forEachWithHighestEarlier(acquisitions, (acquire, highest) => {
     if (acquire.token < highest.token)
       report(
         "token goes back",
@@ -91,7 +91,7 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
   );
   for (const use of accepted)
     if (!tokens.has(use.token)) report("unknown token", use, `nobody was granted ${use.token}`);
-  forEachWithHighestEarlier(accepted, accepted, (use, highest) => {
+  forEachWithHighestEarlier(accepted, (use, highest) => {
     if (use.token < highest.token)
       report(
         "stale token accepted",
@@ -102,24 +102,21 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
 }
 
 /**
- * Calls `visit(operation, highest)` for each operation. `highest` is chosen from the members of `earlier` that returned
- * before `operation` was called, and is the one with the largest token. If none had returned, `visit` is not called.
+ * Visits each operation together with the one of the largest token among those that returned before it was called. It
+ * skips an operation if none had returned. `operations` are in call order.
  */
 function forEachWithHighestEarlier<O extends Acquisition | Guarded>(
   operations: readonly O[],
-  earlier: readonly O[],
   visit: (operation: O, highest: O) => void,
 ): void {
-  const byEnd = [...earlier].sort((a, b) => endOf(a) - endOf(b));
+  const byEnd = [...operations].sort((a, b) => endOf(a) - endOf(b));
   let returnedCount = 0;
   let highest: O | null = null;
   for (const operation of operations) {
-    for (
-      ;
-      returnedCount < byEnd.length && endOf(byEnd[returnedCount] as O) < operation.call;
-      returnedCount += 1
-    ) {
+    while (returnedCount < byEnd.length) {
       const predecessor = byEnd[returnedCount] as O;
+      if (endOf(predecessor) >= operation.call) break;
+      returnedCount += 1;
       if (highest === null || predecessor.token > highest.token) highest = predecessor;
     }
     if (highest !== null) visit(operation, highest);

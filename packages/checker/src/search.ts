@@ -31,14 +31,24 @@ export interface SearchResult<O> {
   readonly order: readonly O[];
 }
 
-/** A backtracking point, which holds the operation placed last and the search state before it. */
-interface Frame<State> {
-  /** The index of a completed operation, or `-1 - index` for an open one. */
-  readonly placed: number;
+/** An operation whose outcome is unknown. Those with the same effect are interchangeable, and form a class. */
+interface OpenOperation<O> {
+  readonly operation: O;
+  readonly classId: number;
+  /** The number of earlier operations in the same class. */
+  readonly rank: number;
+  /** The value that the operation writes. */
+  readonly written: Identity;
+}
+
+/** A backtracking point. It holds the operation placed last, and the fields of `Search` as they were before it. */
+interface Frame<O, State> {
+  readonly operation: O;
+  /** The operation's index in `#completed`, or null if it is open. */
+  readonly completedIndex: number | null;
   readonly state: State;
-  /** `used` and `last` are the saved `#placedPerClass` and `#highestPlaced` of `Search`. */
-  readonly used: Uint32Array;
-  readonly last: number;
+  readonly placedPerClass: Uint32Array;
+  readonly highestPlaced: number;
   readonly beforeOpen: State | typeof NONE;
   readonly openRun: number;
   /** The position of the next alternative to try, or null if none needs to be tried. */
@@ -60,8 +70,7 @@ const NONE = Symbol("none");
  * - A read-only operation that can come next is placed immediately, and no other position is tried. Moving such an
  *   operation earlier never invalidates an order.
  * - An open operation, whose outcome is unknown, may be left out. It is therefore tried last, and only if the next
- *   operation needs its effect. Open operations with the same effect are interchangeable and form a class, so only the
- *   oldest unused one of each class is tried.
+ *   operation needs its effect. Of each class, only the oldest unused one is tried.
  */
 export class Search<O extends Operation, State> {
   readonly #model: KeyModel<O, State>;
@@ -76,18 +85,11 @@ export class Search<O extends Operation, State> {
   readonly #unplaced: OrderList;
   readonly #configurations: Configurations;
 
-  readonly #open: readonly O[];
-  /** For each open operation, its class and the number of earlier operations in that class. */
-  readonly #classOf: Int32Array;
-  readonly #rankOf: Int32Array;
-  /**
-   * `#openWrites[i]` is the value that open operation `i` writes. `#openNeeds` has the values that open operations need
-   * the object to hold, such as the expected value of a compare-and-set.
-   */
-  readonly #openWrites: readonly Identity[];
+  readonly #open: readonly OpenOperation<O>[];
+  /** The values that open operations need the object to hold, such as the expected value of a compare-and-set. */
   readonly #openNeeds: ReadonlySet<Identity>;
 
-  readonly #frames: Frame<State>[] = [];
+  readonly #frames: Frame<O, State>[] = [];
   readonly #stateIds = new Map<Identity, number>();
   #state: State;
   /** How many open operations of each class are placed. Frames share the array, so it is copied before a change. */
@@ -115,30 +117,12 @@ export class Search<O extends Operation, State> {
     this.#isReadOnly = Uint8Array.from(this.#completed, (operation) => Number(model.isLook(operation)));
     this.#unplaced = new OrderList(this.#completed);
     this.#configurations = new Configurations(this.#completed.length);
-    const classes = new Map<string, number>();
-    const classSizes: number[] = [];
-    const open: O[] = [];
-    const classOf: number[] = [];
-    const rankOf: number[] = [];
-    for (const operation of operations) {
-      if (operation.outcome !== "unknown") continue;
-      const name = model.openClass(operation);
-      if (name === null) continue;
-      const id = classes.get(name) ?? classes.size;
-      classes.set(name, id);
-      open.push(operation);
-      classOf.push(id);
-      rankOf.push(classSizes[id] ?? 0);
-      classSizes[id] = (classSizes[id] ?? 0) + 1;
-    }
+    const { open, classCount } = classifyOpen(model, operations);
     this.#open = open;
-    this.#classOf = Int32Array.from(classOf);
-    this.#rankOf = Int32Array.from(rankOf);
-    this.#openWrites = open.map((operation) => model.leaves(operation));
-    const openNeeds = open.map((operation) => model.finds(operation));
+    const openNeeds = open.map(({ operation }) => model.finds(operation));
     this.#openNeeds = new Set(openNeeds.filter((neededValue) => neededValue !== undefined));
     this.#state = options.initial;
-    this.#placedPerClass = new Uint32Array(classes.size);
+    this.#placedPerClass = new Uint32Array(classCount);
   }
 
   run(): SearchResult<O> {
@@ -155,7 +139,8 @@ export class Search<O extends Operation, State> {
 
   /** Places all read-only operations that fit. Returns the next candidate, or null if the search was here before. */
   #enterState(): Cursor | null {
-    while (this.#placeReadOnly());
+    let hasPlaced = true;
+    while (hasPlaced) hasPlaced = this.#placeReadOnly();
     const first = this.#unplaced.first();
     if (first < 0) return null;
     const isNew = this.#configurations.enter(
@@ -199,17 +184,19 @@ export class Search<O extends Operation, State> {
     const deadline = endOf(this.#completed[this.#unplaced.operationOf(node)] as O);
     const usefulValues = this.#usefulValues();
     for (let index = from; index < this.#open.length; index += 1) {
-      const operation = this.#open[index] as O;
+      const candidate = this.#open[index] as OpenOperation<O>;
+      const { operation, classId, rank, written } = candidate;
       if (operation.call > deadline) break;
-      if (this.#placedPerClass[this.#classOf[index] as number] !== this.#rankOf[index]) continue;
-      if (usefulValues !== null && !usefulValues.has(this.#openWrites[index] as Identity)) continue;
+      const isNextOfItsClass = this.#placedPerClass[classId] === rank;
+      if (!isNextOfItsClass) continue;
+      if (usefulValues !== null && !usefulValues.has(written)) continue;
       const next = this.#tryStep(operation);
       if (next === undefined || this.#isSame(next, this.#state)) continue;
       if (this.#openRun === this.#openRunMax) {
         this.#hasHitOpenRunMax = true;
         return false;
       }
-      this.#placeOpen(index, next, { node, open: index + 1 });
+      this.#placeOpen(candidate, next, { node, open: index + 1 });
       return true;
     }
     return false;
@@ -244,20 +231,19 @@ export class Search<O extends Operation, State> {
     return nextWithoutOpen !== undefined && this.#isSame(nextWithoutOpen, next) ? undefined : next;
   }
 
-  #placeCompleted(operation: number, next: State, cursor: Cursor | null): void {
-    this.#push(operation, cursor);
-    this.#unplaced.take(operation);
-    this.#configurations.place(operation);
+  #placeCompleted(index: number, next: State, cursor: Cursor | null): void {
+    this.#push(this.#completed[index] as O, index, cursor);
+    this.#unplaced.take(index);
+    this.#configurations.place(index);
     this.#placedCount += 1;
-    this.#highestPlaced = Math.max(this.#highestPlaced, operation);
+    this.#highestPlaced = Math.max(this.#highestPlaced, index);
     this.#beforeOpen = NONE;
     this.#openRun = 0;
     this.#state = next;
   }
 
-  #placeOpen(index: number, next: State, cursor: Cursor): void {
-    this.#push(-1 - index, cursor);
-    const classId = this.#classOf[index] as number;
+  #placeOpen({ operation, classId }: OpenOperation<O>, next: State, cursor: Cursor): void {
+    this.#push(operation, null, cursor);
     this.#placedPerClass = this.#placedPerClass.slice();
     this.#placedPerClass[classId] = (this.#placedPerClass[classId] as number) + 1;
     this.#beforeOpen = this.#state;
@@ -265,12 +251,13 @@ export class Search<O extends Operation, State> {
     this.#state = next;
   }
 
-  #push(placed: number, next: Cursor | null): void {
+  #push(operation: O, completedIndex: number | null, next: Cursor | null): void {
     this.#frames.push({
-      placed,
+      operation,
+      completedIndex,
       state: this.#state,
-      used: this.#placedPerClass,
-      last: this.#highestPlaced,
+      placedPerClass: this.#placedPerClass,
+      highestPlaced: this.#highestPlaced,
       beforeOpen: this.#beforeOpen,
       openRun: this.#openRun,
       next,
@@ -283,15 +270,15 @@ export class Search<O extends Operation, State> {
       this.#bestCount = this.#placedCount;
       this.#bestOrder = this.#order();
     }
-    const frame = this.#frames.pop() as Frame<State>;
-    if (frame.placed >= 0) {
-      this.#unplaced.putBack(frame.placed);
-      this.#configurations.displace(frame.placed);
+    const frame = this.#frames.pop() as Frame<O, State>;
+    if (frame.completedIndex !== null) {
+      this.#unplaced.putBack(frame.completedIndex);
+      this.#configurations.displace(frame.completedIndex);
       this.#placedCount -= 1;
     }
     this.#state = frame.state;
-    this.#placedPerClass = frame.used;
-    this.#highestPlaced = frame.last;
+    this.#placedPerClass = frame.placedPerClass;
+    this.#highestPlaced = frame.highestPlaced;
     this.#beforeOpen = frame.beforeOpen;
     this.#openRun = frame.openRun;
     return frame.next;
@@ -312,9 +299,7 @@ export class Search<O extends Operation, State> {
   }
 
   #order(): O[] {
-    return this.#frames.map(
-      ({ placed }) => (placed >= 0 ? this.#completed[placed] : this.#open[-1 - placed]) as O,
-    );
+    return this.#frames.map(({ operation }) => operation);
   }
 
   #result(verdict: SearchVerdict): SearchResult<O> {
@@ -322,4 +307,23 @@ export class Search<O extends Operation, State> {
       verdict === "linearizable" || this.#placedCount > this.#bestCount ? this.#order() : this.#bestOrder;
     return { verdict, steps: this.#steps, order };
   }
+}
+
+/** Returns the open operations that may explain a response, in call order. Their classes are numbered from 0. */
+function classifyOpen<O extends Operation, State>(
+  model: KeyModel<O, State>,
+  operations: readonly O[],
+): { open: OpenOperation<O>[]; classCount: number } {
+  const classes = new Map<string, { id: number; size: number }>();
+  const open: OpenOperation<O>[] = [];
+  for (const operation of operations) {
+    if (operation.outcome !== "unknown") continue;
+    const name = model.openClass(operation);
+    if (name === null) continue;
+    const itsClass = classes.get(name) ?? { id: classes.size, size: 0 };
+    classes.set(name, itsClass);
+    open.push({ operation, classId: itsClass.id, rank: itsClass.size, written: model.leaves(operation) });
+    itsClass.size += 1;
+  }
+  return { open, classCount: classes.size };
 }

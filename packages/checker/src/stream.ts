@@ -42,6 +42,44 @@ export function checkStreams(history: readonly StreamOperation[]): StreamResult 
   return { ok: findings.length === 0 && read > 0, findings, appended, read };
 }
 
+function wasRefused({ first, outcome }: Publish): boolean {
+  return outcome === "fail" || (outcome === "ok" && first === null);
+}
+
+/** Tells how far the responses prove a stream to have grown. A tail is the sequence number after the last record. */
+class ProvenTails {
+  /** The responses in history order. Each has the highest tail that it or an earlier one has shown. */
+  readonly #proofs: { readonly at: number; tail: number }[] = [];
+
+  constructor(publishes: readonly Publish[], consumes: readonly Consume[]) {
+    for (const publish of publishes)
+      if (publish.outcome === "ok" && publish.first !== null)
+        this.#proofs.push({ at: endOf(publish), tail: publish.first + publish.bodies.length });
+    for (const consume of consumes) {
+      const lastSeq = consume.records?.at(-1)?.[0];
+      this.#proofs.push({ at: endOf(consume), tail: lastSeq === undefined ? 0 : lastSeq + 1 });
+    }
+    this.#proofs.sort((a, b) => a.at - b.at);
+    let highest = 0;
+    for (const proof of this.#proofs) {
+      highest = Math.max(highest, proof.tail);
+      proof.tail = highest;
+    }
+  }
+
+  /** Returns the highest tail that was shown before a position in the history, by binary search. */
+  before(position: number): number {
+    let low = 0;
+    let high = this.#proofs.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#proofs[middle]?.at ?? 0) < position) low = middle + 1;
+      else high = middle;
+    }
+    return this.#proofs[low - 1]?.tail ?? 0;
+  }
+}
+
 /**
  * Checks one stream. It first gives each append (`publish`) its sequence numbers, taken from its response or from a
  * read (`consume`), and then checks the reads, the order of the appends and the gaps between them.
@@ -78,9 +116,9 @@ class StreamCheck {
     for (const publish of this.#publishes)
       if (publish.outcome === "ok" && publish.first !== null) this.#place(publish, publish.first, publish);
     this.#placeWhatWasRead();
-    const tailAt = this.#tails();
-    for (const consume of this.#consumes) this.#checkRead(consume, tailAt(consume.call));
-    this.#checkOrder(tailAt);
+    const tails = new ProvenTails(this.#publishes, this.#consumes);
+    for (const consume of this.#consumes) this.#checkRead(consume, tails.before(consume.call));
+    this.#checkOrder(tails);
     this.#checkGaps();
     return this.#findings;
   }
@@ -110,44 +148,20 @@ class StreamCheck {
   }
 
   #placeWhatWasRead(): void {
-    const originsByBody = new Map<string, readonly [Publish, number]>();
+    const originsByBody = new Map<string, { publish: Publish; offset: number }>();
     for (const publish of this.#publishes)
-      for (const [offset, body] of publish.bodies.entries()) originsByBody.set(body, [publish, offset]);
+      for (const [offset, body] of publish.bodies.entries()) originsByBody.set(body, { publish, offset });
     for (const consume of this.#consumes) {
       for (const [seq, body] of consume.records ?? []) {
         this.read += 1;
-        const [publish, offset = 0] = originsByBody.get(body) ?? [];
-        if (publish === undefined || publish.call > endOf(consume))
+        const origin = originsByBody.get(body);
+        if (origin === undefined || origin.publish.call > endOf(consume))
           this.#report("unexpected", consume, `nobody had appended ${body}`);
-        else if (publish.outcome === "fail" || (publish.outcome === "ok" && publish.first === null))
+        else if (wasRefused(origin.publish))
           this.#report("unexpected", consume, `the append of ${body} was refused`);
-        else this.#place(publish, seq - offset, consume);
+        else this.#place(origin.publish, seq - origin.offset, consume);
       }
     }
-  }
-
-  /** Returns a function that gives the stream's minimum length at a history position, based on earlier responses. */
-  #tails(): (position: number) => number {
-    const provenTails = [
-      ...this.#publishes.flatMap((each) =>
-        each.outcome === "ok" && each.first !== null
-          ? [{ at: endOf(each), tail: each.first + each.bodies.length }]
-          : [],
-      ),
-      ...this.#consumes.map((each) => ({ at: endOf(each), tail: (each.records?.at(-1)?.[0] ?? -1) + 1 })),
-    ].sort((a, b) => a.at - b.at);
-    // A running maximum lets the binary search below read its answer from a single entry.
-    let tail = 0;
-    for (const each of provenTails) each.tail = tail = Math.max(tail, each.tail);
-    return (position) => {
-      let [low, high] = [0, provenTails.length];
-      while (low < high) {
-        const middle = (low + high) >> 1;
-        if ((provenTails[middle]?.at ?? 0) < position) low = middle + 1;
-        else high = middle;
-      }
-      return provenTails[low - 1]?.tail ?? 0;
-    };
   }
 
   #checkRead(consume: Consume, tail: number): void {
@@ -168,13 +182,14 @@ class StreamCheck {
       this.#report("lost", consume, `it ended before ${nextSeq}, though the stream had reached ${tail}`);
   }
 
-  #checkOrder(tailAt: (position: number) => number): void {
+  #checkOrder(tails: ProvenTails): void {
     const writerTails = new Map<string, number>();
     for (const publish of this.#publishes) {
       const first = this.#firstSeqs.get(publish);
       if (first === undefined) continue;
       const { call, matchSeq, writer } = publish;
-      const firstMin = Math.max(tailAt(call), writer === null ? 0 : (writerTails.get(writer) ?? 0));
+      const writerTail = writer === null ? 0 : (writerTails.get(writer) ?? 0);
+      const firstMin = Math.max(tails.before(call), writerTail);
       if (first < firstMin)
         this.#report("out of order", publish, `it got ${first}, though earlier appends reach ${firstMin}`);
       if (writer !== null) writerTails.set(writer, first + publish.bodies.length);

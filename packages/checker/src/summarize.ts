@@ -1,15 +1,4 @@
-import type {
-  AppenderOperation,
-  BankOperation,
-  Change,
-  ChangeTogether,
-  LeaseOperation,
-  LockOperation,
-  Operation,
-  Step,
-  StreamOperation,
-  Watch,
-} from "./history.js";
+import type { Change, Operation, Step } from "./history.js";
 
 /** Formats an operation on one line, with its process and its positions in the history. */
 export function describeOperation(operation: Operation): string {
@@ -19,113 +8,95 @@ export function describeOperation(operation: Operation): string {
 
 /** Formats an operation's request and response. */
 export function summarize(operation: Operation): string {
-  const isAnswered = operation.outcome === "ok";
-  const answer = (text: string): string =>
-    isAnswered ? ` -> ${text}` : operation.outcome === "fail" ? " failed" : " -> ?";
+  const [request, response] = requestAndResponse(operation);
+  if (operation.outcome === "fail") return `${request} failed`;
+  if (operation.outcome !== "ok") return `${request} -> ?`;
+  if (operation.op === "put") return request + reported({ revision: operation.revision });
+  return response === null ? request : `${request} -> ${response}`;
+}
+
+/** The response is null if it has nothing to show. It means something only if the outcome is `ok`. */
+function requestAndResponse(operation: Operation): [request: string, response: string | null] {
   switch (operation.op) {
     case "read":
-      return `read${answer(operation.value === null ? "unset" : JSON.stringify(operation.value))}`;
+      return ["read", operation.value === null ? "unset" : JSON.stringify(operation.value)];
     case "write":
-      return `write ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
+    case "put":
+    case "add":
+    case "append":
+      return [`${operation.op} ${JSON.stringify(operation.value)}`, null];
     case "cas": {
-      const asked = `cas ${JSON.stringify(operation.expected)} to ${JSON.stringify(operation.value)}`;
-      return asked + answer(operation.swapped === true ? "swapped" : "refused");
+      const request = `cas ${JSON.stringify(operation.expected)} to ${JSON.stringify(operation.value)}`;
+      return [request, operation.swapped === true ? "swapped" : "refused"];
     }
     case "get": {
-      const facts = reported({
-        revision: operation.modRevision,
-        created: operation.createRevision,
-        version: operation.version,
-      });
-      return `get${answer((operation.value === null ? "missing" : JSON.stringify(operation.value)) + facts)}`;
-    }
-    case "put": {
-      const facts = reported({ revision: operation.revision });
-      return `put ${JSON.stringify(operation.value)}${isAnswered ? facts : answer("")}`;
+      const { createRevision, modRevision, value, version } = operation;
+      const facts = reported({ revision: modRevision, created: createRevision, version });
+      return ["get", (value === null ? "missing" : JSON.stringify(value)) + facts];
     }
     case "delete": {
-      const found = operation.deleted === null ? "done" : operation.deleted ? "deleted" : "nothing there";
-      return `delete${answer(found + reported({ revision: operation.revision }))}`;
+      const found = yesOrNo(operation.deleted, "deleted", "nothing there") ?? "done";
+      return ["delete", found + reported({ revision: operation.revision })];
     }
-    case "add":
-      return `add ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
     case "members":
-      return `members${answer(`${operation.values.length} elements`)}`;
+      return ["members", `${operation.values.length} elements`];
     case "increment":
-      return `increment by ${operation.by}${answer(operation.total === null ? "done" : String(operation.total))}`;
+      return [`increment by ${operation.by}`, operation.total === null ? "done" : String(operation.total)];
     case "total":
-      return `total${answer(String(operation.total))}`;
-    case "append":
-      return `append ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
+      return ["total", String(operation.total)];
     case "txn":
-      return `${operation.steps.map((step) => summarizeStep(step)).join(", ")}${isAnswered ? "" : answer("")}`;
-    default:
-      return summarizeRecipe(operation);
+      return [operation.steps.map((step) => summarizeStep(step)).join(", "), null];
+    case "transfer": {
+      const { amount, done, from, to } = operation;
+      return [`transfer ${amount} from ${from} to ${to}`, yesOrNo(done, "done", "refused")];
+    }
+    case "balances":
+      return ["balances", JSON.stringify(operation.balances)];
+    case "submit":
+      return [`submit ${operation.appender}:${operation.sequence}`, null];
+    case "log":
+      return ["log", `${operation.entries?.length ?? 0} entries`];
+    case "acquire":
+      return ["acquire", operation.token === null ? "held by another" : `token ${operation.token}`];
+    case "release":
+      return [`release token ${operation.token}`, null];
+    case "guarded":
+      return [`use token ${operation.token}`, yesOrNo(operation.accepted, "accepted", "refused")];
+    case "grant":
+      return [`grant for ${operation.ttlMs} ms`, null];
+    case "renew":
+      return ["renew", yesOrNo(operation.found, "renewed", "not found")];
+    case "revoke":
+      return ["revoke", null];
+    case "alive":
+      return ["look", yesOrNo(operation.alive, "there", "gone")];
+    case "change": {
+      const request = `change ${operation.changes.map(summarizeChange).join(", ")}`;
+      return [request, operation.revision === null ? null : `revision ${operation.revision}`];
+    }
+    case "watch":
+      return [`watch from ${operation.from}`, `${operation.received?.length ?? 0} messages`];
+    case "publish": {
+      const { bodies, first } = operation;
+      return [`publish ${bodies.join(", ")}`, first === null ? "refused" : `at ${first}`];
+    }
+    case "consume":
+      return [`consume from ${operation.from}`, `${operation.records?.length ?? 0} records`];
+    case "trim":
+      return [`trim below ${operation.seq}`, null];
+    case "fence":
+      return [`fence ${operation.fence}`, null];
   }
+}
+
+function yesOrNo(answer: boolean | null, yes: string, no: string): string | null {
+  if (answer === null) return null;
+  return answer ? yes : no;
 }
 
 export function summarizeStep([kind, key, element]: Step): string {
   if (kind === "append") return `append ${JSON.stringify(element)} to ${key}`;
   return `read ${key} ${element === null ? "-> ?" : `-> [${element.join(" ")}]`}`;
-}
-
-type Recipe =
-  | BankOperation
-  | AppenderOperation
-  | LockOperation
-  | LeaseOperation
-  | ChangeTogether
-  | Watch
-  | StreamOperation;
-
-function summarizeRecipe(operation: Recipe): string {
-  const isAnswered = operation.outcome === "ok";
-  const answer = (text: string | null): string => {
-    if (operation.outcome === "fail") return " failed";
-    return isAnswered ? (text === null ? "" : ` -> ${text}`) : " -> ?";
-  };
-  const yesNo = (reported: boolean | null, yes: string, no: string): string | null =>
-    reported === null ? null : reported ? yes : no;
-  switch (operation.op) {
-    case "transfer": {
-      const asked = `transfer ${operation.amount} from ${operation.from} to ${operation.to}`;
-      return asked + answer(yesNo(operation.done, "done", "refused"));
-    }
-    case "balances":
-      return `balances${answer(JSON.stringify(operation.balances))}`;
-    case "submit":
-      return `submit ${operation.appender}:${operation.sequence}${answer(null)}`;
-    case "log":
-      return `log${answer(`${operation.entries?.length ?? 0} entries`)}`;
-    case "acquire":
-      return `acquire${answer(operation.token === null ? "held by another" : `token ${operation.token}`)}`;
-    case "release":
-      return `release token ${operation.token}${answer(null)}`;
-    case "guarded":
-      return `use token ${operation.token}${answer(yesNo(operation.accepted, "accepted", "refused"))}`;
-    case "grant":
-      return `grant for ${operation.ttlMs} ms${answer(null)}`;
-    case "renew":
-      return `renew${answer(yesNo(operation.found, "renewed", "not found"))}`;
-    case "revoke":
-      return `revoke${answer(null)}`;
-    case "alive":
-      return `look${answer(yesNo(operation.alive, "there", "gone"))}`;
-    case "change": {
-      const changed = operation.changes.map(summarizeChange).join(", ");
-      return `change ${changed}${answer(operation.revision === null ? null : `revision ${operation.revision}`)}`;
-    }
-    case "watch":
-      return `watch from ${operation.from}${answer(`${operation.received?.length ?? 0} messages`)}`;
-    case "publish":
-      return `publish ${operation.bodies.join(", ")}${answer(operation.first === null ? "refused" : `at ${operation.first}`)}`;
-    case "consume":
-      return `consume from ${operation.from}${answer(`${operation.records?.length ?? 0} records`)}`;
-    case "trim":
-      return `trim below ${operation.seq}${answer(null)}`;
-    case "fence":
-      return `fence ${operation.fence}${answer(null)}`;
-  }
 }
 
 export function summarizeChange([key, value]: Change): string {

@@ -56,8 +56,10 @@ export function checkWatches(history: readonly WatchOperation[]): WatchResult {
   const findings: WatchFinding[] = [];
   const knownChanges = new KnownChanges(mutations);
   for (const watch of watches) {
-    checkStream(watch, findings);
-    knownChanges.checkDelivered(watch, findings);
+    const report: Report = (kind, revision, reason) => void findings.push({ kind, watch, revision, reason });
+    checkSequence(watch, report);
+    for (const { changes, revision } of eventsOf(watch))
+      for (const change of changes) knownChanges.checkDelivered({ watch, revision, change }, report);
   }
   // The loop above recorded the changes that any stream delivered. Each stream must have delivered those too.
   for (const watch of watches) knownChanges.checkComplete(watch, findings);
@@ -73,13 +75,12 @@ export function checkWatches(history: readonly WatchOperation[]): WatchResult {
   };
 }
 
-function checkStream(watch: Watch, findings: WatchFinding[]): void {
+type Report = (kind: WatchFinding["kind"], revision: number, reason: string) => void;
+
+function checkSequence(watch: Watch, report: Report): void {
   let highestRevision = 0;
   let progress = 0;
   const eventsByRevision = new Map<number, Event>();
-  const report = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
-    findings.push({ kind, watch, revision, reason });
-  };
   for (const message of watch.received ?? []) {
     if ("progress" in message) {
       progress = Math.max(progress, message.progress);
@@ -101,6 +102,10 @@ function checkStream(watch: Watch, findings: WatchFinding[]): void {
     eventsByRevision.set(revision, message);
     highestRevision = Math.max(highestRevision, revision);
   }
+}
+
+function eventsOf({ received }: Watch): Event[] {
+  return (received ?? []).filter((message): message is Event => !("progress" in message));
 }
 
 function isWatched({ end, start }: Watch, key: string): boolean {
@@ -134,6 +139,13 @@ interface KnownChange {
   readonly source: string;
 }
 
+/** One change that a stream has delivered. */
+interface Delivery {
+  readonly watch: Watch;
+  readonly revision: number;
+  readonly change: Change;
+}
+
 /** Collects the changes that certainly happened, from the writes' responses and then from the streams. */
 class KnownChanges {
   /** The known changes, by revision and then by key. */
@@ -161,59 +173,49 @@ class KnownChanges {
     }
   }
 
-  /** Checks that each change in the stream matches a write, and records it as known. */
-  checkDelivered(watch: Watch, findings: WatchFinding[]): void {
-    const report = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
-      findings.push({ kind, watch, revision, reason });
-    };
-    for (const message of watch.received ?? []) {
-      if ("progress" in message) continue;
-      for (const change of message.changes) {
-        const { revision } = message;
-        const knownChange = this.#byRevision.get(revision)?.get(change[0]);
-        const delivered = summarizeChange(change);
-        if (knownChange !== undefined) {
-          if (knownChange.change[1] !== change[1])
-            report(
-              "disagree",
-              revision,
-              `it tells ${delivered}, but ${summarizeChange(knownChange.change)}: ${knownChange.source}`,
-            );
-          continue;
-        }
-        // A candidate wrote this key and value, and is not known to have a different revision.
-        const candidates = (this.#candidateWrites.get(JSON.stringify(change)) ?? []).filter(
-          (write) =>
-            (this.#inferredRevisions.get(write) ?? revision) === revision &&
-            (write.outcome === "unknown" || write.revision === null || write.revision === revision),
-        );
-        const [first] = candidates;
-        if (first === undefined)
-          report("unexpected", revision, `it tells ${delivered}, which nobody did at this revision`);
-        else if (candidates.every(({ call }) => call > endOf(watch)))
-          report(
-            "from the future",
-            revision,
-            `it tells ${delivered}, which was asked for at ${first.call} only`,
-          );
-        const source = `the watch ${watch.watcher} told so (call ${watch.call})`;
-        this.#learn(revision, change, source);
-        if (first === undefined || candidates.length > 1) continue;
-        // Only one write can have made this change, so all of that write's changes happened at this revision.
-        this.#inferredRevisions.set(first, revision);
-        for (const other of changesOf(first)) this.#learn(revision, other, source);
-      }
+  /** Checks that a delivered change agrees with a known one, or else matches a write. It is known from then on. */
+  checkDelivered({ watch, revision, change }: Delivery, report: Report): void {
+    const [key, value] = change;
+    const tells = `it tells ${summarizeChange(change)}`;
+    const known = this.#byRevision.get(revision)?.get(key);
+    if (known !== undefined) {
+      const [, knownValue] = known.change;
+      if (knownValue !== value)
+        report("disagree", revision, `${tells}, but ${summarizeChange(known.change)}: ${known.source}`);
+      return;
     }
+
+    const writes = this.#possibleWrites(change, revision);
+    const [firstWrite] = writes;
+    if (firstWrite === undefined) report("unexpected", revision, `${tells}, which nobody did at this revision`);
+    else if (writes.every(({ call }) => call > endOf(watch)))
+      report("from the future", revision, `${tells}, which was asked for at ${firstWrite.call} only`);
+
+    const source = `the watch ${watch.watcher} told so (call ${watch.call})`;
+    this.#learn(revision, change, source);
+    if (firstWrite !== undefined && writes.length === 1) {
+      // Only one write can have made this change, so all of that write's changes happened at this revision.
+      this.#inferredRevisions.set(firstWrite, revision);
+      for (const other of changesOf(firstWrite)) this.#learn(revision, other, source);
+    }
+  }
+
+  /** Returns the writes of this key and value that are not known to have a different revision. */
+  #possibleWrites(change: Change, revision: number): Mutation[] {
+    return (this.#candidateWrites.get(JSON.stringify(change)) ?? []).filter((write) => {
+      const inferred = this.#inferredRevisions.get(write);
+      const reported = write.outcome === "unknown" ? null : write.revision;
+      return (inferred === undefined || inferred === revision) && (reported === null || reported === revision);
+    });
   }
 
   /** Checks that the stream delivered every known change in the revisions that it covered. */
   checkComplete(watch: Watch, findings: WatchFinding[]): void {
     const delivered = new Map<number, Set<string>>();
-    for (const message of watch.received ?? []) {
-      if ("progress" in message) continue;
-      const keys = delivered.get(message.revision) ?? new Set();
-      delivered.set(message.revision, keys);
-      for (const [key] of message.changes) keys.add(key);
+    for (const { changes, revision } of eventsOf(watch)) {
+      const keys = delivered.get(revision) ?? new Set();
+      delivered.set(revision, keys);
+      for (const [key] of changes) keys.add(key);
     }
     const reached = reachedBy(watch);
     for (const [revision, changes] of this.#byRevision) {

@@ -44,11 +44,7 @@ const MISSING_KEY: KvState = {
 };
 const UNKNOWN_STATE: KvState = { ...MISSING_KEY, value: ANYTHING, isFirst: null, version: null };
 
-/**
- * Models put, get and delete on one key, including any revisions, versions and delete results that were reported. The
- * search tries an operation with an unknown outcome only if the value that it `leaves` is one that the next operation
- * `finds`. UNSEEN stands for all values that no get has returned.
- */
+/** Models put, get and delete on one key, including any revisions, versions and delete results that were reported. */
 export const kvModel: Model<KvOperation, KvState> = {
   name: "kv",
   kinds: ["get", "put", "delete"],
@@ -69,11 +65,8 @@ export const kvModel: Model<KvOperation, KvState> = {
       },
       identity: (state) => identity(state, observed),
       openClass: (operation) => openClass(operation, observed),
-      leaves(operation) {
-        if (operation.op !== "put") return null;
-        return observed.values.has(operation.value) ? operation.value : UNSEEN;
-      },
-      finds: (operation) => finds(operation, observed),
+      leaves: (operation) => valueLeftBy(operation, observed),
+      finds: (operation) => valueNeededBy(operation, observed),
       // A get is reported as read-only, although it changes the model's state if it reveals an unknown revision. This
       // is safe because the search takes its shortcut for read-only operations only if the state stays the same.
       isLook: (operation) =>
@@ -107,8 +100,10 @@ function collectObserved(operations: readonly KvOperation[]): Observed {
 
 /** Returns the state after the get, or undefined if its response is impossible. The other steps do the same. */
 function stepGet(state: KvState, get: Get): KvState | undefined {
-  if (get.value === null)
-    return state.value === ANYTHING ? MISSING_KEY : state.value === null ? state : undefined;
+  if (get.value === null) {
+    if (state.value === ANYTHING) return MISSING_KEY;
+    return state.value === null ? state : undefined;
+  }
   let settled = state.value === ANYTHING ? { ...state, value: get.value } : state;
   if (get.value !== settled.value) return undefined;
   if (get.version !== null && get.version !== settled.version) {
@@ -151,15 +146,22 @@ function stepPut(state: KvState, put: Put, observed: Observed): KvState | undefi
   const revisionFloor = revision ?? state.revisionFloor;
   const afterPut = { ...MISSING_KEY, value: put.value, modRevision: revision, version, revisionFloor };
   if (!observed.createRevisions) return afterPut;
-  // The rest tracks the key's creation in three cases: the key was missing, it existed, or that is unknown.
-  if (state.value === null)
-    return { ...afterPut, isFirst: true, createRevision: revision, createdAfter: state.revisionFloor };
   const { createRevision, createdAfter, createdBefore } = state;
-  if (state.value !== ANYTHING) {
-    const before = Math.min(createdBefore, revision ?? Number.POSITIVE_INFINITY);
-    return { ...afterPut, createRevision, createdAfter, createdBefore: before };
+  switch (state.value) {
+    case null:
+      // The key was missing, so this put creates it.
+      return { ...afterPut, isFirst: true, createRevision: revision, createdAfter: state.revisionFloor };
+    case ANYTHING: {
+      // The key was created by this put or earlier.
+      const bound = revision === null ? createdBefore : revision + 1;
+      return { ...afterPut, isFirst: null, createdBefore: bound };
+    }
+    default: {
+      // The key existed, so it was created before this put.
+      const bound = Math.min(createdBefore, revision ?? Number.POSITIVE_INFINITY);
+      return { ...afterPut, createRevision, createdAfter, createdBefore: bound };
+    }
   }
-  return { ...afterPut, isFirst: null, createdBefore: revision === null ? createdBefore : revision + 1 };
 }
 
 function stepDelete(state: KvState, operation: Delete, observed: Observed): KvState | undefined {
@@ -173,7 +175,7 @@ function stepDelete(state: KvState, operation: Delete, observed: Observed): KvSt
     if (revision !== null && observed.revisions) {
       // A delete of a missing key creates no revision and reports the current one, so its revision may equal
       // `revisionFloor`. A delete of an existing key must report a larger revision.
-      if (exists ? revision <= revisionFloor : revision < revisionFloor) return undefined;
+      if (revision < revisionFloor || (exists && revision === revisionFloor)) return undefined;
       revisionFloor = revision;
     }
   }
@@ -191,12 +193,19 @@ function identity(state: KvState, observed: Observed): Identity {
     facts.push(state.isFirst, state.createRevision);
     if (state.createRevision === null) facts.push(state.createdAfter, state.createdBefore);
   }
-  const prefix = value === null ? "missing " : value === ANYTHING ? "anything " : isSeen ? "=" : "unseen ";
-  return `${prefix}${facts.join()}${typeof value === "string" && isSeen ? `=${value}` : ""}`;
+  if (value === null) return `missing ${facts.join()}`;
+  if (value === ANYTHING) return `anything ${facts.join()}`;
+  return isSeen ? `=${facts.join()}=${value}` : `unseen ${facts.join()}`;
+}
+
+/** Returns the value after a put or delete. UNSEEN stands for all values that no get has returned. */
+function valueLeftBy(operation: KvOperation, observed: Observed): Identity {
+  if (operation.op !== "put") return null;
+  return observed.values.has(operation.value) ? operation.value : UNSEEN;
 }
 
 /** Returns the value that the operation needs the key to hold: ANYTHING if any may matter, undefined if none does. */
-function finds(operation: KvOperation, observed: Observed): Identity | undefined {
+function valueNeededBy(operation: KvOperation, observed: Observed): Identity | undefined {
   switch (operation.op) {
     case "get":
       return operation.value;

@@ -2,6 +2,7 @@ import type { RegisterOperation, Value } from "../history.js";
 import { ANYTHING, UNSEEN } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
+/** The register's value. ANYTHING is an unknown value, which fits any response. */
 export type RegisterState = Value | typeof ANYTHING;
 
 /** A register with read, write and compare-and-set. Its initial value is null. */
@@ -11,50 +12,44 @@ export const registerModel: Model<RegisterOperation, RegisterState> = {
   forKey: registerForKey,
 };
 
-/**
- * `ANYTHING` is an unknown value, which fits any response. `UNSEEN` stands for all values that no operation observes.
- * The search is pruned by `openClass`, which groups the operations of unknown outcome by their effect, and by `leaves`
- * and `finds`, which give the value after and before an operation. A "look" changes nothing.
- */
 function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
-  const observedValues = new Set<Value>();
-  // A write of a value that no operation observes can usually be ignored. But if some compare-and-set did not swap
-  // (`hasFailedSwap`), such a write may explain why, so the search must consider it.
-  let hasFailedSwap = false;
-  for (const operation of operations) {
-    if (operation.op === "cas") {
-      observedValues.add(operation.expected);
-      if (operation.outcome === "ok" && operation.swapped === false) hasFailedSwap = true;
-    } else if (operation.op === "read" && operation.outcome === "ok") {
-      observedValues.add(operation.value);
-    }
-  }
+  const observed = collectObserved(operations);
+  // No response can tell apart the values that no operation observes, so they all count as one value, UNSEEN.
   const identity = (state: RegisterState): Identity =>
-    state === ANYTHING || observedValues.has(state) ? state : UNSEEN;
+    state === ANYTHING || observed.values.has(state) ? state : UNSEEN;
   return {
     initial: null,
     anything: ANYTHING,
     step: stepRegister,
     identity,
-    openClass(operation) {
-      if (operation.op === "read") return null;
-      const isSeen = observedValues.has(operation.value);
-      if (!isSeen && !hasFailedSwap) return null;
-      const written = isSeen ? JSON.stringify(operation.value) : "unseen";
-      return operation.op === "write" ? written : `${JSON.stringify(operation.expected)} to ${written}`;
-    },
+    openClass: (operation) => effectOf(operation, observed),
     leaves: (operation) => identity(operation.value),
-    finds(operation) {
-      if (operation.op === "write") return undefined;
-      if (operation.op === "read") return operation.value;
-      return operation.outcome === "ok" && operation.swapped === false ? ANYTHING : operation.expected;
-    },
-    isLook: (operation) => operation.op === "read" || (operation.op === "cas" && operation.swapped === false),
-    describeState: (state) =>
-      state === ANYTHING ? "anything" : state === null ? "unset" : JSON.stringify(state),
+    finds: valueNeededBy,
+    isLook: isReadOnly,
+    describeState,
   };
+}
+
+/** What the history of one register reveals. */
+interface Observed {
+  /** The values that a read returned or that a compare-and-set expected. */
+  readonly values: ReadonlySet<Value>;
+  readonly hasRefusedSwap: boolean;
+}
+
+function collectObserved(operations: readonly RegisterOperation[]): Observed {
+  const values = new Set<Value>();
+  for (const operation of operations) {
+    if (operation.op === "cas") values.add(operation.expected);
+    else if (operation.op === "read" && operation.outcome === "ok") values.add(operation.value);
+  }
+  return { values, hasRefusedSwap: operations.some(isRefusedSwap) };
+}
+
+function isRefusedSwap(operation: RegisterOperation): boolean {
+  return operation.op === "cas" && operation.outcome === "ok" && operation.swapped === false;
 }
 
 /** Returns the next state, or undefined if the operation's response is impossible in `state`. Null means unset. */
@@ -73,4 +68,30 @@ function stepRegister(state: RegisterState, operation: RegisterOperation): Regis
       return swaps ? operation.value : state;
     }
   }
+}
+
+/** Names the effect of an operation with an unknown outcome. Null means that the search can leave it out. */
+function effectOf(operation: RegisterOperation, observed: Observed): string | null {
+  if (operation.op === "read") return null;
+  const isSeen = observed.values.has(operation.value);
+  // A write of a value that no operation observes can only explain why some compare-and-set did not swap.
+  if (!isSeen && !observed.hasRefusedSwap) return null;
+  const written = isSeen ? JSON.stringify(operation.value) : "unseen";
+  return operation.op === "write" ? written : `${JSON.stringify(operation.expected)} to ${written}`;
+}
+
+/** Returns the value that explains the response: ANYTHING if many values do, and undefined if it needs no value. */
+function valueNeededBy(operation: RegisterOperation): Identity | undefined {
+  if (operation.op === "write") return undefined;
+  if (operation.op === "read") return operation.value;
+  return isRefusedSwap(operation) ? ANYTHING : operation.expected;
+}
+
+function isReadOnly(operation: RegisterOperation): boolean {
+  return operation.op === "read" || (operation.op === "cas" && operation.swapped === false);
+}
+
+function describeState(state: RegisterState): string {
+  if (state === ANYTHING) return "anything";
+  return state === null ? "unset" : JSON.stringify(state);
 }

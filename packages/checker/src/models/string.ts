@@ -37,20 +37,21 @@ export const stringModel: Model<StringOperation, StringState> = {
     const observed = new ObservedStrings(operations);
     const deadEnds = new DeadEnds(operations);
     return {
-      initial: observed.put(""),
+      initial: observed.stateOf(""),
       anything: ANYTHING,
       step(state, operation) {
         const next = step(state, operation, observed);
-        return next === OTHER && state !== OTHER && deadEnds.has(operation) ? undefined : next;
+        const becomesUnobserved = next === OTHER && state !== OTHER;
+        return becomesUnobserved && deadEnds.has(operation) ? undefined : next;
       },
       identity,
       openClass: (operation) => openClass(operation, observed),
-      leaves: (operation) =>
-        operation.op === "append" || operation.op === "get"
-          ? ANYTHING
-          : identity(observed.put(operation.op === "put" ? operation.value : "")),
+      leaves(operation) {
+        if (operation.op === "append" || operation.op === "get") return ANYTHING;
+        return identity(observed.stateOf(operation.op === "put" ? operation.value : ""));
+      },
       finds(operation) {
-        if (operation.op === "get") return identity(observed.put(operation.value ?? ""));
+        if (operation.op === "get") return identity(observed.stateOf(operation.value ?? ""));
         return operation.op === "append" ? ANYTHING : undefined;
       },
       isLook: (operation) => operation.op === "get" || (operation.op === "append" && operation.value === ""),
@@ -67,14 +68,14 @@ function step(
   switch (operation.op) {
     case "get": {
       if (operation.outcome !== "ok") return state;
-      const stateRead = observed.put(operation.value ?? "");
+      const stateRead = observed.stateOf(operation.value ?? "");
       if (state === ANYTHING) return stateRead;
       return identity(state) === identity(stateRead) ? state : undefined;
     }
     case "put":
-      return observed.put(operation.value);
+      return observed.stateOf(operation.value);
     case "delete":
-      return observed.put("");
+      return observed.stateOf("");
     case "append":
       if (operation.value === "" || state === OTHER || state === ANYTHING) return state;
       return observed.append(state, operation.value);
@@ -95,7 +96,7 @@ function openClass(operation: StringOperation, observed: ObservedStrings): strin
       // A delete has the same effect as a put of the empty string.
       return "put ";
     case "put":
-      return observed.put(operation.value) === OTHER ? null : `put ${operation.value}`;
+      return observed.stateOf(operation.value) === OTHER ? null : `put ${operation.value}`;
     case "append":
       return operation.value !== "" && observed.isPart(operation.value) ? `append ${operation.value}` : null;
   }
@@ -117,7 +118,7 @@ class ObservedStrings {
   }
 
   /** Returns the state of a key that holds exactly `value`. */
-  put(value: string): Prefix | typeof OTHER {
+  stateOf(value: string): Prefix | typeof OTHER {
     let prefix = this.#prefixes.get(value);
     if (prefix === undefined) {
       prefix = this.append({ from: 0, to: this.#sorted.length, length: 0 }, value);
@@ -167,16 +168,10 @@ class DeadEnds {
     const byCall = inCallOrder(operations);
     const gets = byCall.filter(({ op, outcome }) => op === "get" && outcome === "ok");
     this.#getCalls = gets.map(({ call }) => call);
-    let first = Number.POSITIVE_INFINITY;
-    this.#firstReturns = gets
-      .map((get) => endOf(get))
-      .reverse()
-      .map((end) => (first = Math.min(first, end)))
-      .reverse();
+    this.#firstReturns = running(Math.min, gets.map(endOf).reverse()).reverse();
     const resets = byCall.filter(({ op }) => op === "put" || op === "delete");
     this.#resetCalls = resets.map(({ call }) => call);
-    let last = 0;
-    this.#lastEnds = resets.map((reset) => (last = Math.max(last, endOf(reset))));
+    this.#lastEnds = running(Math.max, resets.map(endOf));
   }
 
   has(operation: StringOperation): boolean {
@@ -201,6 +196,13 @@ class DeadEnds {
       firstIndexWhere(0, resets.length, (at) => (resets[at] as number) > getReturnedBy) - 1;
     return lastResetBeforeGet < 0 || (this.#lastEnds[lastResetBeforeGet] as number) < append.call;
   }
+}
+
+/** Returns the running minimum or maximum of the values. */
+function running(pick: (a: number, b: number) => number, values: readonly number[]): number[] {
+  const picked: number[] = [];
+  for (const value of values) picked.push(pick(picked.at(-1) ?? value, value));
+  return picked;
 }
 
 /** Returns the first index in [from, to) where the monotonic predicate holds, or `to` if there is none. */

@@ -14,7 +14,7 @@ interface CycleClass {
   readonly name: CycleName;
   readonly kinds: ReadonlySet<DependencyKind>;
   /** True if the cycle must have exactly one `rw` edge. */
-  readonly isSingle: boolean;
+  readonly hasOneRw: boolean;
 }
 
 const WRITES: readonly DependencyKind[] = ["ww"];
@@ -23,14 +23,14 @@ const ALL: readonly DependencyKind[] = ["ww", "wr", "rw"];
 
 /** A cycle is named after the first, most severe class that it fits (Adya; Kingsbury & Alvaro, "Elle", 2020). */
 const CLASSES: readonly CycleClass[] = [
-  { name: "G0", kinds: new Set(WRITES), isSingle: false },
-  { name: "G1c", kinds: new Set(READS), isSingle: false },
-  { name: "G-single", kinds: new Set(ALL), isSingle: true },
-  { name: "G2-item", kinds: new Set(ALL), isSingle: false },
-  { name: "G0-realtime", kinds: new Set([...WRITES, "realtime"]), isSingle: false },
-  { name: "G1c-realtime", kinds: new Set([...READS, "realtime"]), isSingle: false },
-  { name: "G-single-realtime", kinds: new Set([...ALL, "realtime"]), isSingle: true },
-  { name: "G2-item-realtime", kinds: new Set([...ALL, "realtime"]), isSingle: false },
+  { name: "G0", kinds: new Set(WRITES), hasOneRw: false },
+  { name: "G1c", kinds: new Set(READS), hasOneRw: false },
+  { name: "G-single", kinds: new Set(ALL), hasOneRw: true },
+  { name: "G2-item", kinds: new Set(ALL), hasOneRw: false },
+  { name: "G0-realtime", kinds: new Set([...WRITES, "realtime"]), hasOneRw: false },
+  { name: "G1c-realtime", kinds: new Set([...READS, "realtime"]), hasOneRw: false },
+  { name: "G-single-realtime", kinds: new Set([...ALL, "realtime"]), hasOneRw: true },
+  { name: "G2-item-realtime", kinds: new Set([...ALL, "realtime"]), hasOneRw: false },
 ];
 
 export interface Cycle {
@@ -45,12 +45,12 @@ const EDGE_VISITS_MAX = 5_000_000;
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
   const cycles: Cycle[] = [];
   const reported = new Set(explained);
-  for (const { name, kinds, isSingle } of CLASSES) {
-    for (const component of graph.components(kinds)) {
+  for (const cycleClass of CLASSES) {
+    for (const component of graph.components(cycleClass.kinds)) {
       if (component.some((node) => reported.has(node))) continue;
-      const edges = shortestCycle(graph, new Set(component), kinds, isSingle);
+      const edges = shortestCycle(graph, new Set(component), cycleClass);
       if (edges === null) continue;
-      cycles.push({ name, edges });
+      cycles.push({ name: cycleClass.name, edges });
       for (const { from } of edges) reported.add(from);
     }
   }
@@ -60,27 +60,31 @@ export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number
 function shortestCycle(
   graph: DependencyGraph,
   component: ReadonlySet<number>,
-  kinds: ReadonlySet<DependencyKind>,
-  isSingle: boolean,
+  { kinds, hasOneRw }: CycleClass,
 ): Edge[] | null {
   const budget = { left: EDGE_VISITS_MAX };
   let best: Edge[] | null = null;
   // A G-single cycle is searched from its only `rw` edge, so the later edges must be of the other kinds.
-  const laterKinds = isSingle ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
-  const starts = [...component].filter((node) => node < graph.transactions).sort((a, b) => a - b);
+  const laterKinds = hasOneRw ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
+  const starts = [...component].filter((node) => !isAuxiliary(graph, node)).sort((a, b) => a - b);
   for (const start of starts) {
-    // No cycle has fewer than two edges, so a cycle of two ends the search. The search also ends when the budget runs
-    // out, provided that it has found a cycle. A search for G-single (`isSingle`) gives up even without a cycle,
-    // because the next class, G2-item, allows any number of `rw` edges and will report the component.
+    // No cycle has fewer than two edges.
     if (best !== null && best.length <= 2) break;
-    if (budget.left <= 0 && (best !== null || isSingle)) break;
+    // G-single can give up without a cycle, because the next class, G2-item, will then report the component.
+    const mayGiveUp = best !== null || hasOneRw;
+    if (budget.left <= 0 && mayGiveUp) break;
     const firstEdges = graph
       .from(start)
-      .filter(({ kind, to }) => component.has(to) && (isSingle ? kind === "rw" : kinds.has(kind)));
+      .filter(({ kind, to }) => component.has(to) && (hasOneRw ? kind === "rw" : kinds.has(kind)));
     const cycle = shortestFrom(graph, firstEdges, { component, kinds: laterKinds, start, budget });
     if (cycle !== null && (best === null || cycle.length < best.length)) best = cycle;
   }
   return best;
+}
+
+/** An auxiliary node is no transaction, and only links others. */
+function isAuxiliary(graph: DependencyGraph, node: number): boolean {
+  return node >= graph.transactions;
 }
 
 interface Walk {
@@ -90,7 +94,7 @@ interface Walk {
   readonly budget: { left: number };
 }
 
-/** Finds the path with the fewest transactions that starts with one of `firstEdges` and ends at `walk.start`. */
+/** Searches breadth-first for the path with the fewest transactions from one of `firstEdges` back to `walk.start`. */
 function shortestFrom(graph: DependencyGraph, firstEdges: readonly Edge[], walk: Walk): Edge[] | null {
   const incomingEdges = new Map<number, Edge>();
   let level: number[] = [];
@@ -99,19 +103,21 @@ function shortestFrom(graph: DependencyGraph, firstEdges: readonly Edge[], walk:
     incomingEdges.set(edge.to, edge);
     level.push(edge.to);
   }
-  for (let nextLevel: number[] = []; level.length > 0; level = nextLevel, nextLevel = []) {
-    // Nodes numbered from `graph.transactions` up are auxiliary: they only link transactions and add no length to a
-    // path. They are therefore visited within the current level of the breadth-first search.
+  while (level.length > 0) {
+    const nextLevel: number[] = [];
     for (let node = level.pop(); node !== undefined; node = level.pop()) {
       if (node === walk.start) return traceCycle(graph, incomingEdges, walk.start);
       for (const edge of graph.from(node)) {
         walk.budget.left -= 1;
-        const canFollow = node >= graph.transactions || walk.kinds.has(edge.kind);
+        const canFollow = isAuxiliary(graph, node) || walk.kinds.has(edge.kind);
         if (!canFollow || !walk.component.has(edge.to) || incomingEdges.has(edge.to)) continue;
         incomingEdges.set(edge.to, edge);
-        (edge.to >= graph.transactions ? level : nextLevel).push(edge.to);
+        // An auxiliary node adds no length to a path, so it is visited within the current level.
+        if (isAuxiliary(graph, edge.to)) level.push(edge.to);
+        else nextLevel.push(edge.to);
       }
     }
+    level = nextLevel;
   }
   return null;
 }
@@ -123,7 +129,7 @@ function traceCycle(graph: DependencyGraph, incomingEdges: ReadonlyMap<number, E
   let node = start;
   do {
     const { from, kind, key } = incomingEdges.get(node) as Edge;
-    if (from < graph.transactions) {
+    if (!isAuxiliary(graph, from)) {
       edges.unshift({ from, to, kind, key });
       to = from;
     }

@@ -49,29 +49,32 @@ export class DependencyGraph {
 
   /** Connects every source to every target other than itself. */
   addAll(sources: readonly number[], targets: readonly number[], kind: DependencyKind, key: string): void {
-    // The chains below cost about four edges for each target, so small sets are cheaper to link directly.
+    // The chains cost about four edges for each target, so small sets are cheaper to link directly.
     if (sources.length * targets.length <= 4 * (sources.length + targets.length)) {
       for (const from of sources) for (const to of targets) this.add(from, to, kind, key);
       return;
     }
-    // Large sets are linked through two chains of auxiliary nodes. `heads[i]` reaches the targets up to i, and
-    // `tails[i]` reaches the targets from i on. Most sources link to `tails[0]`. A source that is also target i links
-    // to `heads[i - 1]` and `tails[i + 1]`, and thus to every target but itself.
-    const heads = targets.map(() => this.addNode());
-    const tails = targets.map(() => this.addNode());
-    const targetIndexes = new Map<number, number>();
+    const link = (from: number | undefined, to: number | undefined): void => {
+      if (from !== undefined && to !== undefined) this.add(from, to, kind, key);
+    };
+    // Two chains of auxiliary nodes: `upTo[i]` reaches the targets 0 to i, and `onFrom[i]` those from i to the last.
+    const upTo = targets.map(() => this.addNode());
+    const onFrom = targets.map(() => this.addNode());
     for (const [at, target] of targets.entries()) {
-      targetIndexes.set(target, at);
-      for (const chain of [heads, tails]) this.add(chain[at] as number, target, kind, key);
-      if (at === 0) continue;
-      this.add(heads[at] as number, heads[at - 1] as number, kind, key);
-      this.add(tails[at - 1] as number, tails[at] as number, kind, key);
+      link(upTo[at], target);
+      link(onFrom[at], target);
+      link(upTo[at], upTo[at - 1]);
+      link(onFrom[at - 1], onFrom[at]);
     }
-    for (const from of sources) {
-      const indexAsTarget = targetIndexes.get(from);
-      const chainEntries =
-        indexAsTarget === undefined ? [tails[0]] : [heads[indexAsTarget - 1], tails[indexAsTarget + 1]];
-      for (const entry of chainEntries) if (entry !== undefined) this.add(from, entry, kind, key);
+    const targetIndexes = new Map(targets.map((target, at) => [target, at]));
+    for (const source of sources) {
+      const at = targetIndexes.get(source);
+      if (at === undefined) link(source, onFrom[0]);
+      else {
+        // This source is a target too, so it reaches only the targets before and after itself.
+        link(source, upTo[at - 1]);
+        link(source, onFrom[at + 1]);
+      }
     }
   }
 
@@ -79,47 +82,75 @@ export class DependencyGraph {
     return this.#outgoing[node] ?? [];
   }
 
-  /** Returns the strongly connected components of two or more nodes over these edge kinds (iterative Tarjan). */
+  /** Returns the strongly connected components of two or more nodes over these edge kinds. */
   components(kinds: ReadonlySet<DependencyKind>): number[][] {
-    const visitIndex = new Int32Array(this.#size).fill(-1);
-    const lowLink = new Int32Array(this.#size);
-    const onStack = new Uint8Array(this.#size);
-    const stack: number[] = [];
-    const components: number[][] = [];
-    let visitCount = 0;
-    // `path` replaces the call stack of the recursive algorithm. `next` is the index of the node's next edge.
-    const path: { node: number; next: number }[] = [];
-    const enter = (node: number): void => {
-      visitIndex[node] = visitCount;
-      lowLink[node] = visitCount;
-      visitCount += 1;
-      onStack[node] = 1;
-      stack.push(node);
-      path.push({ node, next: 0 });
-    };
-    const leave = (node: number): void => {
-      path.pop();
-      const parent = path.at(-1)?.node;
-      if (parent !== undefined)
-        lowLink[parent] = Math.min(lowLink[parent] as number, lowLink[node] as number);
-      if (lowLink[node] !== visitIndex[node]) return;
-      const component = stack.splice(stack.lastIndexOf(node));
-      for (const member of component) onStack[member] = 0;
-      if (component.length > 1) components.push(component);
-    };
-    for (let root = 0; root < this.#size; root += 1) {
-      if (visitIndex[root] !== -1) continue;
-      enter(root);
-      for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
-        const edge = this.from(top.node)[top.next];
-        top.next += 1;
-        if (edge === undefined) leave(top.node);
-        else if (!kinds.has(edge.kind)) continue;
-        else if (visitIndex[edge.to] === -1) enter(edge.to);
-        else if (onStack[edge.to] === 1)
-          lowLink[top.node] = Math.min(lowLink[top.node] as number, visitIndex[edge.to] as number);
+    return new Tarjan(this, kinds).run();
+  }
+}
+
+const UNVISITED = -1;
+
+/** Tarjan's algorithm for strongly connected components. It does not recurse, because a path may be very long. */
+class Tarjan {
+  readonly #graph: DependencyGraph;
+  readonly #kinds: ReadonlySet<DependencyKind>;
+  readonly #visitIndex: Int32Array;
+  readonly #lowLink: Int32Array;
+  readonly #onStack: Uint8Array;
+  /** The visited nodes that belong to no component yet. */
+  readonly #stack: number[] = [];
+  /** The path of the depth-first search, in place of a call stack. */
+  readonly #path: { node: number; nextEdge: number }[] = [];
+  readonly #components: number[][] = [];
+  #visitCount = 0;
+
+  constructor(graph: DependencyGraph, kinds: ReadonlySet<DependencyKind>) {
+    this.#graph = graph;
+    this.#kinds = kinds;
+    this.#visitIndex = new Int32Array(graph.size).fill(UNVISITED);
+    this.#lowLink = new Int32Array(graph.size);
+    this.#onStack = new Uint8Array(graph.size);
+  }
+
+  run(): number[][] {
+    for (let root = 0; root < this.#graph.size; root += 1) {
+      if (this.#visitIndex[root] === UNVISITED) this.#enter(root);
+      for (let top = this.#path.at(-1); top !== undefined; top = this.#path.at(-1)) {
+        const edge = this.#graph.from(top.node)[top.nextEdge];
+        top.nextEdge += 1;
+        if (edge === undefined) this.#leave(top.node);
+        else if (this.#kinds.has(edge.kind)) this.#follow(edge);
       }
     }
-    return components;
+    return this.#components;
+  }
+
+  #enter(node: number): void {
+    this.#visitIndex[node] = this.#visitCount;
+    this.#lowLink[node] = this.#visitCount;
+    this.#visitCount += 1;
+    this.#onStack[node] = 1;
+    this.#stack.push(node);
+    this.#path.push({ node, nextEdge: 0 });
+  }
+
+  #follow({ from, to }: Edge): void {
+    if (this.#visitIndex[to] === UNVISITED) this.#enter(to);
+    else if (this.#onStack[to] === 1) this.#lowerLink(from, this.#visitIndex[to] as number);
+  }
+
+  #leave(node: number): void {
+    this.#path.pop();
+    const parent = this.#path.at(-1)?.node;
+    if (parent !== undefined) this.#lowerLink(parent, this.#lowLink[node] as number);
+    const isRootOfComponent = this.#lowLink[node] === this.#visitIndex[node];
+    if (!isRootOfComponent) return;
+    const component = this.#stack.splice(this.#stack.lastIndexOf(node));
+    for (const member of component) this.#onStack[member] = 0;
+    if (component.length > 1) this.#components.push(component);
+  }
+
+  #lowerLink(node: number, index: number): void {
+    this.#lowLink[node] = Math.min(this.#lowLink[node] as number, index);
   }
 }

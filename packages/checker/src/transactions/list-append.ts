@@ -139,33 +139,34 @@ function buildGraph(
 function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boolean[]): void {
   const { appends, key, longest, reads, strays, writers } = list;
   const order: readonly Element[] = longest?.all ?? [];
-  const writerOf = (at: number): number | null => {
-    const by = writers.get(order[at] as Element)?.by;
+  const link = (from: number | null, to: number | null, kind: DependencyKind): void => {
+    if (from !== null && to !== null) graph.add(from, to, kind, key);
+  };
+  /** Returns null if `order` has no such position, or if its element has no committed writer. */
+  const writerAt = (at: number): number | null => {
+    const element = order[at];
+    const by = element === undefined ? undefined : writers.get(element)?.by;
     return by !== undefined && happened[by] === true ? by : null;
   };
-  for (let at = 1; at < order.length; at += 1) {
-    const [from, to] = [writerOf(at - 1), writerOf(at)];
-    if (from !== null && to !== null) graph.add(from, to, "ww", key);
-  }
-  const elementsRead = new Set(order);
-  const writersOfUnread = [...appends.keys()].filter(
-    (by) => happened[by] === true && appends.get(by)?.some((element) => !elementsRead.has(element)) === true,
-  );
+  for (let at = 1; at < order.length; at += 1) link(writerAt(at - 1), writerAt(at), "ww");
+
   const readersOfWholeList: number[] = [];
   for (const read of reads) {
     const { base, by } = read;
     if (strays.has(read) && !beginsWith(order, base)) continue;
-    const from = base.length === 0 ? null : writerOf(base.length - 1);
-    if (from !== null) graph.add(from, by, "wr", key);
+    // The reader comes after the writer of the last element that it saw, and before the writer of the next.
+    link(writerAt(base.length - 1), by, "wr");
     if (base.length === order.length) readersOfWholeList.push(by);
-    else {
-      const to = writerOf(base.length);
-      if (to !== null) graph.add(by, to, "rw", key);
-    }
+    else link(by, writerAt(base.length), "rw");
   }
+
   // Elements that no read returned must have been appended after all the elements that were read.
+  const elementsRead = new Set(order);
+  const writersOfUnread = [...appends.keys()].filter(
+    (by) => happened[by] === true && appends.get(by)?.some((element) => !elementsRead.has(element)) === true,
+  );
   graph.addAll([...new Set(readersOfWholeList)], writersOfUnread, "rw", key);
-  const lastWriter = order.length === 0 ? null : writerOf(order.length - 1);
+  const lastWriter = writerAt(order.length - 1);
   if (lastWriter !== null) graph.addAll([lastWriter], writersOfUnread, "ww", key);
 }
 
@@ -181,13 +182,12 @@ function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[
   let returnedCount = 0;
   let lastReturnNode: number | null = null;
   for (const [by, { call, outcome }] of transactions.entries()) {
-    for (
-      ;
-      returnedCount < byReturn.length && end(byReturn[returnedCount] as number) < call;
-      returnedCount += 1
-    ) {
+    while (returnedCount < byReturn.length) {
+      const returned = byReturn[returnedCount] as number;
+      if (end(returned) >= call) break;
+      returnedCount += 1;
       const node = graph.addNode();
-      graph.add(byReturn[returnedCount] as number, node, "realtime", null);
+      graph.add(returned, node, "realtime", null);
       if (lastReturnNode !== null) graph.add(lastReturnNode, node, "realtime", null);
       lastReturnNode = node;
     }

@@ -31,6 +31,12 @@ export interface ListFacts {
   readonly strays: ReadonlySet<ListRead>;
 }
 
+interface GrowingList {
+  readonly writers: Map<Element, Writer>;
+  readonly appends: Map<number, Element[]>;
+  readonly reads: ListRead[];
+}
+
 /**
  * Groups the appends and the reads by list. `reads[i]` holds the reads of transaction `i`.
  * @throws {HistoryError} an element was appended twice.
@@ -39,34 +45,28 @@ export function collectLists(
   transactions: readonly Transaction[],
   reads: readonly (readonly ListRead[])[],
 ): ListFacts[] {
-  const lists = new Map<
-    string,
-    { writers: Map<Element, Writer>; appends: Map<number, Element[]>; reads: ListRead[] }
-  >();
-  const listOf = (key: string) => {
-    let list = lists.get(key);
-    if (list === undefined) lists.set(key, (list = { writers: new Map(), appends: new Map(), reads: [] }));
+  const lists = new Map<string, GrowingList>();
+  const listOf = (key: string): GrowingList => {
+    const list: GrowingList = lists.get(key) ?? { writers: new Map(), appends: new Map(), reads: [] };
+    lists.set(key, list);
     return list;
   };
   for (const [by, transaction] of transactions.entries()) {
-    for (const step of transaction.steps) {
-      const list = listOf(step[1]);
-      if (step[0] !== "append") continue;
-      const [, key, element] = step;
-      const appendsSoFar = list.appends.get(by) ?? [];
-      list.appends.set(by, appendsSoFar);
-      const earlierWriter = list.writers.get(element);
-      const hasEarlierFailed =
-        earlierWriter === undefined ? false : transactions[earlierWriter.by]?.outcome === "fail";
-      if (earlierWriter !== undefined && !hasEarlierFailed && transaction.outcome !== "fail")
+    for (const [kind, key, element] of transaction.steps) {
+      const { appends, writers } = listOf(key);
+      if (kind !== "append") continue;
+      const ownAppends = appends.get(by) ?? [];
+      appends.set(by, ownAppends);
+      const earlierWriter = writers.get(element);
+      const earlier = earlierWriter === undefined ? undefined : transactions[earlierWriter.by];
+      if (earlier === undefined || earlier.outcome === "fail") writers.set(element, { by, nth: ownAppends.length });
+      else if (transaction.outcome !== "fail")
         throw new HistoryError(
-          `${JSON.stringify(element)} is appended twice to ${JSON.stringify(key)}, by process ${transactions[earlierWriter.by]?.process} ` +
+          `${JSON.stringify(element)} is appended twice to ${JSON.stringify(key)}, by process ${earlier.process} ` +
             `and by process ${transaction.process} (call ${transaction.call}): elements of a list must differ`,
           null,
         );
-      if (earlierWriter === undefined || hasEarlierFailed)
-        list.writers.set(element, { by, nth: appendsSoFar.length });
-      appendsSoFar.push(element);
+      ownAppends.push(element);
     }
     for (const read of reads[by] ?? []) listOf(read.key).reads.push(read);
   }
@@ -104,50 +104,58 @@ export function readsOf(
   transaction: Transaction,
   by: number,
 ): { reads: ListRead[]; contradictions: SelfContradiction[] } {
-  const allAppendsByKey = new Map<string, Set<Element>>();
-  for (const [kind, key, element] of transaction.steps)
-    if (kind === "append") allAppendsByKey.set(key, (allAppendsByKey.get(key) ?? new Set()).add(element));
-  const earlierAppendsByKey = new Map<string, Element[]>();
-  const bases = new Map<string, readonly Element[]>();
+  const views = new Map<string, OwnView>();
+  const viewOf = (key: string): OwnView => {
+    const view: OwnView = views.get(key) ?? { allAppends: new Set(), appendsSoFar: [], base: null };
+    views.set(key, view);
+    return view;
+  };
+  for (const [kind, key, element] of transaction.steps) if (kind === "append") viewOf(key).allAppends.add(element);
+
   const reads: ListRead[] = [];
   const contradictions: SelfContradiction[] = [];
   for (const step of transaction.steps) {
-    const [kind, key] = step;
-    const earlierAppends = earlierAppendsByKey.get(key) ?? [];
-    if (kind === "append") {
-      earlierAppendsByKey.set(key, [...earlierAppends, step[2]]);
+    const key = step[1];
+    const view = viewOf(key);
+    if (step[0] === "append") {
+      view.appendsSoFar.push(step[2]);
       continue;
     }
     const all = step[2] ?? [];
-    const readText = `it read ${key} -> [${all.join(" ")}]`;
-    // A read must end with the transaction's earlier appends. The rest, its base, must contain none of the
-    // transaction's appends, and must be the same in all its reads of the list.
-    const base =
-      earlierAppends.length === 0 ? all : all.slice(0, Math.max(all.length - earlierAppends.length, 0));
-    if (!earlierAppends.every((element, at) => all[base.length + at] === element)) {
-      const reason = `${readText} after it had appended ${earlierAppends.join(", then ")} itself`;
+    const ownCount = view.appendsSoFar.length;
+    const base = ownCount === 0 ? all : all.slice(0, Math.max(all.length - ownCount, 0));
+    const read = { by, key, base, all };
+    const reason = contradictionOf(read, view);
+    if (reason !== null) {
       contradictions.push({ by, key, reason });
       continue;
     }
-    const allAppends = allAppendsByKey.get(key);
-    const futureElement =
-      allAppends === undefined ? undefined : base.find((element) => allAppends.has(element));
-    if (futureElement !== undefined) {
-      contradictions.push({ by, key, reason: `${readText} before it appended ${futureElement} itself` });
-      continue;
-    }
-    const previousBase = bases.get(key);
-    if (
-      previousBase !== undefined &&
-      !(previousBase.length === base.length && beginsWith(base, previousBase))
-    ) {
-      const reason = `${readText}, but [${previousBase.join(" ")}] of others before, in the same transaction`;
-      contradictions.push({ by, key, reason });
-      continue;
-    }
-    bases.set(key, base);
     // A repeated read is left out unless it also shows appends of this transaction.
-    if (previousBase === undefined || earlierAppends.length > 0) reads.push({ by, key, base, all });
+    if (view.base === null || ownCount > 0) reads.push(read);
+    view.base = base;
   }
   return { reads, contradictions };
+}
+
+/** What one transaction does with one list, up to the step that is being checked. */
+interface OwnView {
+  /** It includes the appends of later steps. */
+  readonly allAppends: Set<Element>;
+  readonly appendsSoFar: Element[];
+  /** The base of the earlier reads, or null before the first. */
+  base: readonly Element[] | null;
+}
+
+/**
+ * A read must end with its transaction's earlier appends. The rest, its base, must contain none of the transaction's
+ * appends, and must be the same in all its reads of the list. Returns how the read breaks this rule, or null.
+ */
+function contradictionOf({ all, base, key }: ListRead, view: OwnView): string | null {
+  const readText = `it read ${key} -> [${all.join(" ")}]`;
+  if (!view.appendsSoFar.every((element, at) => all[base.length + at] === element))
+    return `${readText} after it had appended ${view.appendsSoFar.join(", then ")} itself`;
+  const futureElement = base.find((element) => view.allAppends.has(element));
+  if (futureElement !== undefined) return `${readText} before it appended ${futureElement} itself`;
+  if (view.base === null || (view.base.length === base.length && beginsWith(base, view.base))) return null;
+  return `${readText}, but [${view.base.join(" ")}] of others before, in the same transaction`;
 }

@@ -3,10 +3,6 @@ import type { TransactionAnomaly } from "./list-append.js";
 import { widestReads } from "./lists.js";
 import type { ListFacts, ListRead, SelfContradiction } from "./lists.js";
 
-// `by` is a transaction's index. A read's `all` is the list that it returned, and `base` is that list without the
-// reader's own appends. `strays` are the reads that are no prefix of the `longest`. A writer's `nth` is the position of
-// an element among its appends to that list. G1a and G1b are Adya's names for an aborted and an intermediate read.
-
 /** An anomaly that is not a dependency cycle. `by` holds the indexes of the transactions involved. */
 export interface ReadAnomaly {
   readonly anomaly: TransactionAnomaly;
@@ -23,123 +19,128 @@ interface Facts {
 }
 
 /** Returns the anomalies, simplest first. Each element or pair of reads is reported once per list. */
-export function findReadAnomalies({ transactions, lists, contradictions, happened }: Facts): ReadAnomaly[] {
-  const anomalies: ReadAnomaly[] = contradictions.map(({ by, reason }) => ({
+export function findReadAnomalies(facts: Facts): ReadAnomaly[] {
+  const anomalies: ReadAnomaly[] = facts.contradictions.map(({ by, reason }) => ({
     anomaly: "internal",
-    reason: `${nameOf(transactions, by)}: ${reason}`,
+    reason: `${nameOf(facts.transactions, by)}: ${reason}`,
     by: [by],
   }));
-  for (const list of lists) {
-    findWrongElements(transactions, list, anomalies);
-    findIncompatibleOrders(transactions, list, anomalies);
-    findLost(transactions, list, happened, anomalies);
-  }
+  for (const list of facts.lists) new ListCheck(facts, list, anomalies).run();
   return anomalies;
 }
 
-/** Reports elements that a read should not have returned: duplicates, phantoms, G1a and G1b. */
-function findWrongElements(
-  transactions: readonly Transaction[],
-  list: ListFacts,
-  anomalies: ReadAnomaly[],
-): void {
-  const { key, reads, writers } = list;
-  const reported = new Set<Element>();
-  for (const { all, by } of widestReads(list)) {
-    const reader = `${nameOf(transactions, by)} read ${show(key, all)}`;
-    const seenInRead = new Set<Element>();
-    for (const element of all) {
-      const writer = writers.get(element);
-      let anomaly: TransactionAnomaly | null = null;
-      let reason = "";
-      if (seenInRead.has(element)) [anomaly, reason] = ["duplicate element", `${element} is there twice`];
-      else if (writer === undefined) [anomaly, reason] = ["phantom element", `nobody appended ${element}`];
-      else if (transactions[writer.by]?.outcome === "fail")
-        [anomaly, reason] = ["G1a", `${nameOf(transactions, writer.by)}, which appended ${element}, failed`];
-      seenInRead.add(element);
-      if (anomaly === null || reported.has(element)) continue;
-      reported.add(element);
-      anomalies.push({
-        anomaly,
-        reason: `${reader}: ${reason}`,
-        by: writer === undefined ? [by] : [by, writer.by],
-      });
+/** Checks the reads of one list. Transactions are named by their indexes, as in the `by` of a read or a writer. */
+class ListCheck {
+  readonly #facts: Facts;
+  readonly #list: ListFacts;
+  readonly #anomalies: ReadAnomaly[];
+  readonly #reportedElements = new Set<Element>();
+
+  constructor(facts: Facts, list: ListFacts, anomalies: ReadAnomaly[]) {
+    this.#facts = facts;
+    this.#list = list;
+    this.#anomalies = anomalies;
+  }
+
+  run(): void {
+    const { longest, reads } = this.#list;
+    for (const read of widestReads(this.#list)) this.#findWrongElements(read);
+    for (const read of reads) this.#findIntermediateRead(read);
+    if (longest !== null) {
+      this.#findContradictingRead(longest);
+      this.#findReorderedAppends(longest);
+    }
+    this.#findLostElements();
+  }
+
+  /** Reports elements that are there twice, that nobody appended, or whose transaction failed (Adya's G1a). */
+  #findWrongElements(read: ListRead): void {
+    const seen = new Set<Element>();
+    for (const element of read.all) {
+      const isDuplicate = seen.has(element);
+      seen.add(element);
+      if (this.#reportedElements.has(element)) continue;
+      const writer = this.#list.writers.get(element);
+      if (isDuplicate) this.#reportElement("duplicate element", read, element, `${element} is there twice`);
+      else if (writer === undefined)
+        this.#reportElement("phantom element", read, element, `nobody appended ${element}`);
+      else if (this.#hasFailed(writer.by))
+        this.#reportElement("G1a", read, element, `${this.#name(writer.by)}, which appended ${element}, failed`);
     }
   }
-  for (const read of reads) findIntermediate(transactions, list, { read, reported, found: anomalies });
-}
 
-/** Reports a read that saw only some of another transaction's appends (G1b). */
-function findIntermediate(
-  transactions: readonly Transaction[],
-  { appends, key, writers }: ListFacts,
-  { found: anomalies, read, reported }: { read: ListRead; reported: Set<Element>; found: ReadAnomaly[] },
-): void {
-  const { all, base, by } = read;
-  const last = base.at(-1);
-  const writer = last === undefined ? undefined : writers.get(last);
-  if (last === undefined || writer === undefined || writer.by === by || reported.has(last)) return;
-  if (transactions[writer.by]?.outcome === "fail") return;
-  const next = appends.get(writer.by)?.[writer.nth + 1];
-  if (next === undefined || all.includes(next)) return;
-  reported.add(last);
-  const writerText = `${nameOf(transactions, writer.by)} appended ${last} and then ${next}`;
-  const reason = `${nameOf(transactions, by)} read ${show(key, all)}: ${writerText}`;
-  anomalies.push({ anomaly: "G1b", reason, by: [by, writer.by] });
-}
-
-/** Reports reads that are not prefixes of one list, and transactions whose appends appear out of order. */
-function findIncompatibleOrders(
-  transactions: readonly Transaction[],
-  { key, longest, strays, writers }: ListFacts,
-  anomalies: ReadAnomaly[],
-): void {
-  if (longest === null) return;
-  const [strayRead] = strays;
-  if (strayRead !== undefined) {
-    const describeRead = (read: ListRead): string =>
-      `${nameOf(transactions, read.by)} read ${show(key, read.all)}`;
-    const by = [strayRead.by, longest.by];
-    anomalies.push({
-      anomaly: "incompatible order",
-      reason: `${describeRead(strayRead)}, but ${describeRead(longest)}`,
-      by,
-    });
+  /** Reports a read that saw only some of another transaction's appends (Adya's G1b). */
+  #findIntermediateRead(read: ListRead): void {
+    const lastOfOthers = read.base.at(-1);
+    if (lastOfOthers === undefined || this.#reportedElements.has(lastOfOthers)) return;
+    const writer = this.#list.writers.get(lastOfOthers);
+    if (writer === undefined || writer.by === read.by || this.#hasFailed(writer.by)) return;
+    const writersNext = this.#list.appends.get(writer.by)?.[writer.nth + 1];
+    if (writersNext === undefined || read.all.includes(writersNext)) return;
+    const fault = `${this.#name(writer.by)} appended ${lastOfOthers} and then ${writersNext}`;
+    this.#reportElement("G1b", read, lastOfOthers, fault);
   }
-  const lastNthByWriter = new Map<number, number>();
-  for (const element of longest.all) {
-    const writer = writers.get(element);
-    if (writer === undefined || transactions[writer.by]?.outcome === "fail") continue;
-    const previousNth = lastNthByWriter.get(writer.by);
-    lastNthByWriter.set(writer.by, writer.nth);
-    if (previousNth === undefined || previousNth <= writer.nth) continue;
-    const reader = `${nameOf(transactions, longest.by)} read ${show(key, longest.all)}`;
-    const reason = `${reader}: ${nameOf(transactions, writer.by)} appended ${element} first`;
-    anomalies.push({ anomaly: "incompatible order", reason, by: [longest.by, writer.by] });
-    return;
-  }
-}
 
-/** Reports acknowledged elements that no read contains, although a read was called after the acknowledgement. */
-function findLost(
-  transactions: readonly Transaction[],
-  { key, longest, reads, appends }: ListFacts,
-  happened: readonly boolean[],
-  anomalies: ReadAnomaly[],
-): void {
-  const elementsRead = new Set(longest?.all);
-  let lastRead: ListRead | null = null;
-  const callOf = (by: number): number => transactions[by]?.call ?? 0;
-  for (const read of reads) if (lastRead === null || callOf(read.by) > callOf(lastRead.by)) lastRead = read;
-  if (lastRead === null) return;
-  for (const [by, elements] of appends) {
-    const end = transactions[by]?.return ?? Number.POSITIVE_INFINITY;
-    if (happened[by] !== true || end >= callOf(lastRead.by)) continue;
-    const lost = elements.find((element) => !elementsRead.has(element) && !lastRead.all.includes(element));
-    if (lost === undefined) continue;
-    const writer = `${nameOf(transactions, by)} had appended ${lost} to ${key} and returned`;
-    const reader = `${nameOf(transactions, lastRead.by)} was called and read ${show(key, lastRead.all)}`;
-    anomalies.push({ anomaly: "lost element", reason: `${writer} before ${reader}`, by: [by, lastRead.by] });
+  /** Reports the first read that is no prefix of the longest. */
+  #findContradictingRead(longest: ListRead): void {
+    const [stray] = this.#list.strays;
+    if (stray === undefined) return;
+    const reason = `${this.#describe(stray)}, but ${this.#describe(longest)}`;
+    this.#anomalies.push({ anomaly: "incompatible order", reason, by: [stray.by, longest.by] });
+  }
+
+  /** Reports the first transaction whose appends appear in another order than that of its steps. */
+  #findReorderedAppends(longest: ListRead): void {
+    const lastNthByWriter = new Map<number, number>();
+    for (const element of longest.all) {
+      const writer = this.#list.writers.get(element);
+      if (writer === undefined || this.#hasFailed(writer.by)) continue;
+      const previousNth = lastNthByWriter.get(writer.by);
+      lastNthByWriter.set(writer.by, writer.nth);
+      if (previousNth === undefined || previousNth <= writer.nth) continue;
+      const reason = `${this.#describe(longest)}: ${this.#name(writer.by)} appended ${element} first`;
+      this.#anomalies.push({ anomaly: "incompatible order", reason, by: [longest.by, writer.by] });
+      return;
+    }
+  }
+
+  /** Reports acknowledged elements that no read contains, although a read was called after the acknowledgement. */
+  #findLostElements(): void {
+    const { happened, transactions } = this.#facts;
+    const { appends, key, longest, reads } = this.#list;
+    const callOf = ({ by }: ListRead): number => transactions[by]?.call ?? 0;
+    if (reads.length === 0) return;
+    const lastRead = reads.reduce((last, read) => (callOf(read) > callOf(last) ? read : last));
+    const elementsRead = new Set(longest?.all);
+    for (const [by, elements] of appends) {
+      const end = transactions[by]?.return ?? Number.POSITIVE_INFINITY;
+      if (happened[by] !== true || end >= callOf(lastRead)) continue;
+      const lost = elements.find((element) => !elementsRead.has(element) && !lastRead.all.includes(element));
+      if (lost === undefined) continue;
+      const writer = `${this.#name(by)} had appended ${lost} to ${key} and returned`;
+      const reader = `${this.#name(lastRead.by)} was called and read ${show(key, lastRead.all)}`;
+      const reason = `${writer} before ${reader}`;
+      this.#anomalies.push({ anomaly: "lost element", reason, by: [by, lastRead.by] });
+    }
+  }
+
+  #reportElement(anomaly: TransactionAnomaly, read: ListRead, element: Element, fault: string): void {
+    this.#reportedElements.add(element);
+    const writer = this.#list.writers.get(element);
+    const by = writer === undefined ? [read.by] : [read.by, writer.by];
+    this.#anomalies.push({ anomaly, reason: `${this.#describe(read)}: ${fault}`, by });
+  }
+
+  #hasFailed(by: number): boolean {
+    return this.#facts.transactions[by]?.outcome === "fail";
+  }
+
+  #describe({ all, by }: ListRead): string {
+    return `${this.#name(by)} read ${show(this.#list.key, all)}`;
+  }
+
+  #name(by: number): string {
+    return nameOf(this.#facts.transactions, by);
   }
 }
 
