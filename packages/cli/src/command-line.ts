@@ -1,4 +1,4 @@
-// Parses the command line with yargs, rewords the usage errors of yargs, and runs the chosen command.
+// Parses the command line with yargs, refuses what yargs would misread, and runs the chosen command.
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import { recoverBytes, escapePositionals, unescapeText } from "./input/arguments.js";
@@ -9,17 +9,13 @@ import { EXIT, EXIT_MEANINGS } from "./base/exit-codes.js";
 import { groupCommands } from "./output/command-groups.js";
 import { Examples } from "./output/example-text.js";
 import { hideKeyOption, showKeyOption } from "./input/key-option.js";
+import { explain } from "./input/usage-errors.js";
 import { sayError } from "./output/output.js";
 
 const ENDPOINTS_FLAG = "--endpoints";
 const HAS_PORT = /:\d+\/?(?:,|$)/;
 
 const HELP_COLUMNS_MAX = 110;
-
-/** The `kv` subcommands, which users of other tools may type as top-level commands. */
-const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "range", "watch", "txn"]);
-/** The options of `kv range` that etcdctl accepts on `get`. */
-const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-only --order".split(" "));
 
 /** Arguments stay strings, so `007` is not a number and `--a.b` is not an object. The last repeated option wins. */
 const PARSING = {
@@ -100,6 +96,24 @@ function refusePasswords(args: readonly string[]): void {
   }
 }
 
+/**
+ * Rejects an endpoint list that the shell split at a space next to a comma. The rest of the list would be parsed as a
+ * key, so `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY.
+ */
+function refuseSplitEndpoints(args: readonly string[]): void {
+  for (const [index, arg] of args.entries()) {
+    if (arg === "--") return;
+    const inlineList = arg.startsWith(`${ENDPOINTS_FLAG}=`) ? arg.slice(ENDPOINTS_FLAG.length + 1) : null;
+    const list = args[index - 1] === ENDPOINTS_FLAG ? arg : inlineList;
+    const next = args[index + 1];
+    if (list === null || next === undefined || next.startsWith("-")) continue;
+    if ((list.endsWith(",") || next.startsWith(",")) && HAS_PORT.test(next))
+      throw usageError(
+        `${ENDPOINTS_FLAG} ends at the space in "${list} ${next}": leave the space out, or put the list in quotes`,
+      );
+  }
+}
+
 /** These flags take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
 const STRICT_FLAGS = new Set(
   "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
@@ -115,80 +129,6 @@ function refuseMisreadFlags(args: readonly string[], parsed: Readonly<Record<str
     if (parsed[name] === false && value !== "true" && !meansFalse)
       throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
   }
-}
-
-/** Maps the unknown names that yargs reports without dashes back to the arguments as they were typed. */
-function typedAs(names: string, args: readonly string[]): string {
-  const unknown = new Set(names.split(", "));
-  const typed = args.filter((arg) => unknown.has(arg.replace(/^--?/, "").replace(/=.*$/s, "")));
-  return unescapeText(typed.length > 0 ? [...new Set(typed)].join(", ") : names);
-}
-
-/** Names the missing positional arguments for an error message, as in `KEY and VALUE are`. */
-function missingNames(message: string, usage: string): string {
-  const givenCount = Number(/got (\d+)/.exec(message)?.[1] ?? 0);
-  const names = [...usage.matchAll(/<([\w-]+)>/g)]
-    .map((match) => (match[1] ?? "").toUpperCase())
-    .slice(givenCount);
-  if (names.length === 0) return "an argument is";
-  return names.length === 1 ? `${names[0]} is` : `${names.join(" and ")} are`;
-}
-
-/** Returns a hint for mistakes that users of other tools are likely to make, or null. */
-function hintFor(command: string, unknown: string): string | null {
-  const [first = ""] = unknown.split(", ");
-  if (command === "raftkv" && KEY_COMMANDS.has(first)) return `; use \`raftkv kv ${first}\``;
-  if (
-    command === "raftkv kv get" &&
-    (!first.startsWith("-") || RANGE_OPTIONS.has(first.replace(/=.*$/s, "")))
-  )
-    return "; use `raftkv kv range` for that";
-  const hasPositional = unknown.split(", ").some((argument) => !argument.startsWith("-"));
-  return command === "raftkv lock" && hasPositional
-    ? "; COMMAND goes after --: raftkv lock NAME -- COMMAND…"
-    : null;
-}
-
-function listedCommands(command: string, help: string): readonly string[] {
-  return [...help.matchAll(new RegExp(`^ +${command} ([\\w-]+)`, "gm"))].map((match) => match[1] ?? "");
-}
-
-/** Rewrites a yargs error in terms of what the user typed. `help` is the help text that yargs printed with it. */
-function explain(message: string, help: string, args: readonly string[]): string {
-  const firstLine = help.split("\n", 1)[0] ?? "";
-  // For `completion`, yargs prints the shell script instead of a usage line, so the usage is supplied here.
-  const usage = firstLine.startsWith("raftkv") ? firstLine : "raftkv completion";
-  const command = usage.replace(/ [<[].*$/, "");
-  const seeHelp = `; see \`${command} --help\``;
-  const unknown = /^Unknown (?:argument|command)s?: (.*)$/s.exec(message)?.[1];
-  if (unknown !== undefined) {
-    const unknownAsTyped = typedAs(unknown, args);
-    const positional = unknownAsTyped.split(", ").find((argument) => !argument.startsWith("-"));
-    const subcommands = listedCommands(command, help);
-    // After an unknown command the other arguments are meaningless, so only the command is reported.
-    if (positional !== undefined && subcommands.length > 0) {
-      const allowed = subcommands.join(", ").replace(/, ([^,]*)$/, " or $1");
-      return `unknown command: ${positional}${hintFor(command, positional) ?? `; use ${allowed}`}`;
-    }
-    if (positional !== undefined && /^raftkv (?:user (?:add|passwd)|auth reset-root)$/.test(command))
-      return "too many arguments: enter the password at the prompt, or use --new-password-file";
-    return `unknown argument: ${unknownAsTyped}${hintFor(command, unknownAsTyped) ?? seeHelp}`;
-  }
-  const valueless = /^Not enough arguments following: (.*)$/s.exec(message)?.[1];
-  if (valueless !== undefined) return `--${valueless} needs a value${seeHelp}`;
-  const missing = /^Missing required arguments?: (.*)$/s.exec(message)?.[1];
-  if (missing !== undefined) return `--${missing.replaceAll(", ", " and --")} is missing${seeHelp}`;
-  const invalid = /Argument: (\S+), Given: (.*), Choices: (.*)$/m.exec(message);
-  if (invalid !== null) {
-    const [, option = "", given = "", choices = ""] = invalid;
-    const allowed = choices.replaceAll('"', "");
-    return `--${option} is ${unescapeText(given)}, but must be one of ${allowed}${seeHelp}`;
-  }
-  if (!message.startsWith("Not enough non-option arguments")) return message;
-  const dashed = args.find((arg) => /^-[^-]/.test(arg));
-  const hint =
-    dashed === undefined ? "" : ` (a key or value that starts with a dash, such as ${dashed}, goes after --)`;
-  return `${missingNames(message, usage)} missing: ${usage}${hint}`;
 }
 
 /**
@@ -221,6 +161,25 @@ function argumentsForParser(typed: readonly string[], doubleDashAt: number): rea
   return escapePositionals(hideKeyOption(command === "lock" ? typed.slice(0, doubleDashAt) : typed));
 }
 
+/** Returns the message of a usage error, or null, and the text that yargs would have printed, such as a help text. */
+async function runParser(
+  parser: Argv,
+  args: readonly string[],
+  chosen: CommandParsed,
+): Promise<{ failure: string | null; parserOutput: string }> {
+  let failure: string | null = null;
+  let parserOutput = "";
+  try {
+    await parser.parseAsync(args, {}, (error: Error | undefined, _argv: unknown, output: string) => {
+      failure = error?.message ?? null;
+      parserOutput = output;
+    });
+  } catch (error) {
+    if (error !== chosen) throw error;
+  }
+  return { failure, parserOutput };
+}
+
 /** Parses the command line and returns its action. Returns null after printing a help text or the version. */
 async function parseAction(rawArgs: readonly string[], context: Context): Promise<Action | null> {
   // Like git and kubectl, accept `raftkv help kv put`.
@@ -242,18 +201,9 @@ async function parseAction(rawArgs: readonly string[], context: Context): Promis
   const chosen = new CommandParsed(exactArgs.slice(doubleDashAt + 1));
   const parserArgs = argumentsForParser(exactArgs, doubleDashAt);
   refusePasswords(parserArgs);
-  let failure: string | null = null;
-  let parserOutput = "";
   const examples = new Examples();
   const parser = await buildParser(parserArgs, context, chosen, examples);
-  try {
-    await parser.parseAsync(parserArgs, {}, (error: Error | undefined, _argv: unknown, output: string) => {
-      failure = error?.message ?? null;
-      parserOutput = output;
-    });
-  } catch (error) {
-    if (error !== chosen) throw error;
-  }
+  const { failure, parserOutput } = await runParser(parser, parserArgs, chosen);
   if (failure !== null) throw usageError(showKeyOption(explain(failure, parserOutput, parserArgs)));
   refuseMisreadFlags(parserArgs, chosen.parsed);
   if (parserOutput !== "")
@@ -271,27 +221,5 @@ export async function runCommandLine(args: readonly string[], context: Context):
     const options = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
     sayError(context, report, options.includes("--json") || options.includes("--json=true"));
     return report.exitCode;
-  }
-}
-
-/**
- * Rejects an endpoint list that the shell split at a space next to a comma. The rest of the list would be parsed as a
- * key, so `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY.
- */
-function refuseSplitEndpoints(args: readonly string[]): void {
-  for (const [index, arg] of args.entries()) {
-    if (arg === "--") return;
-    const list =
-      args[index - 1] === ENDPOINTS_FLAG
-        ? arg
-        : arg.startsWith(`${ENDPOINTS_FLAG}=`)
-          ? arg.slice(ENDPOINTS_FLAG.length + 1)
-          : null;
-    const next = args[index + 1];
-    if (list === null || next === undefined || next.startsWith("-")) continue;
-    if ((list.endsWith(",") || next.startsWith(",")) && HAS_PORT.test(next))
-      throw usageError(
-        `${ENDPOINTS_FLAG} ends at the space in "${list} ${next}": leave the space out, or put the list in quotes`,
-      );
   }
 }

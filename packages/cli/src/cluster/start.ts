@@ -1,9 +1,11 @@
+// Spawns the node processes of a local cluster, all of them or one, and waits until they serve.
 import type { NodeOptions } from "@raftkv/node";
 import { existsSync, readdirSync } from "node:fs";
 import { formatDuration } from "../input/duration.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT, isExitCode } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
+import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import {
   nodeLogPath,
@@ -28,7 +30,6 @@ import { isRunning, runningNodes, waitUntilGone } from "../cluster-dir/running.j
 import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import { waitUntil } from "../cluster-dir/wait.js";
-import { findTls } from "../connect/tls.js";
 
 /** Empty TLS flags. `cluster start` has no such flags, so its TLS settings come only from environment variables. */
 const NO_TLS_FLAGS = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
@@ -116,21 +117,8 @@ function startUnderLock(
     }
     const { nodes } = savedState ?? (await planCluster(wish));
     const env = withRememberedBackup(callerEnv, savedState?.backup);
-    let plan: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
-    let tls: Tls | null = null;
-    let nodeEnv = env;
-    let servesEtcd = true;
-    let servesConsole = true;
-    for (const node of plan.nodes) {
-      const options = await readNodeOptions(directory, plan, node, env);
-      // These values are the same for every node, since the nodes differ only in name and address.
-      tls = tlsOfNodes(options, env);
-      nodeEnv = withLogStyle(env, options, logReader);
-      const backup = backupVariables(env, options);
-      if (backup !== undefined) plan = { ...plan, backup };
-      servesEtcd = options.etcdApi !== "off";
-      servesConsole = options.console !== "off";
-    }
+    const draft: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
+    const { nodeEnv, plan, servesConsole, servesEtcd, tls } = await readSettings(directory, draft, env, logReader);
     await requireFreePorts(
       wantedPorts(plan.nodes),
       savedState === null ? CHOOSE_PORTS_ADVICE : RELEASE_PORTS_ADVICE,
@@ -149,6 +137,40 @@ function startUnderLock(
   });
 }
 
+/** What follows from the nodes' options. It is the same for every node, since they differ only in name and address. */
+interface Settings {
+  readonly plan: ClusterState;
+  readonly tls: Tls | null;
+  readonly nodeEnv: Environment;
+  readonly servesEtcd: boolean;
+  readonly servesConsole: boolean;
+}
+
+/** Reads the options of every node, so that a mistake is reported before any node is spawned. */
+async function readSettings(
+  directory: string,
+  draft: ClusterState,
+  env: Environment,
+  logReader: LogReader,
+): Promise<Settings> {
+  let settings: Settings = { plan: draft, tls: null, nodeEnv: env, servesEtcd: true, servesConsole: true };
+  for (const node of draft.nodes) {
+    const plan: ClusterState = settings.plan;
+    const options = await readNodeOptions(directory, plan, node, env);
+    const tls = tlsOfNodes(options, env);
+    const nodeEnv = withLogStyle(env, options, logReader);
+    const backup = backupVariables(env, options);
+    settings = {
+      plan: backup === undefined ? plan : { ...plan, backup },
+      tls,
+      nodeEnv,
+      servesEtcd: options.etcdApi !== "off",
+      servesConsole: options.console !== "off",
+    };
+  }
+  return settings;
+}
+
 /** The exit codes of a node that cannot serve. The command that started the node exits with the same code. */
 const NODE_EXITS: readonly number[] = [
   EXIT.usage,
@@ -165,6 +187,60 @@ function exitCodeOf(nodes: readonly StartedNode[]): ExitCode {
   const codes = new Set(nodes.map((node) => node.ended()?.code ?? null));
   const [code] = codes;
   return codes.size === 1 && isExitCode(code) && NODE_EXITS.includes(code) ? code : EXIT.unavailable;
+}
+
+/** Removed nodes do not count towards the cluster's size. */
+function hasLostMajority(started: readonly StartedNode[]): boolean {
+  const aliveCount = started.filter((node) => node.ended() === null).length;
+  const size = started.filter((node) => node.ended()?.code !== EXIT.removed).length;
+  return aliveCount < Math.floor(size / 2) + 1;
+}
+
+/** Follows the startup of a whole cluster, first until a leader serves, and then until every node has settled. */
+class Startup {
+  isLeaderServing = false;
+  /** Each of them follows one node's startup. */
+  readonly #recoveries: readonly Recovery[];
+  readonly #tls: Tls | null;
+  /** The cluster's members according to the first ready node. The list is empty until then. */
+  #members: Recovery["members"] = [];
+
+  constructor(recoveries: readonly Recovery[], tls: Tls | null) {
+    this.#recoveries = recoveries;
+    this.#tls = tls;
+  }
+
+  async poll(): Promise<void> {
+    for (const recovery of this.#recoveries) {
+      if (recovery.hasEnded) continue;
+      await recovery.poll(PROBE_TIMEOUT_MS);
+      if (!recovery.listens || this.isLeaderServing) continue;
+      const ready = await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, this.#tls);
+      if (!ready.ok) continue;
+      this.isLeaderServing = true;
+      // A ready node has applied all committed entries, so its member list is current.
+      await recovery.poll(PROBE_TIMEOUT_MS);
+      this.#members = recovery.members;
+    }
+  }
+
+  /**
+   * The other nodes are awaited too, so that each can be recorded as initialized. One that is no member any more will
+   * soon exit, and is awaited until then, so that the command does not report it as running.
+   */
+  isComplete(): boolean {
+    const hasSettled = (node: Recovery): boolean =>
+      node.hasEnded || (node.isInUse && !node.isLeftOutOf(this.#members));
+    return this.isLeaderServing && this.#recoveries.every(hasSettled);
+  }
+
+  /**
+   * The time limit restarts whenever this mark changes. It is constant once a leader is serving, because client writes
+   * keep changing the applied indexes, and the command would then wait forever for a hung node.
+   */
+  progressMark(): string {
+    return this.isLeaderServing ? "serving" : this.#recoveries.map(({ mark }) => mark).join();
+  }
 }
 
 export interface ServingWait {
@@ -186,54 +262,23 @@ export async function waitUntilServing(
   { limitMs, signal, onRecovering = () => undefined }: ServingWait,
 ): Promise<string | null> {
   const exitedNodes = (): StartedNode[] => started.filter((node) => node.ended() !== null);
-  const isRemoved = (node: StartedNode): boolean => node.ended()?.code === EXIT.removed;
-  // A `Recovery` follows one node's startup by polling it.
   const recoveries = started.map((node) => new Recovery(directory, requireNode(state, node.name), node, tls));
-  let isLeaderServing = false;
-  // The cluster's members according to the first ready node. The list is empty until a node is ready.
-  let members: Recovery["members"] = [];
-  // A node that is missing from `members` was removed from the cluster and will soon exit. It counts as settled only
-  // after its exit, so that the command does not report it as running.
-  const hasSettled = (node: Recovery): boolean =>
-    node.hasEnded || (node.isInUse && !node.isLeftOutOf(members));
-  const isWaitOver = (): boolean => {
-    const aliveCount = started.length - exitedNodes().length;
-    // Removed nodes do not count towards the cluster's size.
-    const majority = Math.floor(started.filter((node) => !isRemoved(node)).length / 2) + 1;
-    // Once a leader serves, keep waiting for the other nodes, so that each can be recorded as initialized.
-    return aliveCount < majority || (isLeaderServing && recoveries.every(hasSettled));
-  };
+  const startup = new Startup(recoveries, tls);
   await waitUntil(
     async () => {
-      for (const recovery of recoveries) {
-        if (recovery.hasEnded) continue;
-        await recovery.poll(PROBE_TIMEOUT_MS);
-        if (!recovery.listens || isLeaderServing) continue;
-        isLeaderServing = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
-        if (!isLeaderServing) continue;
-        // A ready node has applied all committed entries, so its member list is current.
-        await recovery.poll(PROBE_TIMEOUT_MS);
-        members = recovery.members;
-      }
-      const line = isLeaderServing ? null : recoveryLine(recoveries);
+      await startup.poll();
+      const line = startup.isLeaderServing ? null : recoveryLine(recoveries);
       if (line !== null) onRecovering(line);
-      return signal.aborted || isWaitOver();
+      return signal.aborted || hasLostMajority(started) || startup.isComplete();
     },
-    {
-      limitMs,
-      everyMs: PROBE_EVERY_MS,
-      // The time limit restarts whenever this marker changes. Once a leader is serving, the marker is constant. If it
-      // still included the applied indexes, client writes would keep changing it, and we would wait forever for a hung
-      // node.
-      progress: () => (isLeaderServing ? "serving" : recoveries.map(({ mark }) => mark).join()),
-    },
+    { limitMs, everyMs: PROBE_EVERY_MS, progress: () => startup.progressMark() },
   );
   await updateCluster(directory, (current) =>
     recoveries
       .filter(({ isInUse }) => isInUse)
       .reduce((next, { node }) => withNode(next, node.name, { created: true }), current),
   );
-  if (isLeaderServing || signal.aborted) return lateLine(recoveries);
+  if (startup.isLeaderServing || signal.aborted) return lateLine(recoveries);
   if (exitedNodes().length === 0) {
     const message = `no leader is serving, and no node made progress within ${formatDuration(limitMs)}`;
     const logs = nodeLogPath(directory, "n*");

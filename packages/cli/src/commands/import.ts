@@ -1,3 +1,6 @@
+// `raftkv import` writes the keys and streams of an export, or of etcdctl's JSON, into the cluster. The imports from a
+// running etcd (--from-etcd) and from configuration files (--format) are in migration/ and formats/.
+import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import { findEndpoints } from "../connect/endpoints.js";
@@ -85,19 +88,31 @@ async function putAll(
       keys === 0 ? error.message : `${error.message}; ${progressText}`,
     );
   }
-  await (reader.isEnded ? keyImport.end() : keyImport.flush());
-  if (reader.isEnded) return writtenKeys();
+  if (reader.isEnded) {
+    await keyImport.end();
+    return writtenKeys();
+  }
+  await keyImport.flush();
   const message = `the export was cut off, or is empty: ${writtenKeys()} of ${reader.total} keys were put`;
   throw usageError(message, "BAD_INPUT");
 }
 
-async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
+function refuseConflictingOptions(argv: ImportArguments): void {
   if (argv.ifAbsent && argv.fromEtcd !== undefined)
     throw usageError("--if-absent and --from-etcd cannot be used together");
   if (argv.format === undefined && (argv.into !== undefined || argv.dryRun))
     throw usageError(`${argv.dryRun ? "--dry-run" : "--into"} requires --format ${FORMATS.join("|")}`);
   if (argv.format !== undefined && argv.fromEtcd !== undefined)
     throw usageError("--format and --from-etcd cannot be used together");
+}
+
+/** Input of no recognized format may be a configuration file for which the user forgot --format. */
+function isUnrecognized({ kind }: NamedInput): boolean {
+  return kind === null || kind.id === "text" || kind.id === "binary";
+}
+
+async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
+  refuseConflictingOptions(argv);
   if (wantsEtcd(argv)) return (await import("../migration/import-command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
@@ -114,13 +129,30 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     const lines = await exportLinesOf(input, (text) => context.err.write(`warning: ${text}\n`));
     return await importLines(context, argv, lines, keysMax);
   } catch (error) {
-    // Input of no recognized format may be a configuration file for which the user forgot --format.
-    const mayBeText = ["text", "binary"].includes(input.kind === null ? "text" : (input.kind.id ?? ""));
-    if (error instanceof CliError && error.code === "BAD_INPUT" && argv.format === undefined && mayBeText)
-      error.message += formatHint(input.head);
+    const isBadInput = error instanceof CliError && error.code === "BAD_INPUT";
+    if (isBadInput && argv.format === undefined && isUnrecognized(input)) error.message += formatHint(input.head);
     throw error;
   } finally {
     input.close();
+  }
+}
+
+/** Raises the cluster's revision beyond etcd's if --bump-revision asks for that, and otherwise warns of the change. */
+async function handleEtcdRevision(
+  client: Client,
+  argv: ImportArguments,
+  etcdRevision: number | undefined,
+  warn: (text: string) => void,
+): Promise<void> {
+  const bump = bumpOf(argv);
+  if (bump !== null) {
+    if (!etcdRevision) throw usageError("--bump-revision needs a file with keys and etcd's revision", "BAD_INPUT");
+    await client.raiseRevision(floorBeyond(etcdRevision, bump));
+  } else if (etcdRevision) {
+    warn(
+      `the keys get new revisions, so a watch that resumes from etcd's revision ${etcdRevision} may miss changes: restart etcd's clients, ` +
+        `or import with --bump-revision ${BUMP_REVISION}, which makes such a watch fail and compacts the cluster's history`,
+    );
   }
 }
 
@@ -136,26 +168,18 @@ async function importLines(
   });
   // Warnings are held until the progress bar has finished, because the bar would overwrite them.
   const warnings: string[] = [];
-  const reader = new ExportReader((text) => warnings.push(text));
+  const warn = (text: string): void => void warnings.push(text);
+  const reader = new ExportReader(warn);
   const { keys, spared } = await withClient(context, argv, async (client) => {
     const { KeyImport } = await import("../export/key-import.js");
-    // --bump-revision raises the cluster's revision beyond etcd's, which only etcdctl's JSON supplies.
-    const bump = bumpOf(argv);
-    if (revision && bump !== null) await client.raiseRevision(floorBeyond(revision, bump));
-    else if (bump !== null)
-      throw usageError("--bump-revision needs a file with keys and etcd's revision", "BAD_INPUT");
-    else if (revision)
-      warnings.push(
-        `the keys get new revisions, so a watch that resumes from etcd's revision ${revision} may miss changes: restart etcd's clients, ` +
-          `or import with --bump-revision ${BUMP_REVISION}, which makes such a watch fail and compacts the cluster's history`,
-      );
+    await handleEtcdRevision(client, argv, revision, warn);
     // etcd's keys keep their order of creation only if each has a revision of its own.
     const keepsCreationOrder = revision !== undefined && argv.batch === undefined;
     const batches = new KeyBatches(
       client,
       keepsCreationOrder ? { pipelineSize: 16, keysMax: 1 } : { pipelineSize: PIPELINE_SIZE, keysMax },
     );
-    const keyImport = new KeyImport(client, batches, (text) => warnings.push(text), argv.ifAbsent);
+    const keyImport = new KeyImport(client, batches, warn, argv.ifAbsent);
     try {
       return { keys: await putAll(reader, lines, keyImport, progress), spared: keyImport.sparedKeys };
     } finally {

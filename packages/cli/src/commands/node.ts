@@ -109,22 +109,22 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
     if (!(error instanceof Error) || typeof code !== "string") throw error;
     throw new CliError(code, exitCodeOf(error) === EXIT.notYet ? EXIT.notYet : EXIT.usage, error.message);
   }
-  const { given, options, remarks, resumes } = report;
-  const startKind = resumes
-    ? "resumes what is there"
-    : options.start === "join"
-      ? "joins a cluster"
-      : options.auto === true
-        ? "joins the members' cluster, or forms one if they have none"
-        : "begins a new cluster";
+  const { given, options, remarks } = report;
   await sayTable(
     context,
     ["setting", "value", "from"],
     given.map(({ option, setting, text }) => [keyOf(option), text, setting]),
   );
   for (const remark of remarks) context.err.write(`note: ${visible(remark)}\n`);
-  say(context, `${options.name} can start in ${visible(options.dataDir)}, and ${startKind}`);
+  say(context, `${options.name} can start in ${visible(options.dataDir)}, and ${startKindOf(report)}`);
   return EXIT.done;
+}
+
+function startKindOf({ options, resumes }: StartReport): string {
+  if (resumes) return "resumes what is there";
+  if (options.start === "join") return "joins a cluster";
+  if (options.auto === true) return "joins the members' cluster, or forms one if they have none";
+  return "begins a new cluster";
 }
 
 /** Runs the node and never returns. Startup failures get the node's own exit codes. */
@@ -158,7 +158,8 @@ export function plainStart(context: Context, words: readonly string[]): Action |
     if (name === undefined) return null;
     if (options[name]?.type === "boolean") argv[name] = true;
     else {
-      const value = words[(at += 1)] ?? "";
+      at += 1;
+      const value = words[at] ?? "";
       if (!PLAIN_VALUE.test(value)) return null;
       argv[name] = value;
     }

@@ -38,11 +38,17 @@ function rowOf({ address, name }: Pick<Endpoint, "address" | "name">, { probe, r
   return { ...row, name: probe.value.name, reachable: true, reason: null, status: probe.value };
 }
 
+interface ListedMember {
+  readonly address: string;
+  readonly name: string;
+  /** A node that has listed the member, and can relay a request to it. */
+  readonly entrance: Entrance;
+}
+
 /** Asks the members that the rows' nodes list, and that have no row yet. */
 async function otherMembers(rows: readonly NodeRow[], question: Question): Promise<readonly NodeRow[]> {
   const namesWithRow = new Set(rows.map((row) => row.name));
-  // A member's `entrance` is a node that has listed it, and can relay a request to it.
-  const missingMembers = new Map<string, { address: string; name: string; entrance: Entrance }>();
+  const missingMembers = new Map<string, ListedMember>();
   for (const { endpoint, status } of rows) {
     if (status === null) continue;
     for (const { name, client } of status.members) {
@@ -51,18 +57,24 @@ async function otherMembers(rows: readonly NodeRow[], question: Question): Promi
         missingMembers.set(name, { address, name, entrance: { address: endpoint, status } });
     }
   }
-  const pendingRows = [...missingMembers.values()].map(async (member) => {
-    const answer = await findMember(member, member.entrance, question);
-    const row = rowOf(member, answer);
-    if (row.name === member.name || !namesWithRow.has(row.name)) return [row];
-    // The address leads to a node that has a row already, as when all members advertise the same address. The member
-    // then counts as unreachable, unless a node is too old to relay (`isOld`) or the answer is another cluster's.
-    if (answer.isOld === true || row.status?.clusterId !== member.entrance.status.clusterId)
-      return rows.some(({ endpoint }) => endpoint === member.address) ? [] : [row];
-    const reason = `its address leads to ${row.name}, and it does not answer through ${member.entrance.address}`;
-    return [rowOf(member, { ...answer, probe: { ok: false, reason } })];
-  });
+  const pendingRows = [...missingMembers.values()].map(async (member) =>
+    rowsToAdd(rows, member, await findMember(member, member.entrance, question)),
+  );
   return (await Promise.all(pendingRows)).flat();
+}
+
+/** Returns the row for a member's answer, or none if it would only repeat one of `rows`. */
+function rowsToAdd(rows: readonly NodeRow[], member: ListedMember, answer: Found): NodeRow[] {
+  const row = rowOf(member, answer);
+  // This happens when all members advertise the same address, for example.
+  const leadsToKnownNode = row.name !== member.name && rows.some(({ name }) => name === row.name);
+  if (!leadsToKnownNode) return [row];
+  // A node that is too old to relay, or one of another cluster, proves nothing about the member.
+  const isOtherCluster = row.status?.clusterId !== member.entrance.status.clusterId;
+  if (answer.isOld === true || isOtherCluster)
+    return rows.some(({ endpoint }) => endpoint === member.address) ? [] : [row];
+  const reason = `its address leads to ${row.name}, and it does not answer through ${member.entrance.address}`;
+  return [rowOf(member, { ...answer, probe: { ok: false, reason } })];
 }
 
 /** Checks whether the row could be this member. A member whose address is not known yet is matched by name. */
@@ -107,10 +119,11 @@ interface Question {
 /** Asks the node again, now for its hash. A `quick` hash is optional, so its failure leaves the row as it was. */
 async function withHash(row: NodeRow, { hash = false, ...question }: Question): Promise<NodeRow> {
   const { endpoint: address, name, route, status } = row;
-  if (status === null || hash === false || (hash === "quick" && status.keys > QUICKLY_HASHED_KEYS))
-    return row;
-  const probe = await statusAlong(route, hash === "quick" || hash, question);
-  return probe.ok || hash !== "quick" ? rowOf({ address, name }, { route, probe }) : row;
+  if (status === null || hash === false) return row;
+  if (hash !== "quick") return rowOf({ address, name }, { route, probe: await statusAlong(route, hash, question) });
+  if (status.keys > QUICKLY_HASHED_KEYS) return row;
+  const probe = await statusAlong(route, true, question);
+  return probe.ok ? rowOf({ address, name }, { route, probe }) : row;
 }
 
 /**

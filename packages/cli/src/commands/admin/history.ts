@@ -21,10 +21,13 @@ import {
   requireAccess,
   requireOneCluster,
 } from "../../connect/node-table.js";
+import type { NodeRow } from "../../connect/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 
 const ASK_AGAIN_MS = 100;
+/** An older node lacks the route. A new cluster answers 409 for a moment, so the request is repeated all the same. */
+const NOT_UPGRADED_STATUSES = [404, 405, 409];
 const NOT_UPGRADED =
   "a limit for the cluster needs raftkv 0.3.0 on every member; until then, use --history-keep-ms";
 
@@ -32,43 +35,53 @@ interface HistoryOptions extends ClusterOptions {
   readonly limit: string | undefined;
 }
 
-/** Asks the leader if it is among the endpoints. Any other member forwards a new limit to the leader. */
+/** Shows or sets the limit. It asks the members in turn, again and again, until one answers or the time is up. */
 async function history(context: Context, argv: HistoryOptions): Promise<ExitCode> {
   const query = argv.limit === undefined ? "" : `?keep=${keepOf(unescapeText(argv.limit))}`;
+  const method = argv.limit === undefined ? "GET" : "POST";
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const access = { timeoutMs, tls: findTls(argv, context), login: await findLogin(argv, context) };
-  const method = query === "" ? "GET" : "POST";
-  let why = "no member with data answers";
-  let isOld = false;
-  for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
-    const given = await askNodes(endpoints, access);
-    const rows = needsOthers(given) ? await readNodeRows(endpoints, access) : given;
+  let lastReason = "no member with data answers";
+  let wasLastAnswerNotUpgraded = false;
+  const deadlineMs = performance.now() + timeoutMs;
+  while (performance.now() < deadlineMs) {
+    const endpointRows = await askNodes(endpoints, access);
+    const rows = needsOthers(endpointRows) ? await readNodeRows(endpoints, access) : endpointRows;
     requireAccess(rows);
     requireOneCluster(rows, namedCluster(argv, context.env));
-    for (const { endpoint, reason } of rows) if (reason !== null) why = `${endpoint}: ${reason}`;
-    const members = rows.filter(({ status }) => status?.witness === false);
-    const leaders = members.filter(({ status }) => status?.role === "leader");
-    for (const { endpoint, name, route } of new Set([...leaders, ...members])) {
+    for (const { endpoint, reason } of rows) if (reason !== null) lastReason = `${endpoint}: ${reason}`;
+
+    for (const { endpoint, name, route } of membersToAsk(rows)) {
       const answer = await httpRequest(route, `/v1/admin/history${query}`, { ...access, method });
-      if (!answer.ok) requireAccess([answer]);
-      else if (answer.value.status === 200) {
-        const found = JSON.parse(answer.value.body) as HistoryStatus;
+      if (!answer.ok) {
+        requireAccess([answer]);
+        wasLastAnswerNotUpgraded = false;
+        lastReason = answer.reason;
+        continue;
+      }
+      const { body, status } = answer.value;
+      if (status === 200) {
+        const found = JSON.parse(body) as HistoryStatus;
         if (argv.json) sayJson(context, { name, ...found });
         else say(context, textOf(name ?? endpoint, found));
         return EXIT.done;
       }
-      // An older node lacks the route. A new cluster answers 409 for a moment, so the request is repeated.
-      isOld = answer.ok && [404, 405, 409].includes(answer.value.status);
-      why = answer.ok ? (probeReason(answer.value.body) ?? why) : answer.reason;
+      wasLastAnswerNotUpgraded = NOT_UPGRADED_STATUSES.includes(status);
+      lastReason = probeReason(body) ?? lastReason;
     }
+    await pause(ASK_AGAIN_MS);
   }
-  if (isOld) throw new CliError("NOT_UPGRADED", EXIT.refused, NOT_UPGRADED);
-  throw new CliError(
-    "UNAVAILABLE",
-    EXIT.unavailable,
-    query === "" ? why : `the limit may be unchanged: ${why}`,
-  );
+  if (wasLastAnswerNotUpgraded) throw new CliError("NOT_UPGRADED", EXIT.refused, NOT_UPGRADED);
+  const message = method === "GET" ? lastReason : `the limit may be unchanged: ${lastReason}`;
+  throw new CliError("UNAVAILABLE", EXIT.unavailable, message);
+}
+
+/** Returns the members with data, the leader first. Any other member forwards a new limit to the leader. */
+function membersToAsk(rows: readonly NodeRow[]): NodeRow[] {
+  const members = rows.filter(({ status }) => status?.witness === false);
+  const isLeader = ({ status }: NodeRow): boolean => status?.role === "leader";
+  return [...members.filter(isLeader), ...members.filter((member) => !isLeader(member))];
 }
 
 function keepOf(text: string): string {

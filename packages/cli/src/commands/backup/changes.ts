@@ -1,3 +1,4 @@
+import type { HistoryEntry } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -20,7 +21,15 @@ interface ChangesArguments extends BackupArguments, Omit<KeyArguments, "key"> {
   readonly json: boolean;
 }
 
-/** Prints each revision as the replay reaches it, because a week may have millions. */
+/** The changes of one revision. */
+type Summary = Pick<
+  HistoryEntry<Uint8Array>,
+  "revision" | "author" | "isTimeApproximate" | "keys" | "puts" | "deletes"
+>;
+
+const CLEAR_LINE = "\r\u001b[K";
+
+/** `raftkv backup changes` prints each revision as the replay reaches it, because a week may have millions. */
 export async function changes(context: Context, argv: ChangesArguments): Promise<ExitCode> {
   const { key } = argv;
   if (key === undefined && (argv.prefix || argv.fromKey))
@@ -39,28 +48,31 @@ export async function changes(context: Context, argv: ChangesArguments): Promise
     );
     for (const { clusterId } of earlier)
       context.err.write(`note: --cluster ${clusterId} has earlier changes\n`);
-    // A progress bar would be drawn over the lines on a terminal.
+
+    // On a terminal, the progress bar would be drawn over the lines. It is shown only until the first one replaces it.
+    const isTerminal = context.out.isTTY === true;
     const onProgress: typeof work.onProgress = (...done) => {
-      if (count === 0 || context.out.isTTY !== true) work.onProgress(...done);
+      if (count === 0 || !isTerminal) work.onProgress(...done);
     };
-    for await (const { timeMs, ...summary } of node.changesIn(folder, backup, query, {
-      ...work,
-      onProgress,
-    })) {
-      const { author, isTimeApproximate, keys, revision } = summary;
+    const revisions = node.changesIn(folder, backup, query, { ...work, onProgress });
+    for await (const { timeMs, ...summary } of revisions) {
       const time = timeMs === null ? null : new Date(timeMs);
-      const when = time === null ? "-" : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`;
-      const line = argv.json
-        ? JSON.stringify({ ...summary, time, keys: keys.map((one) => bytesFields("key", one)) })
-        : visible(
-            [revision, when, authorText(author) ?? "-", changeText(summary, argv.keyEncoding)].join("  "),
-          );
-      const clear = count === 0 && context.out.isTTY === true ? "\r\u001b[K" : "";
-      await sayChunk(context, `${clear}${line}\n`);
+      const line = argv.json ? jsonLine(summary, time) : textLine(summary, time, argv);
+      await sayChunk(context, `${count === 0 && isTerminal ? CLEAR_LINE : ""}${line}\n`);
       count += 1;
     }
   });
   if (count > 0) return EXIT.done;
   const hint = key !== undefined && !argv.prefix ? "; --prefix lists the keys that start with KEY" : "";
   throw new CliError("KEY_NOT_FOUND", EXIT.negative, `no changes found${hint}`);
+}
+
+function jsonLine(summary: Summary, time: Date | null): string {
+  return JSON.stringify({ ...summary, time, keys: summary.keys.map((key) => bytesFields("key", key)) });
+}
+
+function textLine(summary: Summary, time: Date | null, { keyEncoding }: ChangesArguments): string {
+  const { author, isTimeApproximate, revision } = summary;
+  const when = time === null ? "-" : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`;
+  return visible([revision, when, authorText(author) ?? "-", changeText(summary, keyEncoding)].join("  "));
 }

@@ -1,4 +1,5 @@
-import type { Author, Client, HistoryEntry } from "@raftkv/client";
+// `raftkv kv history` lists who has changed keys, and when. Other commands share its texts for authors and changes.
+import type { Author, Client, HistoryEntry, HistoryResult } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -31,7 +32,10 @@ interface HistoryArguments extends ClusterOptions, Omit<KeyArguments, "key">, En
 }
 
 type Entry = HistoryEntry<Uint8Array>;
+type Page = HistoryResult<Uint8Array>;
 
+const INCOMPLETE_NOTE = "older changes were compacted, or have no time";
+const FOLDED_NOTE = "the keys of queues and locks are left out; --all lists them";
 const DEFAULT_LIMIT = 30;
 const LIMIT_MAX = 1_000;
 const KEYS_NAMED = 3;
@@ -99,62 +103,86 @@ async function versionText(
 async function history(context: Context, argv: HistoryArguments): Promise<ExitCode> {
   const keys = range(argv);
   const isOneKey = argv.key !== undefined && !argv.prefix && !argv.fromKey && argv.end === undefined;
-  const key = isOneKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
+  const onlyKey = isOneKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
   const point = readPointOf(argv);
-  const limit = argv.limit === undefined ? DEFAULT_LIMIT : wholeNumber("--limit", argv.limit, 1);
-  if (limit > LIMIT_MAX)
-    throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
-  const since = argv.since === undefined ? {} : { since: parsePastMoment("--since", argv.since) };
-  const by = argv.by === undefined ? {} : { by: textArgument("--by", argv.by) };
-  const printNote = (line: string): void => void context.err.write(`${line}\n`);
-  if (since.since !== undefined) printNote(`since ${shownMoment(since.since)}`);
-  const { changes, entries, hasFolded, isComplete, more } = await withClient(
-    context,
-    argv,
-    async (client) => {
-      const toRevision = await revisionOf(context, client, point);
-      const read = (fold: boolean) =>
-        client.history<Uint8Array>(keys, { ...since, ...by, toRevision, limit, deleted: argv.deleted, fold });
-      let page = await read(!argv.json && !argv.all && !isOneKey);
-      // Folding hides the internal keys of queues and locks. If KEY selects only such keys, the user wants to see them.
-      if (page.hasFolded && page.entries.length === 0 && argv.key) {
-        const unfoldedPage = await read(false);
-        // A queue's keys are still left out unless KEY itself mentions "queues".
-        const hasJobs = unfoldedPage.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
-        if (!hasJobs || argv.key.includes("queues")) page = unfoldedPage;
-      }
-      const texts: string[] = [];
-      for (const entry of argv.json ? [] : page.entries)
-        texts.push(
-          key === null
-            ? changeText(entry, argv.keyEncoding)
-            : await versionText(client, key, entry, argv.valueEncoding),
-        );
-      return { ...page, changes: texts };
-    },
-  );
-  const incompleteNote = "older changes were compacted, or have no time";
-  const foldedNote = "the keys of queues and locks are left out; --all lists them";
-  if (entries.length === 0 && hasFolded) {
-    printNote(foldedNote);
+  const filter = filterOf(argv);
+  if (filter.since !== undefined) printNote(context, `since ${shownMoment(filter.since)}`);
+
+  const { changes, page } = await withClient(context, argv, async (client) => {
+    const toRevision = await revisionOf(context, client, point);
+    const read = (folding: { fold: boolean }): Promise<Page> =>
+      client.history<Uint8Array>(keys, { ...filter, toRevision, ...folding });
+    let found = await read({ fold: !argv.json && !argv.all && !isOneKey });
+    // Folding hides the internal keys of queues and locks. If KEY selects only such keys, the user wants to see them.
+    if (isAllFolded(found) && argv.key) {
+      const unfoldedPage = await read({ fold: false });
+      // A queue's keys are still left out unless KEY itself mentions "queues".
+      const hasJobs = unfoldedPage.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
+      if (!hasJobs || argv.key.includes("queues")) found = unfoldedPage;
+    }
+    return { page: found, changes: argv.json ? [] : await changeCells(client, argv, found, onlyKey) };
+  });
+
+  if (isAllFolded(page)) {
+    printNote(context, FOLDED_NOTE);
     return EXIT.done;
   }
-  if (entries.length === 0) {
+  if (page.entries.length === 0) {
     const hints = [
-      ...(key === null ? [] : ["--prefix lists the keys that start with KEY"]),
+      ...(isOneKey ? ["--prefix lists the keys that start with KEY"] : []),
       ...(argv.by === undefined ? [] : ["without --by, the history shows the authors that you may see"]),
-      ...(isComplete ? [] : [incompleteNote]),
+      ...(page.isComplete ? [] : [INCOMPLETE_NOTE]),
     ];
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, ["no changes found", ...hints].join("; "));
   }
-  if (argv.json) {
-    const jsonEntries = entries.map((entry) => ({
-      ...entry,
-      keys: entry.keys.map((entryKey) => bytesFields("key", entryKey)),
-    }));
-    sayJson(context, { entries: jsonEntries, more, isComplete });
-    return EXIT.done;
-  }
+  if (argv.json) sayJson(context, jsonOf(page));
+  else await sayPage(context, argv, page, changes);
+  return EXIT.done;
+}
+
+function filterOf(argv: HistoryArguments): { since?: Date; by?: string; limit: number; deleted: boolean } {
+  const limit = argv.limit === undefined ? DEFAULT_LIMIT : wholeNumber("--limit", argv.limit, 1);
+  if (limit > LIMIT_MAX)
+    throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
+  return {
+    ...(argv.since !== undefined && { since: parsePastMoment("--since", argv.since) }),
+    ...(argv.by !== undefined && { by: textArgument("--by", argv.by) }),
+    limit,
+    deleted: argv.deleted,
+  };
+}
+
+function isAllFolded({ entries, hasFolded }: Page): boolean {
+  return hasFolded === true && entries.length === 0;
+}
+
+/** Describes each entry: by the value if the history is that of one key, and otherwise by the keys. */
+async function changeCells(
+  client: Client,
+  argv: HistoryArguments,
+  { entries }: Page,
+  onlyKey: Uint8Array | null,
+): Promise<string[]> {
+  if (onlyKey === null) return entries.map((entry) => changeText(entry, argv.keyEncoding));
+  const cells: string[] = [];
+  for (const entry of entries) cells.push(await versionText(client, onlyKey, entry, argv.valueEncoding));
+  return cells;
+}
+
+function jsonOf({ entries, isComplete, more }: Page): object {
+  const jsonEntries = entries.map((entry) => ({
+    ...entry,
+    keys: entry.keys.map((key) => bytesFields("key", key)),
+  }));
+  return { entries: jsonEntries, more, isComplete };
+}
+
+async function sayPage(
+  context: Context,
+  argv: HistoryArguments,
+  { entries, hasFolded, isComplete, more }: Page,
+  changes: readonly string[],
+): Promise<void> {
   const rows = entries.map(({ author, isTimeApproximate, revision, time }, at) => [
     revision,
     time === null ? null : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`,
@@ -163,11 +191,14 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   ]);
   await sayTable(context, ["revision", "time", "author", "change"], rows);
   const olderHint = `for older changes, add --revision ${(entries.at(-1)?.revision ?? 0) - 1}`;
-  if (more) printNote(argv.deleted ? olderHint : `${olderHint}; for deletions only, add --deleted`);
-  else if (!isComplete) printNote(incompleteNote);
-  if (hasFolded) printNote(foldedNote);
-  for (const line of undoSuggestions(context, argv)) printNote(line);
-  return EXIT.done;
+  if (more) printNote(context, argv.deleted ? olderHint : `${olderHint}; for deletions only, add --deleted`);
+  else if (!isComplete) printNote(context, INCOMPLETE_NOTE);
+  if (hasFolded) printNote(context, FOLDED_NOTE);
+  for (const line of undoSuggestions(context, argv)) printNote(context, line);
+}
+
+function printNote(context: Context, line: string): void {
+  context.err.write(`${line}\n`);
 }
 
 /** Returns the undo commands to suggest. They name the listed keys, because a revision may also hold others' writes. */

@@ -1,25 +1,27 @@
 // `raftkv kv revert` takes back the changes of a period, such as those of a bad release. The client library does the
 // work. This file fixes the period, so that an interrupted run can continue, and prints the follow-up commands.
-import type { Client, RevertResult, UndoOptions } from "@raftkv/client";
+import type { Client, UndoOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { ownClientName } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
-import { shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf } from "../../input/key-arguments.js";
-import { isTimeAgo, shownMoment } from "../../input/moment.js";
+import { isTimeAgo } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
-import { bytesFields, sayTable } from "../../output/output.js";
-import { authorText, shortened } from "./history.js";
+import { sayTable } from "../../output/output.js";
 import { rangeOptions } from "./options.js";
 import { RevertNote } from "./revert-note.js";
 import type { Begun, Span } from "./revert-note.js";
+import { previewJson, previewRow } from "./revert-preview.js";
+import type { Preview } from "./revert-preview.js";
+import { writesAround } from "./revert-warnings.js";
 import { lineOnKeys } from "./undelete-line.js";
-import { STEP_TIMEOUT, report, revertOptions, run, sayTimes, selectionOf } from "./undo.js";
+import { report } from "./undo-report.js";
+import { STEP_TIMEOUT, revertOptions, run, sayTimes, selectionOf } from "./undo.js";
 import type { UndeleteArguments } from "./undo.js";
 
 interface RevertArguments extends UndeleteArguments {
@@ -29,14 +31,8 @@ interface RevertArguments extends UndeleteArguments {
   readonly valueEncoding: Encoding;
 }
 
-type Preview = RevertResult<Uint8Array>["preview"];
-
-/** Long values are shown from this many bytes before their first difference. */
-const CONTEXT_BYTES = 20;
-/** A write within this time before the period causes a warning, since it may belong to the same incident. */
-const NEAR_MS = 300_000;
-/** The search for later writes reads this many revisions, to get past those that the revert itself has written. */
-const OWN_REVISIONS_MAX = 200;
+/** The history keeps at most this much of a client's name. */
+const CLIENT_NAME_BYTES_MAX = 64;
 
 function revisionsOf({ fromRevision, since, toRevision, until }: RevertArguments): Span {
   if ((since === undefined) === (fromRevision === undefined))
@@ -62,168 +58,160 @@ function flagsOf({ fromRevision, since, toRevision, until }: Span, by: string | 
   );
 }
 
-/** Returns a row of the dry run's table: the key, its value now (`from`), and its value after the revert (`to`). */
-function rowOf(
-  { from, key, to }: Preview[number],
-  { keyEncoding, valueEncoding }: RevertArguments,
-): string[] {
-  let commonBytes = 0;
-  while (commonBytes < (from?.length ?? 0) && from?.[commonBytes] === to?.[commonBytes]) commonBytes += 1;
-  let start = commonBytes > 2 * CONTEXT_BYTES ? commonBytes - CONTEXT_BYTES : 0;
-  // The cut must not divide a character of UTF-8.
-  while (start > 0 && start < commonBytes && (from?.[start] ?? 0) >> 6 === 0b10) start += 1;
-  const cell = (value: Uint8Array | null): string =>
-    value === null ? "(no key)" : (start > 0 ? "…" : "") + shortened(value.subarray(start), valueEncoding);
-  return [shownBytes(key, keyEncoding), cell(from), cell(to)];
+function printNote(context: Context, line: string): void {
+  context.err.write(`${line}\n`);
 }
 
-function jsonOf({ from, key, to }: Preview[number]): object {
-  return {
-    ...bytesFields("key", key),
-    from: from && bytesFields("value", from),
-    to: to && bytesFields("value", to),
-  };
-}
+/** One run of the command. It fixes the period, and records it in a resume file from which a later run can continue. */
+class RevertRun {
+  readonly keepUndos: boolean;
+  /** The changes that a dry run would make. `send` sets it. */
+  preview: Preview = [];
+  readonly #context: Context;
+  readonly #argv: RevertArguments;
+  readonly #keys: ReturnType<typeof keyRangeOf>;
+  readonly #by: string | undefined;
+  readonly #ownName: string;
+  #span: Span;
+  #resumeFile: RevertNote | null = null;
+  /** What an earlier run has left in the resume file, if anything. */
+  #interruptedRun: Begun | null = null;
+  /** The cluster's revision before this run writes. */
+  #startRevision = 0;
 
-/**
- * Yields warnings about writes just before or after the period. A period that covers only a part of a bad release's
- * writes leaves bad values, or even restores them.
- */
-async function* writesAround(
-  client: Client,
-  keys: ReturnType<typeof keyRangeOf>,
-  { since, toRevision, by }: Span & { readonly by: string | undefined },
-  ownName: string,
-): AsyncGenerator<string> {
-  const filter = {
-    ...(by !== undefined && { by }),
-    ...(since && { since: new Date(Math.max(0, +since - NEAR_MS)) }),
-    fold: true,
-  };
-  const clientWrites = async (page: { limit: number; toRevision?: number }) =>
-    (await client.history(keys, { ...filter, ...page })).entries.filter(
-      ({ author }) => author?.kind === "client" || author?.kind === "hidden",
-    );
-  // The history may begin within the period.
-  const revisionBeforePeriod =
-    since && (await client.revisionAt(new Date(+since - 1)).catch(() => undefined));
-  const [writeBefore] =
-    revisionBeforePeriod === undefined
-      ? []
-      : await clientWrites({ limit: 1, toRevision: revisionBeforePeriod });
-  if (writeBefore?.time)
-    yield `${authorText(writeBefore.author)} also wrote just before the period, at ${shownMoment(writeBefore.time)}: if that was bad too, revert with an earlier --since`;
-  if (toRevision === undefined) return;
-  const newestWrites = await clientWrites({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
-  const writeAfter = newestWrites.find(
-    ({ author, revision }) => revision > toRevision && author?.client !== ownName,
-  );
-  if (writeAfter !== undefined)
-    yield `${authorText(writeAfter.author)} also wrote after the period: if that is the bad release, stop it and revert again`;
-}
+  constructor(context: Context, argv: RevertArguments) {
+    this.#context = context;
+    this.#argv = argv;
+    this.#keys = keyRangeOf(argv);
+    const { by, ...times } = selectionOf(argv);
+    this.#by = by;
+    this.#span = { ...times, ...revisionsOf(argv) };
+    // A relative period such as `10m` soon covers only the revert's own writes, and repeating the command would then
+    // bring the bad values back. So a relative time implies --keep-undos.
+    this.keepUndos = argv.keepUndos || (argv.since !== undefined && isTimeAgo(argv.since));
+    this.#ownName = ownClientName(context).slice(0, CLIENT_NAME_BYTES_MAX);
+  }
 
-async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
-  const keys = keyRangeOf(argv);
-  const { by, ...times } = selectionOf(argv);
-  let span: Span = { ...times, ...revisionsOf(argv) };
-  // A relative period such as `10m` soon covers only the revert's own writes, and repeating the command would then
-  // bring the bad values back. So a relative time implies --keep-undos.
-  const keepUndos = argv.keepUndos || (argv.since !== undefined && isTimeAgo(argv.since));
-  const printNote = (line: string): void => void context.err.write(`${line}\n`);
   /** Returns this command with absolute times and revisions, so that it always selects the same changes. */
-  const exactCommand = (): string =>
-    lineOnKeys(context, argv, "revert", [
-      ...flagsOf(span, by),
-      ...(keepUndos ? ["--keep-undos"] : []),
-      ...(argv.partial ? ["--partial"] : []),
+  exactCommand(): string {
+    return lineOnKeys(this.#context, this.#argv, "revert", [
+      ...flagsOf(this.#span, this.#by),
+      ...(this.keepUndos ? ["--keep-undos"] : []),
+      ...(this.#argv.partial ? ["--partial"] : []),
     ]);
-  // The history keeps at most 64 bytes of a client's name, and this name is compared with those.
-  const ownName = ownClientName(context).slice(0, 64);
-  // `sendRevert` sets these four. The resume file records the period, so that a later run can continue this one.
-  // `interruptedRun` is what an earlier run has left in that file, if anything. `revision` is the cluster's revision
-  // before this run writes.
-  let resumeFile = null as RevertNote | null;
-  let interruptedRun = null as Begun | null;
-  let preview: Preview = [];
-  let revision = 0;
+  }
 
-  const sendRevert = async (client: Client, options: UndoOptions) => {
-    const cluster = findEndpoints(argv.endpoints, context.env, context.cwd).map(({ address }) => address);
-    const typed = [argv.since, argv.until, argv.fromRevision, argv.toRevision];
-    resumeFile = new RevertNote(context, { subject: [cluster, keys, by], typed });
-    interruptedRun = resumeFile.read(span);
-    span = interruptedRun?.span ?? span;
-    if (interruptedRun !== null) printNote(`this continues an interrupted revert: ${exactCommand()}`);
-    sayTimes(context, span);
-    ({ revision } = await client.getRange(keys, { limit: 1, keysOnly: true }));
+  async send(client: Client, options: UndoOptions) {
+    this.#openResumeFile();
+    sayTimes(this.#context, this.#span);
+    const { revision } = await client.getRange(this.#keys, { limit: 1, keysOnly: true });
+    this.#startRevision = revision;
     // An open period ends now, so that a continuation does not select the revert's own writes.
-    if (span.until === undefined && span.toRevision === undefined) span = { ...span, toRevision: revision };
-    // The resume file is written at the first progress report. A dry run needs none, and a continuation has one.
-    let isResumeFileDone = argv.dryRun || interruptedRun !== null;
-    const onProgress: UndoOptions["onProgress"] = (progress) => {
-      if (!isResumeFileDone && resumeFile?.write({ span, revision }) === false)
-        printNote(`only this command selects the same changes again: ${exactCommand()}`);
-      isResumeFileDone = true;
-      options.onProgress?.(progress);
-    };
-    const result = await client.revert<Uint8Array>(keys, {
+    if (this.#span.until === undefined && this.#span.toRevision === undefined)
+      this.#span = { ...this.#span, toRevision: revision };
+
+    let needsResumeFile = !this.#argv.dryRun && this.#interruptedRun === null;
+    const result = await client.revert<Uint8Array>(this.#keys, {
       ...options,
-      ...span,
-      ...(by !== undefined && { by }),
-      keepUndos,
-      onProgress,
+      ...this.#span,
+      ...(this.#by !== undefined && { by: this.#by }),
+      keepUndos: this.keepUndos,
+      onProgress: (progress) => {
+        if (needsResumeFile) this.#writeResumeFile();
+        needsResumeFile = false;
+        options.onProgress?.(progress);
+      },
     });
-    ({ preview } = result);
+    this.preview = result.preview;
     // The warnings are about a bad release's writes, and do not apply when an undo is taken back.
-    if (by?.startsWith("undo:") === true) return result;
+    if (this.#by?.startsWith("undo:") !== true) await this.#warnOfWritesAround(client);
+    return result;
+  }
+
+  /** Adopts the period of an interrupted run, if this command continues one. */
+  #openResumeFile(): void {
+    const { endpoints, fromRevision, since, toRevision, until } = this.#argv;
+    const cluster = findEndpoints(endpoints, this.#context.env, this.#context.cwd);
+    this.#resumeFile = new RevertNote(this.#context, {
+      subject: [cluster.map(({ address }) => address), this.#keys, this.#by],
+      typed: [since, until, fromRevision, toRevision],
+    });
+    this.#interruptedRun = this.#resumeFile.read(this.#span);
+    this.#span = this.#interruptedRun?.span ?? this.#span;
+    if (this.#interruptedRun !== null)
+      printNote(this.#context, `this continues an interrupted revert: ${this.exactCommand()}`);
+  }
+
+  #writeResumeFile(): void {
+    if (this.#resumeFile?.write({ span: this.#span, revision: this.#startRevision }) === false)
+      printNote(this.#context, `only this command selects the same changes again: ${this.exactCommand()}`);
+  }
+
+  removeResumeFile(): void {
+    this.#resumeFile?.remove();
+  }
+
+  async #warnOfWritesAround(client: Client): Promise<void> {
+    const period = { ...this.#span, by: this.#by };
     try {
-      for await (const line of writesAround(client, keys, { ...span, by }, ownName))
-        printNote(`warning: ${line}`);
+      for await (const line of writesAround(client, this.#keys, period, this.#ownName))
+        printNote(this.#context, `warning: ${line}`);
     } catch (error) {
       // The revert is done, so its result must still be shown.
       printNote(
+        this.#context,
         `warning: the writes before and after the period could not be read: ${(error as Error).message}`,
       );
     }
-    return result;
-  };
-  const result = await run(context, argv, sendRevert, exactCommand).catch((error: { code?: string }) => {
-    if (error.code === "COMPACTED" || error.code === "NOT_UPGRADED") resumeFile?.remove();
+  }
+
+  /** Suggests the command that takes back the writes of this run and of the interrupted one, if there were any. */
+  suggestUndo(writtenRevisions: readonly number[]): void {
+    const interrupted = this.#interruptedRun;
+    const fromRevision = interrupted === null ? writtenRevisions[0] : interrupted.revision + 1;
+    const toRevision = writtenRevisions.at(-1) ?? this.#startRevision;
+    if (fromRevision !== undefined && fromRevision <= toRevision) {
+      const flags = flagsOf({ fromRevision, toRevision }, `undo:${this.#ownName}`);
+      printNote(this.#context, `to undo this: ${lineOnKeys(this.#context, this.#argv, "revert", flags)}`);
+    }
+  }
+}
+
+async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
+  const revertRun = new RevertRun(context, argv);
+  const result = await run(
+    context,
+    argv,
+    (client, options) => revertRun.send(client, options),
+    () => revertRun.exactCommand(),
+  ).catch((error: { code?: string }) => {
+    if (error.code === "COMPACTED" || error.code === "NOT_UPGRADED") revertRun.removeResumeFile();
     throw error;
   });
-  if (!argv.dryRun) resumeFile?.remove();
-  if (!argv.json && (result.rest?.length ?? 0) > 0)
-    printNote(`to select the same changes again: ${exactCommand()}`);
+  if (!argv.dryRun) revertRun.removeResumeFile();
 
-  // The revisions that this revert has written, including those of an interrupted run.
-  const [fromRevision, toRevision] = [
-    interruptedRun === null ? result.revisions[0] : interruptedRun.revision + 1,
-    result.revisions.at(-1) ?? revision,
-  ];
+  const { keepUndos, preview } = revertRun;
+  if (!argv.json && (result.rest?.length ?? 0) > 0)
+    printNote(context, `to select the same changes again: ${revertRun.exactCommand()}`);
   if (!argv.json && preview.length > 0) {
-    await sayTable(
-      context,
-      ["key", "now", "after the revert"],
-      preview.map((change) => rowOf(change, argv)),
-    );
+    const rows = preview.map((change) => previewRow(change, argv));
+    await sayTable(context, ["key", "now", "after the revert"], rows);
     if (result.restored > preview.length)
-      printNote(`and ${counted(result.restored - preview.length, "more key")}`);
-    printNote(`to do exactly this: ${exactCommand()}`);
+      printNote(context, `and ${counted(result.restored - preview.length, "more key")}`);
+    printNote(context, `to do exactly this: ${revertRun.exactCommand()}`);
   }
-  if (!argv.json && !argv.dryRun && fromRevision !== undefined && fromRevision <= toRevision) {
-    const ownWritesFlags = flagsOf({ fromRevision, toRevision }, `undo:${ownName}`);
-    printNote(`to undo this: ${lineOnKeys(context, argv, "revert", ownWritesFlags)}`);
-  }
-  const hints = [
+  if (!argv.json && !argv.dryRun) revertRun.suggestUndo(result.revisions);
+
+  const notFoundHints = [
     "found no such change by a client",
     ...(argv.prefix ? [] : ["--prefix selects the keys that start with KEY"]),
     ...(keepUndos ? ["to take back an undo or a revert, give its time of day or --from-revision"] : []),
     "`kv history` shows the times, and the authors that you may see",
   ];
   const { stopsRevert } = await import("@raftkv/client/internal");
-  return report(context, argv, result, hints.join("; "), {
+  return report(context, argv, result, notFoundHints.join("; "), {
     stops: stopsRevert,
-    json: argv.dryRun ? { preview: preview.map(jsonOf) } : {},
+    json: argv.dryRun ? { preview: preview.map(previewJson) } : {},
   });
 }
 

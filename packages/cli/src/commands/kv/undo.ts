@@ -1,25 +1,24 @@
-// `raftkv kv undo` and `kv undelete`, and the functions `run` and `report`, which `kv revert` shares with them.
-import type { Client, SkipReason, UndoOptions, UndoResult } from "@raftkv/client";
+// `raftkv kv undo` and `kv undelete`, and the function `run`, which `kv revert` shares with them.
+import type { Client, UndoOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { shownBytes, textArgument } from "../../input/byte-text.js";
+import { textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
-import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
-import { someKeys } from "./history.js";
 import { rangeOptions } from "./options.js";
 import { range } from "./range.js";
 import { undeleteLine } from "./undelete-line.js";
+import { report } from "./undo-report.js";
+import type { Result } from "./undo-report.js";
 
 interface RevertArguments extends ClusterOptions {
   readonly partial: boolean;
@@ -33,22 +32,10 @@ export interface UndeleteArguments extends RevertArguments, KeyArguments {
   readonly by: string | undefined;
 }
 
-/** After a conflict, `rest` has the keys that --partial would revert. */
-type Result = UndoResult<Uint8Array> & { readonly rest?: readonly Uint8Array[] };
 type Revert = (client: Client, options: UndoOptions) => Promise<Result>;
 
 export const STEP_TIMEOUT = "the time limit for each step";
 const PROGRESS_FROM_KEYS = 5_000;
-const REST_KEYS_NAMED_MAX = 50;
-const REASONS: Readonly<Record<SkipReason, string>> = {
-  changed: "it has changed since",
-  expired: "its time to live is over",
-  lease: "it belongs to a lease",
-  stream: "it belongs to a stream",
-  queue: "it belongs to a queue",
-  compacted: "its history was compacted",
-  denied: "this user may not write it",
-};
 
 /**
  * Runs `revert` with a progress display. An UNDO_CONFLICT is returned as a result, so that `report` can list the
@@ -70,98 +57,51 @@ export async function run(
   });
   const onProgress: UndoOptions["onProgress"] = (update) => {
     // `total` is null while the keys are being checked, and a number once they are being written.
-    if (done === 0 && update.total !== null && update.done < update.total)
-      context.err.write(
-        `if this is interrupted, continue with${continuationOf === null ? " the same command and --partial" : `: ${continuationOf(["--partial"])}`}\n`,
-      );
+    const isFirstOfSeveralSteps = done === 0 && update.total !== null && update.done < update.total;
+    if (isFirstOfSeveralSteps) {
+      const how =
+        continuationOf === null ? " the same command and --partial" : `: ${continuationOf(["--partial"])}`;
+      context.err.write(`if this is interrupted, continue with${how}\n`);
+    }
     ({ done } = update);
     if (update.total === null) reportProgress(`checked ${counted(update.checked, "key")}`);
     else progress.at(done, update.total);
   };
   try {
-    return await withClient(context, argv, (client) =>
-      revert(client, { partial: argv.partial, dryRun: argv.dryRun, onProgress }).catch((error: unknown) => {
-        const { code, rest, result } = error as { code?: unknown; rest: Uint8Array[]; result: Result };
-        if (code === "UNDO_CONFLICT") return { ...result, rest };
-        throw error;
-      }),
-    );
+    const options = { partial: argv.partial, dryRun: argv.dryRun, onProgress };
+    return await withClient(context, argv, (client) => revert(client, options).catch(conflictAsResult));
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const mayHaveWritten = done > 0 || error.code === "OUTCOME_UNKNOWN";
-    const { WORDING } = await import("@raftkv/client/internal");
-    const isCompacted = error.code === "COMPACTED" && WORDING.compactedRevision.test(error.message);
-    if (!mayHaveWritten && !isCompacted) throw error;
-    // The advice includes --partial, because a restored key may change before the command is continued, and must not
+    // A continuation needs --partial, because a restored key may change before the command is continued, and must not
     // block the rest. If no step is known to have been applied, the undo can still be all or nothing (F14).
     const extraFlags = argv.partial || done > 0 ? ["--partial"] : [];
-    const continuation =
+    const continuation = (): string =>
       continuationOf === null
         ? ["the same command", ...extraFlags].join(" with ")
         : `\`${continuationOf(extraFlags)}\``;
-    const advice = mayHaveWritten
-      ? `some keys may be reverted already, and ${continuation} reverts the rest`
-      : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
-    const message = error.message.replace(
-      WORDING.compactedRevision,
-      "the state before the change is compacted",
-    );
-    throw new CliError(error.code, error.exitCode, `${message}; ${advice}`);
+    throw await withAdvice(error, done, continuation);
   } finally {
     progress.end();
   }
 }
 
-/**
- * Prints the result, and throws UNDO_CONFLICT if skipped keys have prevented the undo.
- * @param notFoundMessage the message if no key was selected.
- * @param revertExtras only for `kv revert`: which skipped keys make it fail, and its further fields for --json.
- */
-export async function report(
-  context: Context,
-  argv: RevertArguments & { readonly key: string | undefined },
-  result: Result,
-  notFoundMessage: string,
-  revertExtras?: { readonly stops: (skip: Result["skipped"][number]) => boolean; readonly json: object },
-): Promise<ExitCode> {
-  const { keys, rest = [], restored, revisions, skipped, unchanged } = result;
-  if (restored + unchanged + skipped.length === 0)
-    throw new CliError("KEY_NOT_FOUND", EXIT.negative, notFoundMessage);
-  const blockingSkips = skipped.filter(revertExtras?.stops ?? (() => true));
-  const isConflict = (blockingSkips.length > 0 && !argv.partial) || restored + unchanged === 0;
-  if (argv.json) {
-    const listedSkips = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
-    sayJson(context, { restored, unchanged, revisions, skipped: listedSkips, ...revertExtras?.json });
-  } else {
-    // A revert only counts the skipped keys of queues and streams, which would drown out those that need attention.
-    const listedSkips = skipped.filter(
-      ({ reason }) => revertExtras === undefined || (reason !== "queue" && reason !== "stream"),
-    );
-    if (listedSkips.length < skipped.length)
-      say(context, `skipped ${counted(skipped.length - listedSkips.length, "key")} of queues and streams`);
-    for (const { key, reason } of listedSkips)
-      await sayChunk(
-        context,
-        `${isConflict && revertExtras?.stops({ key, reason }) !== false ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
-      );
-    const keyNames = restored === 0 ? "" : ` (${someKeys(keys, restored, argv.keyEncoding)})`;
-    const parts = [
-      `${argv.dryRun ? "would revert" : "reverted"} ${counted(restored, "key")}${keyNames}`,
-      unchanged > 0 && `${unchanged} needed no change`,
-      skipped.length > 0 && `${skipped.length} skipped`,
-      revisions.length === 1 && `revision ${revisions[0]}`,
-      revisions.length > 1 && `revisions ${revisions.join(" ")}`,
-    ];
-    if (!isConflict || restored > 0) say(context, parts.filter(Boolean).join(", "));
-  }
-  if (!isConflict) return EXIT.done;
-  const outcome = revisions.length === 0 ? "nothing was written" : "the undo stopped there";
-  const [revertibleKeys, count] = argv.dryRun ? [keys, restored] : [rest, rest.length];
-  const advice = `: --partial would revert ${counted(count, "other key")} (${someKeys(revertibleKeys, count, argv.keyEncoding, REST_KEYS_NAMED_MAX)})`;
-  const narrowingHint =
-    count > 1 && argv.key === undefined ? "; to revert fewer, name a key after the revision" : "";
-  const message = `${counted(blockingSkips.length || skipped.length, "key")} cannot be reverted, so ${outcome}${count > 0 ? advice + narrowingHint : ""}`;
-  throw new CliError("UNDO_CONFLICT", EXIT.refused, message);
+function conflictAsResult(error: unknown): Result {
+  const { code, rest, result } = error as { code?: unknown; rest: Uint8Array[]; result: Result };
+  if (code === "UNDO_CONFLICT") return { ...result, rest };
+  throw error;
+}
+
+/** Tells the user how to go on after an undo that may be half done, or whose history is compacted. */
+async function withAdvice(error: CliError, keysDone: number, continuation: () => string): Promise<CliError> {
+  const { WORDING } = await import("@raftkv/client/internal");
+  const mayHaveWritten = keysDone > 0 || error.code === "OUTCOME_UNKNOWN";
+  const isCompacted = error.code === "COMPACTED" && WORDING.compactedRevision.test(error.message);
+  if (!mayHaveWritten && !isCompacted) return error;
+  const advice = mayHaveWritten
+    ? `some keys may be reverted already, and ${continuation()} reverts the rest`
+    : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
+  const problem = error.message.replace(WORDING.compactedRevision, "the state before the change is compacted");
+  return new CliError(error.code, error.exitCode, `${problem}; ${advice}`);
 }
 
 async function undo(
@@ -185,19 +125,24 @@ async function undo(
 /** Parses --since, --until and --by. */
 export function selectionOf(argv: UndeleteArguments): { since?: Date; until?: Date; by?: string } {
   const selection: { since?: Date; until?: Date; by?: string } = {};
-  for (const name of ["since", "until"] as const) {
-    const text = argv[name];
-    if (text === undefined) continue;
-    const moment = name === "since" ? parsePastMoment("--since", text) : parseLastMoment("--until", text);
-    // A time that was meant in another zone could otherwise take back a whole day's changes.
-    if (meansYesterday(textArgument(`--${name}`, text), Date.now()))
-      throw usageError(
-        `--${name} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
-      );
-    selection[name] = moment;
+  if (argv.since !== undefined) {
+    selection.since = parsePastMoment("--since", argv.since);
+    refuseYesterday("--since", argv.since);
+  }
+  if (argv.until !== undefined) {
+    selection.until = parseLastMoment("--until", argv.until);
+    refuseYesterday("--until", argv.until);
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
   return selection;
+}
+
+/** A time that was meant in another zone could otherwise take back a whole day's changes. */
+function refuseYesterday(flag: string, text: string): void {
+  if (meansYesterday(textArgument(flag, text), Date.now()))
+    throw usageError(
+      `${flag} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
+    );
 }
 
 export function sayTimes({ err }: Context, { since, until }: ReturnType<typeof selectionOf>): void {

@@ -22,16 +22,27 @@ const SAMPLED =
 const SLOW = "a large store may need a longer --timeout";
 const TOO_MANY = "The total is exact. There are so many folders that their own figures may be too low.";
 
-type Figure = keyof Usage["total"];
+type Figures = Usage["total"];
 
-function rowOf(name: string, of: (figure: Figure) => number): string[] {
-  return [
-    name,
-    shownCount(of("keys")),
-    shownSize(of("liveBytes")),
-    shownCount(of("oldVersions")),
-    shownSize(of("oldBytes")),
-  ];
+function rowOf(name: string, { keys, liveBytes, oldBytes, oldVersions }: Figures): string[] {
+  return [name, shownCount(keys), shownSize(liveBytes), shownCount(oldVersions), shownSize(oldBytes)];
+}
+
+/** Returns a row for what the listed folders leave of the total, or none if that is nothing. */
+function othersRow({ isEstimate, total }: Usage, listed: readonly Figures[]): string[][] {
+  const rest = (figure: keyof Figures): number => {
+    const left = listed.reduce((sum, folder) => sum - folder[figure], total[figure]);
+    return Math.max(0, left);
+  };
+  const others = {
+    keys: rest("keys"),
+    liveBytes: rest("liveBytes"),
+    oldVersions: rest("oldVersions"),
+    oldBytes: rest("oldBytes"),
+  };
+  // The figures of a sample are rounded one by one, and so may leave a little over.
+  const roundingError = isEstimate ? listed.length : 0;
+  return others.keys + others.oldVersions > roundingError ? [rowOf("(others)", others)] : [];
 }
 
 export function usageCommand(parser: Argv, chosen: Chosen): Argv {
@@ -65,23 +76,11 @@ export function usageCommand(parser: Argv, chosen: Chosen): Argv {
         sayJson(context, { ...usage, folders: named });
         return EXIT.done;
       }
-      const rows = folders.map((folder) =>
-        rowOf(
-          folder.prefix.length === prefix.length
-            ? "(no folder)"
-            : shownBytes(folder.prefix, argv.keyEncoding),
-          (figure) => folder[figure],
-        ),
-      );
-      const rest = (figure: Figure): number =>
-        Math.max(
-          0,
-          folders.reduce((left, folder) => left - folder[figure], usage.total[figure]),
-        );
-      // The figures of a sample are rounded one by one, and so may leave a little over.
-      if (rest("keys") + rest("oldVersions") > (usage.isEstimate ? folders.length : 0))
-        rows.push(rowOf("(others)", rest));
-      await sayTable(context, HEADS, [...rows, rowOf("(total)", (figure) => usage.total[figure])]);
+      const rows = folders.map((folder) => {
+        const isPrefixItself = folder.prefix.length === prefix.length;
+        return rowOf(isPrefixItself ? "(no folder)" : shownBytes(folder.prefix, argv.keyEncoding), folder);
+      });
+      await sayTable(context, HEADS, [...rows, ...othersRow(usage, folders), rowOf("(total)", usage.total)]);
       if (usage.isEstimate) context.err.write(`${argv.exact ? TOO_MANY : SAMPLED}\n`);
       return EXIT.done;
     }),

@@ -1,6 +1,6 @@
 // The commands that change a queue. Their `hint()` looks for a queue of the same name in other namespaces, in case
 // --namespace is wrong, and returns advice or null. A dead job is one that has failed for good.
-import type { JobOptions } from "@raftkv/client";
+import type { Client, JobOptions, Queue } from "@raftkv/client";
 import type { Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -58,8 +58,8 @@ export async function add(
     // Other namespaces are searched only for a new queue, which has no time stream yet. A user who may not read that
     // stream gets no hint.
     const timeStream = client.stream(`queues/${queue.name}/v1/time`);
-    const otherNamespaceHint =
-      (await timeStream.info().catch(() => undefined)) === null ? await hint() : null;
+    const isNewQueue = (await timeStream.info().catch(() => undefined)) === null;
+    const otherNamespaceHint = isNewQueue ? await hint() : null;
     const [result] = await Promise.all([queue.add(data, options), hintAtPause(context, argv, client, queue)]);
     if (result.added) sayHint(context, otherNamespaceHint);
     return result;
@@ -93,47 +93,51 @@ export async function purge(
   context: Context,
   argv: QueueArguments & { all: boolean; done: boolean; yes: boolean },
 ): Promise<ExitCode> {
-  if (argv.all && argv.done) throw usageError("give at most one of --all and --done");
-  const which = argv.all ? "all" : argv.done ? "done" : "dead";
+  const which = purgedJobs(argv);
   const removed = await withQueue(context, argv, async (queue, hint, client) => {
     const counts = await queue.status();
-    const states =
-      which === "all" ? [...STATES, ...(counts.done > 0 ? (["done"] as const) : [])] : ([which] as const);
-    if (argv.yes) {
-      // `queue unpurge` needs the purge's range of revisions, so the revision is read before and after it.
-      const currentRevision = async (): Promise<number> =>
-        (await client.getRange({ prefix: `queues/${queue.name}/v1/dead/` }, { limit: 1, keysOnly: true }))
-          .revision;
-      const firstRevision = (await currentRevision()) + 1;
-      // `to` holds the last revision, or nothing if that could not be read.
-      const suggestUnpurge = (...to: number[]): void => {
-        const namespace =
-          argv.namespace === undefined ? [] : ["--namespace", nonEmptyText("--namespace", argv.namespace)];
-        const line = suggested(
-          context,
-          argv,
-          ["queue", "unpurge", ...namespace],
-          [queue.name, firstRevision, ...to].map(String),
-        );
-        if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
-      };
-      const count = await queue.purge(which).catch(async (error: unknown) => {
-        // A failed purge may have removed some of the jobs.
-        await currentRevision().then(suggestUnpurge, () => suggestUnpurge());
-        throw error;
-      });
-      if (count > 0) await currentRevision().then(suggestUnpurge, () => suggestUnpurge());
-      if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
-      return count;
+    if (!argv.yes) {
+      const allStates = counts.done > 0 ? [...STATES, "done" as const] : STATES;
+      const states = which === "all" ? allStates : [which];
+      const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
+      const message = `nothing was changed: add --yes to remove the jobs (${jobs})`;
+      throw new CliError("NOT_CONFIRMED", EXIT.usage, hinted(message, await hint()));
     }
-    const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
-    throw new CliError(
-      "NOT_CONFIRMED",
-      EXIT.usage,
-      hinted(`nothing was changed: add --yes to remove the jobs (${jobs})`, await hint()),
-    );
+    // `queue unpurge` needs the purge's range of revisions, so the revision is read before and after it.
+    const firstRevision = (await currentRevision(client, queue)) + 1;
+    const suggestUnpurge = async (): Promise<void> => {
+      const lastRevision = await currentRevision(client, queue).catch(() => null);
+      const revisions = lastRevision === null ? [firstRevision] : [firstRevision, lastRevision];
+      const line = unpurgeCommand(context, argv, queue, revisions);
+      if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
+    };
+    const count = await queue.purge(which).catch(async (error: unknown) => {
+      // A failed purge may have removed some of the jobs.
+      await suggestUnpurge();
+      throw error;
+    });
+    if (count > 0) await suggestUnpurge();
+    else sayHint(context, await whyEmpty(client, queue, await hint()));
+    return count;
   });
   return report(context, argv, { removed }, `${counted(removed, "job")} removed`);
+}
+
+function purgedJobs({ all, done }: { all: boolean; done: boolean }): "all" | "done" | "dead" {
+  if (all && done) throw usageError("give at most one of --all and --done");
+  if (all) return "all";
+  return done ? "done" : "dead";
+}
+
+async function currentRevision(client: Client, { name }: Queue): Promise<number> {
+  const page = await client.getRange({ prefix: `queues/${name}/v1/dead/` }, { limit: 1, keysOnly: true });
+  return page.revision;
+}
+
+function unpurgeCommand(context: Context, argv: QueueArguments, { name }: Queue, revisions: number[]): string {
+  const namespace =
+    argv.namespace === undefined ? [] : ["--namespace", nonEmptyText("--namespace", argv.namespace)];
+  return suggested(context, argv, ["queue", "unpurge", ...namespace], [name, ...revisions.map(String)]);
 }
 
 export async function promote(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {

@@ -96,15 +96,9 @@ async function requestSnapshot(
       if (status?.witness === false) yield route;
   }
   for await (const route of routes()) {
-    const responseOrReason = await ask(route, argv.consistency, timeoutMs, tls, login);
-    const askAgain: AskAgain = async (path) => {
-      const timeLimit = new AbortController();
-      const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
-      const request = { path, headers: headersOf(login), signal: timeLimit.signal };
-      return requestAlong(route, tls, request).finally(() => clearTimeout(timer));
-    };
+    const responseOrReason = await ask(route, argv.consistency, question);
     if (typeof responseOrReason !== "string")
-      return { response: responseOrReason, address: route.address, askAgain };
+      return { response: responseOrReason, address: route.address, askAgain: askAgainAlong(route, question) };
     reasons.push(`${route.member ?? route.address}: ${responseOrReason}`);
   }
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
@@ -115,13 +109,27 @@ async function requestSnapshot(
   );
 }
 
+interface Access {
+  readonly timeoutMs: number;
+  readonly tls: Tls | null;
+  readonly login: Login | null;
+}
+
+/** Returns the function by which a broken download is resumed at the same node. */
+function askAgainAlong(route: Route, { login, timeoutMs, tls }: Access): AskAgain {
+  return async (path) => {
+    const timeLimit = new AbortController();
+    const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
+    const request = { path, headers: headersOf(login), signal: timeLimit.signal };
+    return requestAlong(route, tls, request).finally(() => clearTimeout(timer));
+  };
+}
+
 /** Requests a snapshot from one node. Returns the response, or the reason why the node provides none. */
 async function ask(
   route: Route,
   consistency: string,
-  timeoutMs: number,
-  tls: Tls | null,
-  login: Login | null,
+  { login, timeoutMs, tls }: Access,
 ): Promise<IncomingMessage | string> {
   const timeLimit = new AbortController();
   const timer = setTimeout(() => timeLimit.abort(), timeoutMs);

@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
@@ -100,6 +101,22 @@ function warnIfBinaryFile(context: Context, firstLine: Buffer | undefined): void
     context.err.write(`warning: standard input is appended line by line, although it is ${kind.says}\n`);
 }
 
+async function beginReading(context: Context, input: Readable, { verbatim }: AppendArguments): Promise<Ahead> {
+  if ((input as { isTTY?: boolean }).isTTY === true)
+    context.err.write("each line is a record; finish with Ctrl-D\n");
+  const ahead = await readAhead(input, verbatim);
+  if (!verbatim) warnIfBinaryFile(context, ahead.first[0]);
+  return ahead;
+}
+
+/** A cluster with a low --max-ttl-ms rejects `LONG_SESSION`. */
+async function isSessionTooLong(error: unknown): Promise<boolean> {
+  const { WORDING } = await import("@raftkv/client/internal");
+  return (
+    error instanceof CliError && error.code === "INVALID_ARGUMENT" && error.message.includes(WORDING.ttlLimit)
+  );
+}
+
 async function append(context: Context, argv: AppendArguments): Promise<ExitCode> {
   const name = nonEmptyText("NAME", argv.name);
   const connectArguments = { ...argv, timeout: argv.timeout ?? DEFAULT_TIMEOUT };
@@ -112,30 +129,20 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
   // The input, with its first lines already read. It outlives `appendAll`, so that the retry below loses no line.
   let ahead: Ahead | null = null;
   const appendAll = async (client: Client): Promise<LineAppender> => {
-    if (ahead === null && (input as { isTTY?: boolean }).isTTY === true)
-      context.err.write("each line is a record; finish with Ctrl-D\n");
-    if (ahead === null) {
-      ahead = await readAhead(input, argv.verbatim);
-      if (!argv.verbatim) warnIfBinaryFile(context, ahead.first[0]);
-    }
+    ahead ??= await beginReading(context, input, argv);
     const waitsOutOutages = ahead.isLive() && argv.timeout === undefined;
     const batchTimeoutMs = waitsOutOutages ? NO_TIMEOUT_MS : timeoutMs;
     const writer = client.stream(name).writer({ ...conditions, batchTimeoutMs });
     const appender = new LineAppender(context, writer, argv.valueEncoding);
-    await (waitsOutOutages ? runThroughOutages : runToEnd)(context, client, appender, ahead);
+    if (waitsOutOutages) await runThroughOutages(context, client, appender, ahead);
+    else await runToEnd(context, client, appender, ahead);
     return appender;
   };
   const { first, next, records } = await withClient(context, connectArguments, appendAll, LONG_SESSION)
     .catch(async (error: unknown) => {
-      const { WORDING } = await import("@raftkv/client/internal");
-      // A cluster with a low --max-ttl-ms rejects `LONG_SESSION`, so retry with the default session. That is safe,
-      // because the rejection comes before any line is appended.
-      const isTooLong =
-        error instanceof CliError &&
-        error.code === "INVALID_ARGUMENT" &&
-        error.message.includes(WORDING.ttlLimit);
-      if (isTooLong) return withClient(context, connectArguments, appendAll);
-      throw error;
+      if (!(await isSessionTooLong(error))) throw error;
+      // The rejection comes before any line is appended, so a retry with the default session is safe.
+      return withClient(context, connectArguments, appendAll);
     })
     .finally(() => input.destroy());
   if (argv.json) sayJson(context, { records, first, next });
