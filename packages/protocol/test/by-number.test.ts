@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import type { Random } from "@raftkv/kit";
 import { ByNumber } from "@raftkv/protocol";
 import { withSeed } from "./support/random.js";
 
@@ -6,35 +7,53 @@ interface Item {
   readonly number: number;
 }
 
+/** A table and the Map that it must behave like. Each operation goes to both. */
+class TableAndModel {
+  readonly table = new ByNumber<Item>();
+  readonly model = new Map<number, Item>();
+
+  set(number: number): void {
+    const item = { number };
+    this.table.set(number, item);
+    this.model.set(number, item);
+  }
+
+  take(number: number): void {
+    expect(this.table.take(number)).to.equal(this.model.get(number));
+    this.model.delete(number);
+    expect(this.table.get(number)).to.equal(undefined);
+  }
+
+  expectSameItems(): void {
+    for (const [number, item] of this.model) expect(this.table.get(number)).to.equal(item);
+    const ascending = [...this.model.values()].sort((one, other) => one.number - other.number);
+    expect(this.table.values()).to.deep.equal(ascending);
+  }
+}
+
+/** The next number is mostly one higher, as under load. One in 20 is far off, and collides with others in its slot. */
+function drawGap(random: Random): number {
+  return random.below(20) === 0 ? 64 * random.below(50) : 1;
+}
+
 describe("ByNumber", () => {
   it("behaves like a Map under random set, get and take", () => {
     withSeed((random) => {
-      const table = new ByNumber<Item>();
-      const model = new Map<number, Item>();
-      let next = random.below(2) === 0 ? 1 : 2 ** 40;
+      const both = new TableAndModel();
+      let highest = random.below(2) === 0 ? 1 : 2 ** 40;
       for (let step = 0; step < 20_000; step += 1) {
-        // The table grows and shrinks in turns. A new number is mostly the next one, as under load, and sometimes a
-        // distant one that collides with others in its slot.
-        const isNew = random.below(100) < (step % 4_000 < 2_000 ? 60 : 40);
-        if (isNew) {
-          next += random.below(20) === 0 ? 64 * random.below(50) : 1;
-          const item = { number: next };
-          table.set(next, item);
-          model.set(next, item);
+        // The table grows for 2,000 steps, and shrinks for the next 2,000.
+        const setPercent = step % 4_000 < 2_000 ? 60 : 40;
+        if (random.below(100) < setPercent) {
+          highest += drawGap(random);
+          both.set(highest);
         } else {
-          const known = [...model.keys()];
-          const number = known[random.below(Math.min(known.length, 40))] ?? next + 7;
-          expect(table.take(number)).to.equal(model.get(number));
-          model.delete(number);
-          expect(table.get(number)).to.equal(undefined);
+          const oldest = [...both.model.keys()].slice(0, 40);
+          const absent = highest + 7;
+          both.take(oldest[random.below(oldest.length)] ?? absent);
         }
-        expect(table.size).to.equal(model.size);
-        if (step % 500 === 0) {
-          for (const [number, item] of model) expect(table.get(number)).to.equal(item);
-          expect(table.values()).to.deep.equal(
-            [...model.values()].sort((one, other) => one.number - other.number),
-          );
-        }
+        expect(both.table.size).to.equal(both.model.size);
+        if (step % 500 === 0) both.expectSameItems();
       }
     });
   });

@@ -42,26 +42,31 @@ const EDGES = [
   2 ** 32,
   2 ** 53 - 1,
 ];
-const SIZES = [0, 1, 24, 25, 31, 32, 255, 256, 4_000, 65_535, 65_536, 150_000];
+const SMALL_SIZES = [0, 1, 24, 25, 31, 32, 255, 256, 4_000];
+const ALL_SIZES = [...SMALL_SIZES, 65_535, 65_536, 150_000];
+const SCALAR_KINDS = ["null", "boolean", "number", "edge", "bytes", "text"] as const;
+const ALL_KINDS = [...SCALAR_KINDS, "array"] as const;
 
-function valueOf(random: Random, depth: number): unknown {
-  const kind = random.below(depth > 3 ? 6 : 7);
-  const edge = EDGES[random.below(EDGES.length)] as number;
-  const size = SIZES[random.below(random.below(50) === 0 ? SIZES.length : 9)] as number;
-  if (kind === 0) return null;
-  if (kind === 1) return random.below(2) === 0;
-  if (kind === 2) return random.below(1_000_000);
-  if (kind === 3) return edge;
-  if (kind === 4) return Buffer.alloc(size, random.below(256));
-  if (kind === 5) return "aé€𝄞".repeat(size >> 3);
-  return Array.from({ length: random.below(20) }, () => valueOf(random, depth + 1));
+/** Draws a value of any kind that a frame can hold. Large sizes are rare, and arrays nest four deep at most. */
+function drawValue(random: Random, depth: number): unknown {
+  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)] as T;
+  const kind = pick<(typeof ALL_KINDS)[number]>(depth > 3 ? SCALAR_KINDS : ALL_KINDS);
+  const edge = pick(EDGES);
+  const size = pick(random.below(50) === 0 ? ALL_SIZES : SMALL_SIZES);
+  if (kind === "null") return null;
+  if (kind === "boolean") return random.below(2) === 0;
+  if (kind === "number") return random.below(1_000_000);
+  if (kind === "edge") return edge;
+  if (kind === "bytes") return Buffer.alloc(size, random.below(256));
+  if (kind === "text") return "aé€𝄞".repeat(size >> 3);
+  return Array.from({ length: random.below(20) }, () => drawValue(random, depth + 1));
 }
 
 describe("The writer of frames", () => {
   it("writes the same bytes as msgpackr for random values", () =>
     withSeed((random) => {
       for (let round = 0; round < ROUNDS; round += 1) {
-        const messages = Array.from({ length: random.below(20) }, () => [valueOf(random, 0)]);
+        const messages = Array.from({ length: random.below(20) }, () => [drawValue(random, 0)]);
         const frame = encodePeerFrame(1 as GroupId, messages);
         expect(frame.equals(packr.pack([1, messages])), `round ${round}`).to.equal(true);
       }
@@ -84,21 +89,24 @@ describe("The writer of frames", () => {
   });
 
   it("withHead prepends a WebSocket header in each of its length forms (RFC 6455, 5.2)", () => {
-    /** Returns the length of a frame of about `bytes` bytes, and its header in hex. */
-    const headOf = (bytes: number, masked: boolean): string => {
-      const frame = encodePeerFrame(1 as GroupId, [[Buffer.alloc(bytes - 9)]]);
+    /** Returns the header, in hex, of a frame of exactly `frameBytes`. */
+    const headOf = (frameBytes: number, { masked }: { masked: boolean }): string => {
+      // Around the value are 4 bytes of arrays and the group, and the value's own type and length.
+      const lengthBytes = frameBytes < 256 ? 1 : frameBytes < 65_536 ? 2 : 4;
+      const frame = encodePeerFrame(1 as GroupId, [[Buffer.alloc(frameBytes - 4 - 1 - lengthBytes)]]);
+      expect(frame.length).to.equal(frameBytes);
       const whole = withHead(frame, masked);
-      const head = whole.length - frame.length;
-      expect(head).to.be.at.most(HEAD_BYTES_MAX);
-      expect(whole.subarray(head).equals(frame)).to.equal(true);
-      return `${frame.length} ${whole.subarray(0, head).toString("hex")}`;
+      const headBytes = whole.length - frame.length;
+      expect(headBytes).to.be.at.most(HEAD_BYTES_MAX);
+      expect(whole.subarray(headBytes).equals(frame)).to.equal(true);
+      return whole.subarray(0, headBytes).toString("hex");
     };
-    expect(headOf(127, false)).to.equal("124 827c");
-    expect(headOf(127, true)).to.equal("124 82fc00000000");
-    expect(headOf(300, false)).to.equal("298 827e012a");
-    expect(headOf(300, true)).to.equal("298 82fe012a00000000");
-    expect(headOf(100_000, false)).to.equal("100000 827f00000000000186a0");
-    expect(headOf(100_000, true)).to.equal("100000 82ff00000000000186a000000000");
+    expect(headOf(124, { masked: false })).to.equal("827c");
+    expect(headOf(124, { masked: true })).to.equal("82fc00000000");
+    expect(headOf(298, { masked: false })).to.equal("827e012a");
+    expect(headOf(298, { masked: true })).to.equal("82fe012a00000000");
+    expect(headOf(100_000, { masked: false })).to.equal("827f00000000000186a0");
+    expect(headOf(100_000, { masked: true })).to.equal("82ff00000000000186a000000000");
   });
 });
 
@@ -106,8 +114,10 @@ describe("Frames with nothing but puts, gets and their replies", () => {
   const key = Buffer.from("key");
   const value = Buffer.alloc(300, 7);
 
-  it("are decoded as they were sent, with numbers of every width", () => {
-    for (const number of EDGES.filter((edge) => edge > 0)) {
+  const positiveEdges = EDGES.filter((edge) => edge > 0);
+
+  it("are decoded to the requests that were sent, with numbers of every width", () => {
+    for (const number of positiveEdges) {
       const deadlineMs = Math.min(number, 2 ** 31 - 1);
       const [empty, long] = [Buffer.alloc(0), Buffer.alloc(10_000)];
       const requests = [
@@ -129,6 +139,11 @@ describe("Frames with nothing but puts, gets and their replies", () => {
           { ...get, key: long, linearizable: false },
         ],
       });
+    }
+  });
+
+  it("are decoded to the replies that were sent, with numbers of every width", () => {
+    for (const number of positiveEdges) {
       const entry = { value, createRevision: number, modRevision: number, version: number, lease: number };
       const none = { value: null, createRevision: 0, modRevision: 0, version: 0, lease: 0 };
       const replies = [
@@ -136,7 +151,7 @@ describe("Frames with nothing but puts, gets and their replies", () => {
         getReply(number, number, null),
         getReply(number, number, entry),
       ];
-      const [frame = empty] = encodeReplies(replies, 100_000);
+      const [frame = Buffer.alloc(0)] = encodeReplies(replies, 100_000);
       const head = { requestId: number, revision: number };
       expect(decodeNodeFrame(frame)).to.deep.equal({
         kind: "replies",

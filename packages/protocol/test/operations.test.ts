@@ -90,8 +90,38 @@ const members: MemberInfo[] = [
   },
 ];
 
+const filteredRange = {
+  range: { start: a, end: b },
+  linearizable: false,
+  revision: 2 ** 40,
+  limit: 5,
+  order: "descending",
+  keysOnly: true,
+  countOnly: false,
+  minModRevision: 1,
+  maxModRevision: 2,
+  minCreateRevision: 3,
+  maxCreateRevision: 4,
+} as const;
+const countOfAll = {
+  ...EVERYTHING,
+  range: { start: Buffer.alloc(0), end: null },
+  linearizable: true,
+  revision: 0,
+  countOnly: true,
+};
+const watch = {
+  watchId: 0,
+  range: { start: a, end: b },
+  fromRevision: 12,
+  wantPrevious: true,
+  noPut: false,
+  noDelete: true,
+  progress: true,
+};
+
 /** Sample requests, each with the fields that it must decode to. All have request id 7 and a deadline of 9 ms. */
-const requests: Record<string, [WireRequest, object]> = {
+const requests: Record<string, [wire: WireRequest, decoded: object]> = {
   "put with lease and previous value": [
     putRequest(7, 9, a, b, 2 ** 40, true),
     { op: Op.put, key: a, value: b, lease: 2 ** 40, wantPrevious: true },
@@ -112,52 +142,8 @@ const requests: Record<string, [WireRequest, object]> = {
     deleteRangeRequest(7, 9, { start: a, end: null }),
     { op: Op.delete, range: { start: a, end: null }, wantPrevious: false },
   ],
-  range: [
-    rangeRequest(7, 9, {
-      range: { start: a, end: b },
-      linearizable: false,
-      revision: 2 ** 40,
-      limit: 5,
-      order: "descending",
-      keysOnly: true,
-      countOnly: false,
-      minModRevision: 1,
-      maxModRevision: 2,
-      minCreateRevision: 3,
-      maxCreateRevision: 4,
-    }),
-    {
-      op: Op.range,
-      range: { start: a, end: b },
-      linearizable: false,
-      revision: 2 ** 40,
-      limit: 5,
-      order: "descending",
-      keysOnly: true,
-      countOnly: false,
-      minModRevision: 1,
-      maxModRevision: 2,
-      minCreateRevision: 3,
-      maxCreateRevision: 4,
-    },
-  ],
-  "count of everything": [
-    rangeRequest(7, 9, {
-      ...EVERYTHING,
-      range: { start: Buffer.alloc(0), end: null },
-      linearizable: true,
-      revision: 0,
-      countOnly: true,
-    }),
-    {
-      op: Op.range,
-      ...EVERYTHING,
-      range: { start: Buffer.alloc(0), end: null },
-      linearizable: true,
-      revision: 0,
-      countOnly: true,
-    },
-  ],
+  range: [rangeRequest(7, 9, filteredRange), { op: Op.range, ...filteredRange }],
+  "count of everything": [rangeRequest(7, 9, countOfAll), { op: Op.range, ...countOfAll }],
   leaseGrant: [leaseGrantRequest(7, 9, TTL_MS_MAX), { op: Op.leaseGrant, ttlMs: TTL_MS_MAX }],
   leaseRevoke: [leaseRevokeRequest(7, 9, 5), { op: Op.leaseRevoke, lease: 5 }],
   leaseKeepAlive: [leaseKeepAliveRequest(7, 9, [5, 6]), { op: Op.leaseKeepAlive, leases: [5, 6] }],
@@ -179,27 +165,7 @@ const requests: Record<string, [WireRequest, object]> = {
       routes: [{ routeId: 0, start: a, end: null, groupId: 1 }],
     },
   ],
-  watch: [
-    watchRequest(7, 9, {
-      watchId: 0,
-      range: { start: a, end: b },
-      fromRevision: 12,
-      wantPrevious: true,
-      noPut: false,
-      noDelete: true,
-      progress: true,
-    }),
-    {
-      op: Op.watch,
-      watchId: 0,
-      range: { start: a, end: b },
-      fromRevision: 12,
-      wantPrevious: true,
-      noPut: false,
-      noDelete: true,
-      progress: true,
-    },
-  ],
+  watch: [watchRequest(7, 9, watch), { op: Op.watch, ...watch }],
   watchCancel: [watchCancelRequest(7, 9, 3), { op: Op.watchCancel, watchId: 3 }],
   memberList: [memberListRequest(7, 9, false), { op: Op.memberList, linearizable: false }],
   ...Object.fromEntries(
@@ -224,7 +190,7 @@ const leases = { settings: { electionTimeoutMs: 1_000, marginPercent: 25 }, rema
 const noLeases = { settings: null, remainingMs: 0 };
 
 /** Sample replies to request 7, each with the fields that it must decode to. */
-const replies: Record<string, [WireReply, object]> = {
+const replies: Record<string, [wire: WireReply, decoded: object]> = {
   "put with the previous value": [putReply(7, 5, kv), { op: Op.put, revision: 5, previous: kv }],
   "put where nothing was before": [putReply(7, 5, null), { op: Op.put, revision: 5, previous: null }],
   "delete with previous values": [
@@ -240,7 +206,9 @@ const replies: Record<string, [WireReply, object]> = {
       entries: {
         length: 2,
         sources: [Buffer.from("-a-"), Buffer.from("-b"), b, Buffer.alloc(100_000)],
-        numbers: Float64Array.of(1, 2, 1, 2, 1, 2 ** 40, 3, 4, 0, 1, 5, 5, 2, 3, 4, 0),
+        // Eight numbers for each entry: the start and end of its key and of its value in their sources, then
+        // createRevision, modRevision, version and lease.
+        numbers: Float64Array.from([[1, 2, 1, 2, 1, 2 ** 40, 3, 4], [0, 1, 5, 5, 2, 3, 4, 0]].flat()),
       },
       more: false,
       count: 2,
@@ -303,8 +271,14 @@ function repliesIn(bytes: Buffer): object[] {
 }
 
 /** Checks whether the field at index `at` is a member's name. */
-function hasName(wire: WireRequest, at: number): boolean {
-  return at === (wire[1] === Op.memberChange ? 4 : wire[1] === Op.leaderTransfer ? 3 : -1);
+function isNameAt(wire: WireRequest, at: number): boolean {
+  const [, op] = wire;
+  return (op === Op.memberChange && at === 4) || (op === Op.leaderTransfer && at === 3);
+}
+
+/** Decodes a frame with one raw request, which is [requestId, op, deadlineMs, ...fields]. */
+function decodeRaw(request: readonly unknown[]) {
+  return decodeClientFrame(packr.pack([1, null, [request]]), limits);
 }
 
 describe("the encoding of each operation", () => {
@@ -319,7 +293,7 @@ describe("the encoding of each operation", () => {
 
     it(`request: ${what}, with a field too many or too few, gets INVALID_ARGUMENT (C6)`, () => {
       for (const wrong of [[...wire, 0], wire.slice(0, -1)]) {
-        const decoded = decodeClientFrame(packr.pack([1, null, [wrong]]), limits);
+        const decoded = decodeRaw(wrong);
         expect(decoded.requests).to.deep.equal([]);
         expect(decoded.refused[0]).to.include({ requestId: 7, code: "INVALID_ARGUMENT" });
       }
@@ -329,9 +303,8 @@ describe("the encoding of each operation", () => {
       for (let at = 3; at < wire.length; at += 1) {
         for (const wrong of ["x", -1, 1.5, [[]], 2 ** 53]) {
           // "x" is a valid name for a member.
-          if (typeof wrong === "string" && hasName(wire, at)) continue;
-          const frame = packr.pack([1, null, [wire.with(at, wrong)]]);
-          const decoded = decodeClientFrame(frame, limits);
+          if (typeof wrong === "string" && isNameAt(wire, at)) continue;
+          const decoded = decodeRaw(wire.with(at, wrong));
           expect(decoded.requests, `field ${at} is ${String(wrong)}`).to.deep.equal([]);
           expect(decoded.refused[0]?.code).to.equal("INVALID_ARGUMENT");
         }
@@ -393,34 +366,34 @@ describe("ranges", () => {
 });
 
 describe("an invalid request is refused without failing its frame (C6, C7)", () => {
-  // Each case has the raw request [requestId, op, deadlineMs, ...fields], the error code, and a part of the message.
-  const cases: Record<string, [unknown[], string, string]> = {
-    "an end before the start": [[7, 3, 0, b, a, 0], "INVALID_ARGUMENT", "ends at or before"],
-    "an end that is the start": [[7, 3, 0, a, a, 0], "INVALID_ARGUMENT", "ends at or before"],
-    "an end that is too long": [[7, 3, 0, a, Buffer.alloc(12, 99), 0], "TOO_LARGE", "12 bytes"],
-    "an end of false": [[7, 3, 0, a, false, 0], "INVALID_ARGUMENT", "bytes, nil or true"],
-    "an order of 2": [[7, 4, 0, a, b, 0, 0, 0, 2, 0, 0, 0, 0, 0], "INVALID_ARGUMENT", "the order"],
-    "range flags of 4": [[7, 4, 0, a, b, 0, 0, 0, 0, 4, 0, 0, 0, 0], "INVALID_ARGUMENT", "the flags"],
-    "a lease of no time": [[7, 6, 0, 0], "INVALID_ARGUMENT", "the time to live"],
-    "a lease of eleven years": [[7, 6, 0, TTL_MS_MAX + 1], "INVALID_ARGUMENT", "the time to live"],
-    "a session of no time": [[7, 11, 0, 0], "INVALID_ARGUMENT", "the time to live"],
-    "the revoking of lease 0": [[7, 7, 0, 0], "INVALID_ARGUMENT", "the lease is 0"],
-    "a keep-alive of too many leases": [[7, 8, 0, [1, 2, 3, 4]], "TOO_LARGE", "4 leases"],
-    "a keep-alive of lease 0": [[7, 8, 0, [0]], "INVALID_ARGUMENT", "a lease is 0"],
+  const raw = (op: number, ...fields: unknown[]): unknown[] => [7, op, 0, ...fields];
+  const cases: Record<string, [request: unknown[], code: string, messagePart: string]> = {
+    "an end before the start": [raw(Op.delete, b, a, 0), "INVALID_ARGUMENT", "ends at or before"],
+    "an end that is the start": [raw(Op.delete, a, a, 0), "INVALID_ARGUMENT", "ends at or before"],
+    "an end that is too long": [raw(Op.delete, a, Buffer.alloc(12, 99), 0), "TOO_LARGE", "12 bytes"],
+    "an end of false": [raw(Op.delete, a, false, 0), "INVALID_ARGUMENT", "bytes, nil or true"],
+    "an order of 2": [raw(Op.range, a, b, 0, 0, 0, 2, 0, 0, 0, 0, 0), "INVALID_ARGUMENT", "the order"],
+    "range flags of 4": [raw(Op.range, a, b, 0, 0, 0, 0, 4, 0, 0, 0, 0), "INVALID_ARGUMENT", "the flags"],
+    "a lease of no time": [raw(Op.leaseGrant, 0), "INVALID_ARGUMENT", "the time to live"],
+    "a lease of eleven years": [raw(Op.leaseGrant, TTL_MS_MAX + 1), "INVALID_ARGUMENT", "the time to live"],
+    "a session of no time": [raw(Op.sessionOpen, 0), "INVALID_ARGUMENT", "the time to live"],
+    "the revoking of lease 0": [raw(Op.leaseRevoke, 0), "INVALID_ARGUMENT", "the lease is 0"],
+    "a keep-alive of too many leases": [raw(Op.leaseKeepAlive, [1, 2, 3, 4]), "TOO_LARGE", "4 leases"],
+    "a keep-alive of lease 0": [raw(Op.leaseKeepAlive, [0]), "INVALID_ARGUMENT", "a lease is 0"],
     "a member that nobody can dial": [
       [...memberChangeRequest(7, 0, { kind: "update", name: "n2", peer: "10.0.0.256:7501" })],
       "INVALID_ARGUMENT",
       "the peer address",
     ],
-    "a compaction to revision 0": [[7, 14, 0, 0], "INVALID_ARGUMENT", "the revision is 0"],
-    "a route of group 0": [[7, 16, 0, 1, [[1, a, null, 0]]], "INVALID_ARGUMENT", "a route's group"],
-    "a route of three fields": [[7, 16, 0, 1, [[1, a, null]]], "INVALID_ARGUMENT", "a route is"],
-    "a watch of nothing": [[7, 17, 0, 1, a, null, 0, 6], "INVALID_ARGUMENT", "would report nothing"],
-    "watch flags of 16": [[7, 17, 0, 1, a, null, 0, 16], "INVALID_ARGUMENT", "the flags"],
+    "a compaction to revision 0": [raw(Op.compact, 0), "INVALID_ARGUMENT", "the revision is 0"],
+    "a route of group 0": [raw(Op.catalogChange, 1, [[1, a, null, 0]]), "INVALID_ARGUMENT", "a route's group"],
+    "a route of three fields": [raw(Op.catalogChange, 1, [[1, a, null]]), "INVALID_ARGUMENT", "a route is"],
+    "a watch of nothing": [raw(Op.watch, 1, a, null, 0, 6), "INVALID_ARGUMENT", "would report nothing"],
+    "watch flags of 16": [raw(Op.watch, 1, a, null, 0, 16), "INVALID_ARGUMENT", "the flags"],
   };
   for (const [what, [request, code, message]] of Object.entries(cases)) {
     it(what, () => {
-      const decoded = decodeClientFrame(packr.pack([1, null, [request]]), limits);
+      const decoded = decodeRaw(request);
       expect(decoded.requests).to.deep.equal([]);
       expect(decoded.refused[0]).to.include({ requestId: 7, code });
       expect(decoded.refused[0]?.message).to.include(message);

@@ -16,6 +16,8 @@ import { Packr } from "msgpackr";
 
 const packr = new Packr({ useRecords: false });
 const leader = { name: "n2", address: "127.0.0.1:7402", term: 9 };
+/** An error reply has this in place of an operation. */
+const ERROR_OP = 0;
 
 function replies(frame: Buffer): readonly Reply[] {
   const decoded = decodeNodeFrame(frame);
@@ -58,44 +60,36 @@ describe("reply frames", () => {
     expect(wire).to.equal(ERRORS.INVALID_ARGUMENT.wire);
   });
 
-  it("carry every error code that a node can send, with its details", () => {
-    const none = { floor: null, revision: null, lease: null, version: null };
-    for (const code of Object.keys(ERRORS) as ErrorCode[]) {
-      if (code === "CLOSED" || code === "INVALID_VALUE" || code === "TLS_FAILED" || code === "MIXED_CLUSTERS")
-        continue;
-      // The first two are never sent, and the third has details of its own.
-      if (code === "STREAM_TRIMMED" || code === "UNDO_CONFLICT" || code === "APPEND_CONDITION") continue;
-      const { retryable, fact } = ERRORS[code];
-      const facts = { leader, retryAfterMs: 5, limit: 6 };
-      const [full, bare] = roundTrip(
-        errorReply(
-          1,
-          { code, message: "m", retryable },
-          { ...facts, floor: 7, revision: 7, lease: 7, version: 7 },
-        ),
-        errorReply(2, { code, message: "", retryable: !retryable }),
-      );
-      const own = fact === null ? {} : { [fact]: 7 };
-      expect(full).to.deep.equal({
-        requestId: 1,
-        op: 0,
-        code,
-        retryable,
-        message: "m",
-        ...facts,
-        ...none,
-        ...own,
-      });
-      const nothing = { leader: null, retryAfterMs: null, limit: null, ...none };
-      expect(bare).to.deep.equal({
-        requestId: 2,
-        op: 0,
-        code,
-        retryable: !retryable,
-        message: "",
-        ...nothing,
-      });
-    }
+  describe("carry every error code that a node can send", () => {
+    const neverSent = ["CLOSED", "INVALID_VALUE", "TLS_FAILED", "MIXED_CLUSTERS", "STREAM_TRIMMED", "UNDO_CONFLICT"];
+    // APPEND_CONDITION has details of its own.
+    const codes = (Object.keys(ERRORS) as ErrorCode[]).filter(
+      (code) => !neverSent.includes(code) && code !== "APPEND_CONDITION",
+    );
+    const noFact = { floor: null, revision: null, lease: null, version: null };
+
+    it("with the common details, and of the four facts only the one that belongs to the code", () => {
+      const common = { leader, retryAfterMs: 5, limit: 6 };
+      const allFacts = { floor: 7, revision: 7, lease: 7, version: 7 };
+      for (const code of codes) {
+        const { retryable, fact } = ERRORS[code];
+        const refusal = { code, message: "m", retryable };
+        const ownFact = fact === null ? {} : { [fact]: 7 };
+        expect(roundTrip(errorReply(1, refusal, { ...common, ...allFacts }))).to.deep.equal([
+          { requestId: 1, op: ERROR_OP, ...refusal, ...common, ...noFact, ...ownFact },
+        ]);
+      }
+    });
+
+    it("without details, and with the opposite of the code's usual retryable", () => {
+      const noCommon = { leader: null, retryAfterMs: null, limit: null };
+      for (const code of codes) {
+        const refusal = { code, message: "", retryable: !ERRORS[code].retryable };
+        expect(roundTrip(errorReply(2, refusal))).to.deep.equal([
+          { requestId: 2, op: ERROR_OP, ...refusal, ...noCommon, ...noFact },
+        ]);
+      }
+    });
   });
 
   it("are the bytes that docs/internals/protocol.md shows", () => {
@@ -116,13 +110,13 @@ describe("reply frames", () => {
 
   it("are split into frames of at most frameBytes, in order, with none missing (C7)", () => {
     const value = Buffer.alloc(1000);
+    const entry = { value, createRevision: 1, modRevision: 1, version: 1, lease: 0 };
+    const refusal = { code: "UNAVAILABLE", message: "ü".repeat(500), retryable: true } as const;
     const sent: WireReply[] = [];
     for (let id = 1; id <= 100; id += 1) {
-      const entry = { value, createRevision: 1, modRevision: 1, version: 1, lease: 0 };
-      const refusal = { code: "UNAVAILABLE", message: "ü".repeat(500), retryable: true } as const;
-      sent.push(
-        id % 3 === 0 ? putReply(id, id) : id % 3 === 1 ? getReply(id, id, entry) : errorReply(id, refusal),
-      );
+      if (id % 3 === 0) sent.push(putReply(id, id));
+      else if (id % 3 === 1) sent.push(getReply(id, id, entry));
+      else sent.push(errorReply(id, refusal));
     }
     const frames = encodeReplies(sent, 5000);
     for (const frame of frames) expect(frame.length).to.be.lessThanOrEqual(5000);
@@ -138,7 +132,8 @@ describe("reply frames", () => {
   });
 
   describe("a malformed frame throws a ProtocolError, which closes the connection (C6)", () => {
-    // A frame is [1, replies] or [2, leader]. A reply is [requestId, op, ...fields], where op 0 is an error.
+    // A frame is [1, replies] or [2, leader]. An error's fields are its code, retryable, a message and four details.
+    const replyFrame = (op: number, ...fields: unknown[]) => [1, [[1, op, ...fields]]];
     const cases: Record<string, unknown> = {
       "nothing but a number": 1,
       "another kind of frame": [6, []],
@@ -147,19 +142,19 @@ describe("reply frames", () => {
       "replies that are no array": [1, 5],
       "a reply that is no array": [1, [5]],
       "a reply without a number": [1, [[null, 1, 1]]],
-      "an unknown operation": [1, [[1, 19, 1]]],
-      "a put's reply with a field too many": [1, [[1, 1, 1, null, 1]]],
-      "a put's reply whose previous is a number": [1, [[1, 1, 1, 1]]],
-      "a revision as text": [1, [[1, 1, "1"]]],
-      "a revision of -1": [1, [[1, 1, -1]]],
-      "a value as text": [1, [[1, 2, 1, "v", 1, 1, 1, 1]]],
-      "a get's reply cut short": [1, [[1, 2, 1, Buffer.alloc(1)]]],
-      "a get's reply without a revision": [1, [[1, 2]]],
-      "a delete's reply cut short": [1, [[1, 3, 1]]],
-      "an unknown error code": [1, [[1, 0, 99, true, "m", null, null, null, null]]],
-      "retryable as a number": [1, [[1, 0, 1, 1, "m", null, null, null, null]]],
-      "an error without its facts": [1, [[1, 0, 1, true, "m"]]],
-      "a leader without a term": [1, [[1, 0, 1, true, "m", ["n1", "a:1"], null, null, null]]],
+      "an unknown operation": replyFrame(19, 1),
+      "a put's reply with a field too many": replyFrame(Op.put, 1, null, 1),
+      "a put's reply whose previous is a number": replyFrame(Op.put, 1, 1),
+      "a revision as text": replyFrame(Op.put, "1"),
+      "a revision of -1": replyFrame(Op.put, -1),
+      "a value as text": replyFrame(Op.get, 1, "v", 1, 1, 1, 1),
+      "a get's reply cut short": replyFrame(Op.get, 1, Buffer.alloc(1)),
+      "a get's reply without a revision": replyFrame(Op.get),
+      "a delete's reply cut short": replyFrame(Op.delete, 1),
+      "an unknown error code": replyFrame(ERROR_OP, 99, true, "m", null, null, null, null),
+      "retryable as a number": replyFrame(ERROR_OP, 1, 1, "m", null, null, null, null),
+      "an error without its facts": replyFrame(ERROR_OP, 1, true, "m"),
+      "a leader without a term": replyFrame(ERROR_OP, 1, true, "m", ["n1", "a:1"], null, null, null),
       "a leader as text": [2, "n1"],
     };
     for (const [what, frame] of Object.entries(cases)) {

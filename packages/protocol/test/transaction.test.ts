@@ -1,6 +1,7 @@
 import {
   DEFAULT_LIMITS,
   EVERYTHING,
+  Op,
   ProtocolError,
   TXN_DEPTH_MAX,
   decodeClientFrame,
@@ -13,7 +14,8 @@ import {
   txnReply,
   txnRequest,
 } from "@raftkv/protocol";
-import type { ClientFrame, KeyRange, Txn, TxnOp, TxnResult } from "@raftkv/protocol";
+import type { ClientFrame, Txn, TxnOp, TxnResult } from "@raftkv/protocol";
+import type { Random } from "@raftkv/kit";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 import { withSeed } from "./support/random.js";
@@ -23,51 +25,32 @@ const [a, b, c] = [Buffer.from("a"), Buffer.from("b"), Buffer.from("c")];
 const limits = { ...DEFAULT_LIMITS, keyBytes: 10, valueBytes: 20, operationsInTxn: 6, frameRequests: 10 };
 
 const put = (key: Buffer): TxnOp => ({ kind: "put", key, value: b, lease: 0, wantPrevious: false });
-const del = (start: Buffer, end?: Buffer | null): TxnOp => {
-  const range: KeyRange = end === undefined ? singleKey(start) : { start, end };
-  return { kind: "delete", range, wantPrevious: false };
-};
+/** An `end` of null deletes everything from `start` on. */
+const delRange = (start: Buffer, end: Buffer | null): TxnOp => ({
+  kind: "delete",
+  range: { start, end },
+  wantPrevious: false,
+});
+const del = (key: Buffer): TxnOp => ({ kind: "delete", range: singleKey(key), wantPrevious: false });
 const get: TxnOp = { kind: "get", range: { start: a, end: null }, ...EVERYTHING };
-const txn = (then: readonly TxnOp[], otherwise: readonly TxnOp[] = []): TxnOp => ({
+const nestedTxn = (then: readonly TxnOp[], otherwise: readonly TxnOp[] = []): TxnOp => ({
   kind: "txn",
   compares: [],
   then,
   else: otherwise,
 });
-const branch = (...then: TxnOp[]): Txn => ({ compares: [], then, else: [] });
+const txnOf = (...then: TxnOp[]): Txn => ({ compares: [], then, else: [] });
 
-function decoded(sent: Txn, predecessor = 0, takes = limits): ClientFrame {
+/** Encodes the transaction as request 9 with a deadline of 5 ms, and decodes it as a node does. */
+function roundTrip(sent: Txn, { predecessor = 0, nodeLimits = limits } = {}): ClientFrame {
   const wire = txnRequest(9, 5, sent, predecessor);
   const bytes = encodeRequests([wire]);
   expect(bytes.length).to.be.lessThanOrEqual(requestBytes(wire));
-  return decodeClientFrame(bytes, takes);
+  return decodeClientFrame(bytes, nodeLimits);
 }
 
-const KEYS = [a, b, c, Buffer.from("d")];
-
-/** Returns the members of KEYS that an operation may put or delete, depending on `kind`. */
-function keysOf(op: TxnOp, kind: "put" | "delete"): readonly Buffer[] {
-  if (op.kind === "txn") return [...op.then, ...op.else].flatMap((one) => keysOf(one, kind));
-  if (op.kind !== kind) return [];
-  if (op.kind === "put") return KEYS.filter((key) => key.equals(op.key));
-  const { start, end } = op.range;
-  return KEYS.filter(
-    (key) => Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0),
-  );
-}
-
-/** The reference model: checks pairwise whether one path puts a key that it also puts or deletes elsewhere. */
-function hasConflict(ops: readonly TxnOp[]): boolean {
-  if (ops.some((op) => op.kind === "txn" && (hasConflict(op.then) || hasConflict(op.else)))) return true;
-  return ops.some((one, at) => {
-    const others = ops.filter((_, other) => other !== at);
-    const written = others.flatMap((op) => [...keysOf(op, "put"), ...keysOf(op, "delete")]);
-    return keysOf(one, "put").some((key) => written.includes(key));
-  });
-}
-
-function nested(depth: number): TxnOp {
-  return depth === 0 ? put(a) : txn([nested(depth - 1)]);
+function putAtDepth(depth: number): TxnOp {
+  return depth === 0 ? put(a) : nestedTxn([putAtDepth(depth - 1)]);
 }
 
 describe("transactions", () => {
@@ -95,13 +78,13 @@ describe("transactions", () => {
           minCreateRevision: 4,
           maxCreateRevision: 5,
         },
-        txn([get], [del(Buffer.from("x"))]),
+        nestedTxn([get], [del(Buffer.from("x"))]),
       ],
-      else: [del(c, null)],
+      else: [delRange(c, null)],
     };
-    const { requests, refused } = decoded(sent, 8, DEFAULT_LIMITS);
+    const { requests, refused } = roundTrip(sent, { predecessor: 8, nodeLimits: DEFAULT_LIMITS });
     expect(refused).to.deep.equal([]);
-    expect(requests).to.deep.equal([{ requestId: 9, op: 5, deadlineMs: 5, predecessor: 8, ...sent }]);
+    expect(requests).to.deep.equal([{ requestId: 9, op: Op.txn, deadlineMs: 5, predecessor: 8, ...sent }]);
   });
 
   it("every kind of result survives encoding and decoding", () => {
@@ -119,7 +102,7 @@ describe("transactions", () => {
     const [frame] = encodeReplies([txnReply(9, 5, result)], 100_000);
     expect(decodeNodeFrame(frame!)).to.deep.equal({
       kind: "replies",
-      replies: [{ requestId: 9, op: 5, revision: 5, ...result }],
+      replies: [{ requestId: 9, op: Op.txn, revision: 5, ...result }],
     });
   });
 
@@ -156,18 +139,18 @@ describe("transactions", () => {
   describe("limits (C7)", () => {
     it("operations are counted over compares, both branches and nested ones", () => {
       const compare = { range: singleKey(a), target: "version", relation: "=", operand: 0 } as const;
-      const six: Txn = { compares: [compare], then: [get, txn([get], [get])], else: [get] };
-      expect(decoded(six).refused).to.deep.equal([]);
-      const [refused] = decoded({ ...six, else: [get, get] }).refused;
+      const six: Txn = { compares: [compare], then: [get, nestedTxn([get], [get])], else: [get] };
+      expect(roundTrip(six).refused).to.deep.equal([]);
+      const [refused] = roundTrip({ ...six, else: [get, get] }).refused;
       expect(refused).to.include({ code: "TOO_LARGE", limit: 6 });
       expect(refused?.message).to.include("more operations than the 6");
-      expect(requestWeight(txnRequest(9, 5, six))).to.equal(7);
+      expect(requestWeight(txnRequest(9, 5, six)), "the request and its operations").to.equal(1 + 6);
     });
 
     it("a frame whose requests and operations together exceed frameRequests throws a ProtocolError", () => {
-      const five = branch(get, put(a), put(b), put(c));
+      const ofWeightFive = txnOf(get, put(a), put(b), put(c));
       const frame = (count: number): Buffer =>
-        encodeRequests(Array.from({ length: count }, (_, i) => txnRequest(i + 1, 0, five)));
+        encodeRequests(Array.from({ length: count }, (_, i) => txnRequest(i + 1, 0, ofWeightFive)));
       expect(decodeClientFrame(frame(2), limits).requests.length).to.equal(2);
       expect(() => decodeClientFrame(frame(3), limits)).to.throw(
         ProtocolError,
@@ -179,87 +162,66 @@ describe("transactions", () => {
     });
 
     it(`nesting beyond ${TXN_DEPTH_MAX} levels is refused, and far deeper nesting throws a ProtocolError`, () => {
-      const deepest = branch(nested(TXN_DEPTH_MAX - 1));
-      expect(decoded(deepest, 0, DEFAULT_LIMITS).requests.length).to.equal(1);
-      const [refused] = decoded(branch(nested(TXN_DEPTH_MAX)), 0, DEFAULT_LIMITS).refused;
+      const deepest = txnOf(putAtDepth(TXN_DEPTH_MAX - 1));
+      expect(roundTrip(deepest, { nodeLimits: DEFAULT_LIMITS }).requests.length).to.equal(1);
+      const [refused] = roundTrip(txnOf(putAtDepth(TXN_DEPTH_MAX)), { nodeLimits: DEFAULT_LIMITS }).refused;
       expect(refused).to.include({ code: "INVALID_ARGUMENT" });
       expect(refused?.message).to.include("levels deep");
-      expect(() => decoded(branch(nested(20)), 0, DEFAULT_LIMITS)).to.throw(ProtocolError);
+      expect(() => roundTrip(txnOf(putAtDepth(20)), { nodeLimits: DEFAULT_LIMITS })).to.throw(ProtocolError);
     });
 
     it("keys and values in them have the limits of all keys and values", () => {
-      expect(decoded(branch(put(Buffer.alloc(11)))).refused[0]).to.include({ code: "TOO_LARGE", limit: 10 });
+      expect(roundTrip(txnOf(put(Buffer.alloc(11)))).refused[0]).to.include({ code: "TOO_LARGE", limit: 10 });
       const compare = {
         range: singleKey(a),
         target: "value",
         relation: "=",
         operand: Buffer.alloc(21),
       } as const;
-      expect(decoded({ compares: [compare], then: [], else: [] }).refused[0]).to.include({ limit: 20 });
+      expect(roundTrip({ compares: [compare], then: [], else: [] }).refused[0]).to.include({ limit: 20 });
     });
   });
 
   describe("no path through a transaction may put a key that it also writes elsewhere, as in etcd", () => {
     const refusedOnes: Record<string, Txn> = {
-      "two puts of a key": branch(put(a), put(b), put(a)),
-      "a put and a delete of a key": branch(put(a), del(a)),
-      "a delete and a put of a key": branch(del(a), put(a)),
-      "a put in a deleted range": branch(del(a, c), put(b)),
-      "a put behind which all is deleted": branch(put(b), del(a, null)),
+      "two puts of a key": txnOf(put(a), put(b), put(a)),
+      "a put and a delete of a key": txnOf(put(a), del(a)),
+      "a delete and a put of a key": txnOf(del(a), put(a)),
+      "a put in a deleted range": txnOf(delRange(a, c), put(b)),
+      "a put behind which all is deleted": txnOf(put(b), delRange(a, null)),
       "two puts in else": { compares: [], then: [], else: [put(a), put(a)] },
-      "a put and one in a nested branch": branch(put(a), txn([], [put(a)])),
-      "a put before which a nested branch deletes": branch(txn([del(a)]), put(a)),
-      "puts of two nested ones": branch(txn([put(a)]), txn([], [put(a)])),
-      "two puts in a nested one that stands alone": branch(txn([put(a), put(a)])),
-      "a put and a delete two levels down": branch(put(b), txn([txn([], [del(a, c)])])),
+      "a put and one in a nested branch": txnOf(put(a), nestedTxn([], [put(a)])),
+      "a put before which a nested branch deletes": txnOf(nestedTxn([del(a)]), put(a)),
+      "puts of two nested ones": txnOf(nestedTxn([put(a)]), nestedTxn([], [put(a)])),
+      "two puts in a nested one that stands alone": txnOf(nestedTxn([put(a), put(a)])),
+      "a put and a delete two levels down": txnOf(put(b), nestedTxn([nestedTxn([], [delRange(a, c)])])),
     };
     for (const [what, sent] of Object.entries(refusedOnes)) {
       it(`${what}: refused`, () => {
-        const [refused] = decoded(sent).refused;
+        const [refused] = roundTrip(sent).refused;
         expect(refused).to.include({ requestId: 9, code: "INVALID_ARGUMENT" });
         expect(refused?.message).to.include("puts a key twice");
       });
     }
-    it("random transactions are refused exactly when the reference model finds a conflict", () => {
-      withSeed((random) => {
-        const key = (): Buffer => KEYS[random.below(KEYS.length)] as Buffer;
-        const ops = (depth: number): TxnOp[] =>
-          Array.from({ length: random.below(4) }, () => {
-            if (depth > 1 && random.below(3) === 0) return txn(ops(depth - 1), ops(depth - 1));
-            if (random.below(2) === 0) return put(key());
-            const [start, end] = [key(), key()];
-            return Buffer.compare(start, end) < 0
-              ? del(start, end)
-              : del(start, random.below(4) === 0 ? null : undefined);
-          });
-        let refusals = 0;
-        for (let round = 0; round < 2_000; round += 1) {
-          const sent = branch(...ops(3));
-          const isRefused = decoded(sent, 0, DEFAULT_LIMITS).refused.length === 1;
-          expect(isRefused, JSON.stringify(sent)).to.equal(hasConflict(sent.then));
-          if (isRefused) refusals += 1;
-        }
-        expect(refusals).to.be.within(200, 1_800);
-      });
-    });
 
     it("checking 20,001 writes does not take quadratic time (C5)", () => {
       const keys = Array.from({ length: 10_001 }, (_, at) => Buffer.from(String(at).padStart(8, "0")));
-      const deletes = keys.slice(1).map((end, at) => del(Buffer.concat([keys[at] as Buffer, a]), end));
-      const takes = { ...limits, operationsInTxn: 20_001, frameRequests: 20_001 };
+      // Each delete lies between two neighbouring keys, so nothing conflicts.
+      const deletes = keys.slice(1).map((end, at) => delRange(Buffer.concat([keys[at] as Buffer, a]), end));
+      const nodeLimits = { ...limits, operationsInTxn: 20_001, frameRequests: 20_001 };
       const before = process.cpuUsage();
-      expect(decoded(branch(...keys.map(put), ...deletes), 0, takes).refused).to.deep.equal([]);
+      expect(roundTrip(txnOf(...keys.map(put), ...deletes), { nodeLimits }).refused).to.deep.equal([]);
       expect(process.cpuUsage(before).user / 1e6, "seconds").to.be.below(4);
     });
 
     const takenOnes: Record<string, Txn> = {
-      "puts of two keys": branch(put(a), put(b)),
+      "puts of two keys": txnOf(put(a), put(b)),
       "one key in then and in else": { compares: [], then: [put(a)], else: [put(a)] },
-      "one key in the two branches of a nested one": branch(get, txn([put(a)], [del(a)])),
-      "deletes that overlap": branch(del(a, c), del(b)),
-      "a put at the end of a deleted range": branch(del(a, c), put(c)),
-      "a put of a key and a get of it": branch(put(a), get),
-      "keys that share their beginning": branch(
+      "one key in the two branches of a nested one": txnOf(get, nestedTxn([put(a)], [del(a)])),
+      "deletes that overlap": txnOf(delRange(a, c), del(b)),
+      "a put at the end of a deleted range": txnOf(delRange(a, c), put(c)),
+      "a put of a key and a get of it": txnOf(put(a), get),
+      "keys that share their beginning": txnOf(
         del(a),
         put(Buffer.from("a\0")),
         put(Buffer.from("a\xff", "latin1")),
@@ -267,42 +229,94 @@ describe("transactions", () => {
     };
     for (const [what, sent] of Object.entries(takenOnes)) {
       it(`${what}: accepted`, () => {
-        expect(decoded(sent).refused).to.deep.equal([]);
+        expect(roundTrip(sent).refused).to.deep.equal([]);
       });
     }
   });
 
   describe("a malformed transaction gets INVALID_ARGUMENT without failing its frame (C6)", () => {
-    // A compare is [target, relation, key, end, operand], and each case is [predecessor, compares, then, else].
+    // On the wire, a compare is [target, relation, key, end, operand]. Target 1 is the value, and 2 the version.
     const compare: unknown[] = [2, 1, a, null, 0];
-    const cases: Record<string, [unknown, unknown, unknown, unknown]> = {
-      "a predecessor that is not before it": [9, [], [], []],
-      "compares that are no array": [0, 5, [], []],
-      "a compare that is no array": [0, [5], [], []],
-      "a compare of four fields": [0, [compare.slice(0, 4)], [], []],
-      "a target of 0": [0, [compare.with(0, 0)], [], []],
-      "a target of 6": [0, [compare.with(0, 6)], [], []],
-      "a target as text": [0, [compare.with(0, "version")], [], []],
-      "a relation of 5": [0, [compare.with(1, 5)], [], []],
-      "a value compared with a number": [0, [compare.with(0, 1)], [], []],
-      "a version compared with bytes": [0, [compare.with(4, a)], [], []],
-      "an operation that is no array": [0, [], [5], []],
-      "an operation of nothing": [0, [], [[]], []],
-      "a get by its number outside": [0, [], [[2, a]], []],
-      "a put without its lease": [0, [], [[1, a, b, 0]], []],
-      "a delete with flags 2": [0, [], [], [[3, a, null, 2]]],
-      "a range cut short": [0, [], [[4, a, null, 0, 0, 0, 0, 0, 0]], []],
-      "a nested one of two fields": [0, [], [[5, [], []]], []],
+    const [TARGET, RELATION, OPERAND] = [0, 1, 4];
+    const valid = { predecessor: 0, compares: [], then: [], otherwise: [] };
+    const cases: Record<string, Partial<Record<keyof typeof valid, unknown>>> = {
+      "a predecessor that is not before it": { predecessor: 9 },
+      "compares that are no array": { compares: 5 },
+      "a compare that is no array": { compares: [5] },
+      "a compare of four fields": { compares: [compare.slice(0, 4)] },
+      "a target of 0": { compares: [compare.with(TARGET, 0)] },
+      "a target of 6": { compares: [compare.with(TARGET, 6)] },
+      "a target as text": { compares: [compare.with(TARGET, "version")] },
+      "a relation of 5": { compares: [compare.with(RELATION, 5)] },
+      "a value compared with a number": { compares: [compare.with(TARGET, 1)] },
+      "a version compared with bytes": { compares: [compare.with(OPERAND, a)] },
+      "an operation that is no array": { then: [5] },
+      "an operation of nothing": { then: [[]] },
+      "a get by its number outside": { then: [[Op.get, a]] },
+      "a put without its lease": { then: [[Op.put, a, b, 0]] },
+      "a delete with flags 2": { otherwise: [[Op.delete, a, null, 2]] },
+      "a range cut short": { then: [[Op.range, a, null, 0, 0, 0, 0, 0, 0]] },
+      "a nested one of two fields": { then: [[Op.txn, [], []]] },
     };
     for (const [what, fields] of Object.entries(cases)) {
       it(what, () => {
-        const { requests, refused } = decodeClientFrame(
-          packr.pack([1, null, [[9, 5, 0, ...fields]]]),
-          limits,
-        );
+        const { predecessor, compares, then, otherwise } = { ...valid, ...fields };
+        const request = [9, Op.txn, 0, predecessor, compares, then, otherwise];
+        const { requests, refused } = decodeClientFrame(packr.pack([1, null, [request]]), limits);
         expect(requests).to.deep.equal([]);
         expect(refused[0]).to.include({ requestId: 9, code: "INVALID_ARGUMENT", limit: null });
       });
     }
+  });
+});
+
+const KEYS = [a, b, c, Buffer.from("d")];
+
+/** Returns the members of KEYS that an operation may put or delete, depending on `kind`. */
+function keysOf(op: TxnOp, kind: "put" | "delete"): readonly Buffer[] {
+  if (op.kind === "txn") return [...op.then, ...op.else].flatMap((one) => keysOf(one, kind));
+  if (op.kind !== kind) return [];
+  if (op.kind === "put") return KEYS.filter((key) => key.equals(op.key));
+  const { start, end } = op.range;
+  return KEYS.filter(
+    (key) => Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0),
+  );
+}
+
+/** The reference model: checks pairwise whether one path puts a key that it also puts or deletes elsewhere. */
+function hasConflict(ops: readonly TxnOp[]): boolean {
+  if (ops.some((op) => op.kind === "txn" && (hasConflict(op.then) || hasConflict(op.else)))) return true;
+  return ops.some((one, at) => {
+    const others = ops.filter((_, other) => other !== at);
+    const written = others.flatMap((op) => [...keysOf(op, "put"), ...keysOf(op, "delete")]);
+    return keysOf(one, "put").some((key) => written.includes(key));
+  });
+}
+
+/** Draws up to three writes of KEYS. While `depth` is above 1, a third of them are nested transactions. */
+function drawOps(random: Random, depth: number): TxnOp[] {
+  const drawKey = (): Buffer => KEYS[random.below(KEYS.length)] as Buffer;
+  return Array.from({ length: random.below(4) }, () => {
+    if (depth > 1 && random.below(3) === 0)
+      return nestedTxn(drawOps(random, depth - 1), drawOps(random, depth - 1));
+    if (random.below(2) === 0) return put(drawKey());
+    const [start, end] = [drawKey(), drawKey()];
+    if (Buffer.compare(start, end) < 0) return delRange(start, end);
+    return random.below(4) === 0 ? delRange(start, null) : del(start);
+  });
+}
+
+describe("the check for conflicting writes, compared with a model", () => {
+  it("random transactions are refused exactly when the reference model finds a conflict", () => {
+    withSeed((random) => {
+      let refusals = 0;
+      for (let round = 0; round < 2_000; round += 1) {
+        const sent = txnOf(...drawOps(random, 3));
+        const isRefused = roundTrip(sent, { nodeLimits: DEFAULT_LIMITS }).refused.length === 1;
+        expect(isRefused, JSON.stringify(sent)).to.equal(hasConflict(sent.then));
+        if (isRefused) refusals += 1;
+      }
+      expect(refusals).to.be.within(200, 1_800);
+    });
   });
 });

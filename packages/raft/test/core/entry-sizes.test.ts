@@ -3,8 +3,10 @@
 import { expect } from "chai";
 import { byTier, itLong } from "@raftkv/kit";
 import { logIndex, term } from "../../dist/core/index.js";
+import type { LogIndex, Term } from "../../dist/core/index.js";
 import { LogShape } from "../../dist/core/log-shape.js";
 import { createRandom } from "../../dist/core/random.js";
+import type { Random } from "../../dist/core/random.js";
 import { SizeSums } from "../../dist/core/size-sums.js";
 import { configurationOf } from "./support/cluster.js";
 
@@ -17,6 +19,67 @@ const EXACT_ENTRIES = 16 * 4096;
 
 function emptyLog(): LogShape {
   return new LogShape({ index: logIndex(0), term: term(0), configuration: configurationOf(["a"]) });
+}
+
+/** A log of entries with random sizes, and a record of their true sizes. */
+class CheckedLog {
+  readonly log = emptyLog();
+  readonly #random: Random;
+  /** The true size of all entries before an index. The first entry has index 1. */
+  readonly #bytesBefore = [0, 0];
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /** One entry in 500 is large. */
+  appendCommitted(count: number, entryTerm: Term): void {
+    const random = this.#random;
+    for (let added = 0; added < count; added += 1) {
+      const bytes = random.below(500) === 0 ? 100_000 + random.below(800_000) : 40 + random.below(2_000);
+      this.#bytesBefore.push((this.#bytesBefore.at(-1) ?? 0) + bytes);
+      this.log.append(entryTerm, bytes, null);
+    }
+    this.log.settle(this.log.lastIndex);
+  }
+
+  truncate(from: number): void {
+    this.log.truncate(logIndex(from));
+    this.#bytesBefore.length = from + 1;
+  }
+
+  /** Checks 300 messages that start at random indexes, and a sample of the recent sizes, which must be exact. */
+  expectCloseSizes(stage: string): void {
+    const { base, lastIndex } = this.log;
+    for (let count = 0; count < 300; count += 1)
+      this.#checkMessage(logIndex(base.index + 1 + this.#random.below(lastIndex - base.index)), stage);
+    for (let index = lastIndex - EXACT_ENTRIES + 1; index <= lastIndex; index += 997) {
+      const trueSize = this.#trueBytesIn(index, index + 1);
+      expect(this.log.sizeAt(logIndex(index)), `${stage}: entry ${index}`).to.equal(trueSize);
+    }
+  }
+
+  #checkMessage(from: LogIndex, stage: string): void {
+    const { log } = this;
+    const end = logIndex(log.lastIndex + 1);
+    const to = log.endWithin(from, MESSAGE_BYTES);
+    const where = `${stage}: [${from}, ${to})`;
+    const trueBytes = this.#trueBytesIn(from, to);
+    const estimatedBytes = log.bytesIn(from, to);
+
+    // Up to the error, the message fits, and one more entry would not.
+    expect(to, where).to.be.above(from);
+    expect(trueBytes, where).to.be.below(MESSAGE_BYTES + ERROR_BYTES);
+    if (to < end) expect(this.#trueBytesIn(from, to + 1), where).to.be.above(MESSAGE_BYTES - ERROR_BYTES);
+
+    // The estimate is close, and the estimates of adjacent ranges add up exactly.
+    expect(Math.abs(estimatedBytes - trueBytes), where).to.be.below(ERROR_BYTES);
+    expect(estimatedBytes + log.bytesIn(to, end), where).to.equal(log.bytesIn(from, end));
+  }
+
+  #trueBytesIn(from: number, to: number): number {
+    return (this.#bytesBefore[to] ?? 0) - (this.#bytesBefore[from] ?? 0);
+  }
 }
 
 describe("entry sizes in LogShape and SizeSums", () => {
@@ -41,7 +104,7 @@ describe("entry sizes in LogShape and SizeSums", () => {
       sums.add(index % 2 === 0 ? 70_000 : 130_000);
       if (index === 1000) expect(sums.before(2) - sums.before(1), "alone in its stretch").to.equal(130_000);
     }
-    expect(sums.before(2) - sums.before(1)).to.equal(100_000);
+    expect(sums.before(2) - sums.before(1), "merged").to.equal((70_000 + 130_000) / 2);
     expect(sums.before(last + 1) - sums.before(1)).to.equal(100_000 * last);
   });
 
@@ -50,56 +113,22 @@ describe("entry sizes in LogShape and SizeSums", () => {
       `endWithin and bytesIn stay within the error bound after truncation and compaction (seed ${seed})`,
       () => {
         const random = createRandom(seed);
-        const log = emptyLog();
-        /** The true size of each entry, by index. */
-        const sizes = [0];
+        const checked = new CheckedLog(random);
+        const { log } = checked;
+        checked.appendCommitted(180_000, term(1));
+        checked.expectCloseSizes("appended");
 
-        const append = (count: number, inTerm: number): void => {
-          for (let added = 0; added < count; added += 1) {
-            const bytes =
-              random.below(500) === 0 ? 100_000 + random.below(800_000) : 40 + random.below(2_000);
-            sizes.push(bytes);
-            log.append(term(inTerm), bytes, null);
-          }
-          log.settle(log.lastIndex);
-        };
-
-        /** Cuts 300 messages at random indexes, and compares their estimated sizes with the true ones. */
-        const check = (what: string): void => {
-          const before = [0];
-          for (const [index, bytes] of sizes.entries()) before.push((before[index] ?? 0) + bytes);
-          const bytesIn = (from: number, to: number): number => (before[to] ?? 0) - (before[from] ?? 0);
-          const { base, lastIndex } = log;
-          for (let time = 0; time < 300; time += 1) {
-            const from = base.index + 1 + random.below(lastIndex - base.index);
-            const to = log.endWithin(logIndex(from), MESSAGE_BYTES);
-            const where = `${what}: [${from}, ${to})`;
-            expect(to, where).to.be.above(from);
-            expect(bytesIn(from, to), where).to.be.below(MESSAGE_BYTES + ERROR_BYTES);
-            if (to <= lastIndex)
-              expect(bytesIn(from, to + 1), where).to.be.above(MESSAGE_BYTES - ERROR_BYTES);
-            const estimated = log.bytesIn(logIndex(from), to);
-            expect(Math.abs(estimated - bytesIn(from, to)), where).to.be.below(ERROR_BYTES);
-            const rest = log.bytesIn(to, logIndex(lastIndex + 1));
-            expect(estimated + rest, where).to.equal(log.bytesIn(logIndex(from), logIndex(lastIndex + 1)));
-          }
-          for (let index = lastIndex - EXACT_ENTRIES + 1; index <= lastIndex; index += 997)
-            expect(log.sizeAt(logIndex(index)), `${what}: entry ${index}`).to.equal(sizes[index]);
-        };
-
-        append(180_000, 1);
-        check("appended");
         // Truncate far into the approximate sizes, as a new leader may do after this server has restarted.
-        const from = 50_000 + random.below(40_000);
-        log.truncate(logIndex(from));
-        sizes.length = from;
-        append(120_000, 2);
-        check("truncated");
+        checked.truncate(50_000 + random.below(40_000));
+        checked.appendCommitted(120_000, term(2));
+        checked.expectCloseSizes("truncated");
+
         log.compact(logIndex(10_000 + random.below(30_000)));
-        check("compacted a part of the sums");
+        checked.expectCloseSizes("compacted a part of the sums");
+
         log.compact(logIndex(log.lastIndex - EXACT_ENTRIES));
-        append(100_000, 3);
-        check("compacted all of them");
+        checked.appendCommitted(100_000, term(3));
+        checked.expectCloseSizes("compacted all of them");
       },
     );
   }

@@ -12,6 +12,41 @@ const TIMEOUT_TICKS = 50;
 const loseConnection = (cluster: Cluster, name: string, peer = "a"): void =>
   cluster.get(name).step({ kind: "connectionLost", peer: serverId(peer) });
 
+/** Makes b and c candidates of one term. If there are five servers, d votes for b and e votes for c. */
+function splitVote(cluster: Cluster): void {
+  // With their disks paused, both become candidates before either sends a vote request.
+  for (const name of ["b", "c"]) {
+    cluster.heldDisks.add(name);
+    while (cluster.get(name).status.role === "follower") cluster.tick(name, 1);
+  }
+  cluster.settle();
+  for (const candidate of [cluster.get("b"), cluster.get("c")]) {
+    expect(candidate.status.role).to.equal("candidate");
+    candidate.persist(candidate.pending.length);
+  }
+  cluster.deliver(({ from, to }) => from === serverId("b") && to === serverId("d"));
+  cluster.deliver(({ from, to }) => from === serverId("c") && to === serverId("e"));
+  cluster.heldDisks.clear();
+  cluster.settle();
+  expect(cluster.leader, "votes were split").to.equal(null);
+}
+
+/** For 20 seeds: crashes the leader a, splits the vote, and expects a leader before one timeout has passed. */
+function expectSplitVoteToEnd(names: readonly string[], { seesDrop }: { seesDrop: boolean }): void {
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const cluster = new Cluster(names, {
+      options: { electionTimeoutTicks: TIMEOUT_TICKS },
+      optionsOf: { b: { seed }, c: { seed: seed + 200 } },
+    });
+    cluster.elect("a");
+    cluster.crash("a");
+    if (seesDrop) for (const follower of names.slice(1)) loseConnection(cluster, follower);
+    splitVote(cluster);
+    cluster.round(TIMEOUT_TICKS - 1);
+    expect(cluster.leader, `seed ${seed}`).not.to.equal(null);
+  }
+}
+
 describe("fast failover (R4)", () => {
   it("followers that see the leader's connection drop elect another within a few ticks", () => {
     const cluster = new Cluster(["a", "b", "c"]);
@@ -44,40 +79,17 @@ describe("fast failover (R4)", () => {
     expect(cluster.leader?.id).to.equal("b");
   });
 
-  for (const [names, seesDrop] of [
-    [["a", "b", "c"], true],
-    [["a", "b", "c", "d", "e"], true],
-    [["a", "b", "c"], false],
-  ] as const)
-    it(`a split vote among ${names.length} ends within one timeout, after ${seesDrop ? "a drop" : "silence"}`, () => {
-      for (let seed = 1; seed <= 20; seed += 1) {
-        const cluster = new Cluster(names, {
-          options: { electionTimeoutTicks: TIMEOUT_TICKS },
-          optionsOf: { b: { seed }, c: { seed: seed + 200 } },
-        });
-        cluster.elect("a");
-        cluster.crash("a");
-        if (seesDrop) for (const name of names.slice(1)) loseConnection(cluster, name);
-        // With their disks paused, b and c both become candidates before either sends a vote request.
-        for (const name of ["b", "c"]) {
-          cluster.heldDisks.add(name);
-          while (cluster.get(name).status.role === "follower") cluster.tick(name, 1);
-        }
-        cluster.settle();
-        for (const name of ["b", "c"]) {
-          expect(cluster.get(name).status.role).to.equal("candidate");
-          cluster.get(name).persist(cluster.get(name).pending.length);
-        }
-        // With five servers, d votes for b and e votes for c.
-        cluster.deliver(({ from, to }) => from === serverId("b") && to === serverId("d"));
-        cluster.deliver(({ from, to }) => from === serverId("c") && to === serverId("e"));
-        cluster.heldDisks.clear();
-        cluster.settle();
-        expect(cluster.leader, "votes were split").to.equal(null);
-        cluster.round(TIMEOUT_TICKS - 1);
-        expect(cluster.leader, `seed ${seed}`).not.to.equal(null);
-      }
-    });
+  it("a split vote among 3 ends within one timeout, after a drop", () => {
+    expectSplitVoteToEnd(["a", "b", "c"], { seesDrop: true });
+  });
+
+  it("a split vote among 5 ends within one timeout, after a drop", () => {
+    expectSplitVoteToEnd(["a", "b", "c", "d", "e"], { seesDrop: true });
+  });
+
+  it("a split vote among 3 ends within one timeout, after silence", () => {
+    expectSplitVoteToEnd(["a", "b", "c"], { seesDrop: false });
+  });
 
   it("a false connectionLost changes neither the leader nor the term", () => {
     const cluster = new Cluster(["a", "b", "c"]);
@@ -136,6 +148,7 @@ describe("fast failover (R4)", () => {
 describe("leader priority", () => {
   it("the follower with the higher priority wins after the leader's connection drops", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
+      // c has the default priority, which is the highest.
       const cluster = new Cluster(["a", "b", "c"], {
         optionsOf: { b: { priority: PRIORITY_MAX - 1, seed }, c: { seed: seed + 200 } },
       });

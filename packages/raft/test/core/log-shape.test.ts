@@ -12,7 +12,7 @@ const TWO = configurationOf(["a", "b"]);
 const THREE = configurationOf(["a", "b", "c"]);
 
 /** Returns a log with one entry of 10 bytes for each of `terms`. */
-function logOf(terms: readonly number[], baseIndex = 0, baseTerm = 0): LogShape {
+function logOf(terms: readonly number[], { baseIndex = 0, baseTerm = 0 } = {}): LogShape {
   const log = new LogShape({ index: logIndex(baseIndex), term: term(baseTerm), configuration: ONE });
   for (const value of terms) log.append(term(value), 10, null);
   return log;
@@ -38,7 +38,7 @@ describe("LogShape", () => {
   });
 
   it("termAt returns the term of an entry or of the base, and null outside the log", () => {
-    const log = logOf([2, 2, 5, 5, 5, 9], 100, 1);
+    const log = logOf([2, 2, 5, 5, 5, 9], { baseIndex: 100, baseTerm: 1 });
     expect(termsOf(log)).to.deep.equal([2, 2, 5, 5, 5, 9]);
     expect(log.termAt(logIndex(100))).to.equal(1);
     expect(log.termAt(logIndex(99))).to.equal(null);
@@ -59,7 +59,7 @@ describe("LogShape", () => {
 
   it("truncate at a chunk boundary keeps the earlier entries and their sizes", () => {
     const log = logOf([]);
-    for (let count = 0; count < 10_000; count += 1) log.append(term(1), count + 1, null);
+    for (let index = 1; index <= 10_000; index += 1) log.append(term(1), index, null);
     log.truncate(logIndex(4096));
     expect(log.lastIndex).to.equal(4095);
     expect(log.sizeAt(logIndex(4095))).to.equal(4095);
@@ -72,41 +72,42 @@ describe("LogShape", () => {
     ]);
   });
 
-  it("compact at any index sets the base, and later lookups, appends and truncations work", () => {
-    for (const at of [1, 4094, 4095, 4096, 4097, 8191, 8192, 9999, 10_000]) {
+  for (const at of [1, 4094, 4095, 4096, 4097, 8191, 8192, 9999, 10_000]) {
+    it(`compact at ${at} of 10,000 sets the base, and later lookups, appends and truncations work`, () => {
+      // Entry n has n bytes. Term 2 begins at entry 5,000, and entry 100 changes the configuration from ONE to TWO.
+      const termOf = (index: number): number => (index < 5000 ? 1 : 2);
+      const bytesThrough = (index: number): number => (index * (index + 1)) / 2;
       const log = logOf([]);
       for (let index = 1; index <= 10_000; index += 1) {
-        log.append(term(index < 5000 ? 1 : 2), index, index === 100 ? TWO : null);
+        log.append(term(termOf(index)), index, index === 100 ? TWO : null);
       }
+
       log.compact(logIndex(at));
-      expect(log.base).to.deep.equal({
-        index: at,
-        term: at < 5000 ? 1 : 2,
-        configuration: at < 100 ? ONE : TWO,
-      });
+      expect(log.base).to.deep.equal({ index: at, term: termOf(at), configuration: at < 100 ? ONE : TWO });
       expect(log.configuration).to.equal(TWO);
       expect(log.termAt(logIndex(at - 1))).to.equal(null);
+
       log.append(term(3), 77, null);
       expect(log.sizeAt(logIndex(10_001))).to.equal(77);
       if (at < 10_000) expect(log.sizeAt(logIndex(at + 1))).to.equal(at + 1);
-      expect(log.bytesIn(logIndex(at + 1), logIndex(10_002))).to.equal(
-        77 + (10_000 * 10_001) / 2 - (at * (at + 1)) / 2,
-      );
-      expect(log.lastAtOrBelow(logIndex(10_001), term(0)), "below the base: it is not in the log").to.equal(
-        at - 1,
-      );
+      const bytesLeft = bytesThrough(10_000) - bytesThrough(at) + 77;
+      expect(log.bytesIn(logIndex(at + 1), logIndex(10_002))).to.equal(bytesLeft);
+      // No entry has term 0, so the search ends below the base.
+      expect(log.lastAtOrBelow(logIndex(10_001), term(0))).to.equal(at - 1);
+
       log.truncate(logIndex(at + 1));
       expect(log.lastIndex).to.equal(at);
-      expect(log.lastTerm).to.equal(at < 5000 ? 1 : 2);
-    }
-  });
+      expect(log.lastTerm).to.equal(termOf(at));
+    });
+  }
 
   it("reset replaces the whole log with a base (R23)", () => {
     const log = logOf([1, 1, 2]);
     log.reset({ index: logIndex(4095), term: term(5), configuration: TWO });
-    expect([log.base.index, log.lastIndex, log.lastTerm, log.configurationIndex]).to.deep.equal([
-      4095, 4095, 5, 4095,
-    ]);
+    expect(log.base.index).to.equal(4095);
+    expect(log.lastIndex).to.equal(4095);
+    expect(log.lastTerm).to.equal(5);
+    expect(log.configurationIndex).to.equal(4095);
     log.append(term(6), 10, null);
     expect(log.sizeAt(logIndex(4096))).to.equal(10);
     expect(log.termAt(logIndex(4096))).to.equal(6);
@@ -149,12 +150,12 @@ describe("LogShape", () => {
 
   it("lastAtOrBelow finds the last entry with at most the given index and term (R13)", () => {
     const log = logOf([1, 1, 4, 4, 4, 6]);
-    const find = (index: number, maxTerm: number): number =>
-      log.lastAtOrBelow(logIndex(index), term(maxTerm));
-    expect(find(6, 6)).to.equal(6);
-    expect(find(6, 5)).to.equal(5);
-    expect(find(6, 3)).to.equal(2);
-    expect(find(99, 1)).to.equal(2);
-    expect(find(6, 0)).to.equal(0);
+    const find = (max: { index: number; term: number }): number =>
+      log.lastAtOrBelow(logIndex(max.index), term(max.term));
+    expect(find({ index: 6, term: 6 })).to.equal(6);
+    expect(find({ index: 6, term: 5 })).to.equal(5);
+    expect(find({ index: 6, term: 3 })).to.equal(2);
+    expect(find({ index: 99, term: 1 })).to.equal(2);
+    expect(find({ index: 6, term: 0 })).to.equal(0);
   });
 });

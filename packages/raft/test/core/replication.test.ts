@@ -2,8 +2,9 @@
 // them. `logs` gives the terms of each server's initial entries. A leader's no-op is applied as "".
 import { expect } from "chai";
 import { logIndex, serverId, term } from "../../dist/core/index.js";
-import type { AppendRequest, Message } from "../../dist/core/index.js";
+import type { AppendRequest, Message, Term } from "../../dist/core/index.js";
 import { Cluster, HEARTBEAT_TICKS } from "./support/cluster.js";
+import type { Envelope } from "./support/server.js";
 
 /** Timings that leave many ticks between two heartbeats. */
 const RARE_HEARTBEATS = { heartbeatTicks: 10, electionTimeoutTicks: 30 };
@@ -14,6 +15,37 @@ const appendsTo = (cluster: Cluster, to: string): AppendRequest[] =>
   cluster.network.flatMap(({ message }) =>
     message.kind === "appendRequest" && message.to === to ? [message] : [],
   );
+
+/** Returns an append to b, whose only entry has index 1 and the leader's term. */
+function firstEntryFrom(leader: string, leaderTerm: Term): Envelope {
+  const [from, to] = [logIndex(1), logIndex(2)];
+  return {
+    bodies: [
+      { index: from, term: leaderTerm, kind: "command", text: `${leaderTerm}`, bytes: 40, configuration: null },
+    ],
+    message: {
+      kind: "appendRequest",
+      from: serverId(leader),
+      to: serverId("b"),
+      term: leaderTerm,
+      prevLogIndex: logIndex(0),
+      prevLogTerm: term(0),
+      entries: { from, to, runs: [{ term: leaderTerm, from, to }], sizes: [40], configurations: [] },
+      commitIndex: logIndex(0),
+    },
+  };
+}
+
+/** Commits x and y at indexes 2 and 3, and returns the append that had carried x to b. */
+function commitTwoAndKeepFirstAppend(cluster: Cluster): AppendRequest {
+  cluster.elect("a");
+  cluster.propose("a", "x");
+  const [append] = appendsTo(cluster, "b");
+  cluster.settle();
+  cluster.propose("a", "y");
+  cluster.settle();
+  return append ?? expect.fail("x was not sent to b");
+}
 
 describe("replication (thesis §3.5, §10.2.1)", () => {
   it("a burst of proposals is one write and one append to each follower", () => {
@@ -90,44 +122,33 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
       terms: { a: 7, b: 7, c: 7 },
     });
     cluster.timeout("a");
+    // Messages are delivered one at a time, so an append counts once for each step that it spends in the network.
+    const servers = [...cluster.servers.values()];
     let probes = 0;
-    for (;;) {
-      probes += cluster.network.filter(
-        ({ message }) => message.to === "b" && message.kind === "appendRequest",
-      ).length;
-      for (const server of cluster.servers.values()) server.persist(server.pending.length);
-      if (!cluster.deliver() && [...cluster.servers.values()].every((server) => server.pending.length === 0))
-        break;
+    let isMoving = true;
+    while (isMoving) {
+      probes += appendsTo(cluster, "b").length;
+      for (const server of servers) server.persist(server.pending.length);
+      isMoving = cluster.deliver() || servers.some(({ pending }) => pending.length > 0);
     }
     cluster.settle();
     expect(cluster.get("b").status.lastIndex).to.equal(11);
-    expect(cluster.get("b").applied.join(" ")).to.equal("1 1 1 4 4 5 5 6 6 6 ");
+    expect(cluster.get("b").applied.join(" "), "the terms of a's log").to.equal("1 1 1 4 4 5 5 6 6 6 ");
     expect(probes).to.be.below(12);
   });
 
   it("a stale append whose entries match truncates nothing (R10)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
-    cluster.elect("a");
-    cluster.propose("a", "x");
-    const old = appendsTo(cluster, "b")[0];
-    cluster.settle();
-    cluster.propose("a", "y");
-    cluster.settle();
-    expect(old?.entries.to).to.equal(3);
-    if (old !== undefined) cluster.get("b").step({ kind: "receive", message: old });
+    const old = commitTwoAndKeepFirstAppend(cluster);
+    expect(old.entries.to).to.equal(3);
+    cluster.get("b").step({ kind: "receive", message: old });
     expect(cluster.get("b").status.lastIndex).to.equal(3);
   });
 
   it("an append wholly below the commit index is answered with the commit index (R10)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
-    cluster.elect("a");
-    cluster.propose("a", "x");
-    const old = appendsTo(cluster, "b")[0];
-    cluster.settle();
-    cluster.propose("a", "y");
-    cluster.settle();
-    if (old !== undefined)
-      cluster.get("b").step({ kind: "receive", message: { ...old, prevLogTerm: term(0) } });
+    const old = commitTwoAndKeepFirstAppend(cluster);
+    cluster.get("b").step({ kind: "receive", message: { ...old, prevLogTerm: term(0) } });
     expect(cluster.network.at(-1)?.message).to.deep.include({
       kind: "appendResponse",
       success: true,
@@ -206,14 +227,16 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
         a.step({ kind: "read", readId: a.grants.length + 1 });
         cluster.settle();
       };
+
       for (let reads = 0; reads < 1_000; reads += 1) read();
       expect(appends, "within a tick").to.equal(1);
+
       for (let ticks = 0; ticks < 3 * RARE_HEARTBEATS.heartbeatTicks; ticks += 1) {
         cluster.tick("a");
         read();
       }
       expect(appends, "in three heartbeat intervals more").to.equal(1 + 3 * 2);
-      expect(a.grants, "b has confirmed each of them (R18)").to.have.length(1_030);
+      expect(a.grants, "b has confirmed each of them (R18)").to.have.length(1_000 + 3 * RARE_HEARTBEATS.heartbeatTicks);
     });
   }
 
@@ -249,38 +272,8 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
   it("the completed write of an overwritten entry does not make its replacement durable (R15)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const b = cluster.get("b");
-    const append = (from: string, at: number, entryTerm: number): void => {
-      const entry = {
-        index: logIndex(at),
-        term: term(entryTerm),
-        kind: "command" as const,
-        text: `${entryTerm}`,
-        bytes: 40,
-        configuration: null,
-      };
-      const prevLogTerm = term(0);
-      b.receive({
-        bodies: [entry],
-        message: {
-          kind: "appendRequest",
-          from: serverId(from),
-          to: b.id,
-          term: term(entryTerm),
-          prevLogIndex: logIndex(at - 1),
-          prevLogTerm,
-          entries: {
-            from: logIndex(at),
-            to: logIndex(at + 1),
-            runs: [{ term: term(entryTerm), from: logIndex(at), to: logIndex(at + 1) }],
-            sizes: [40],
-            configurations: [],
-          },
-          commitIndex: logIndex(0),
-        },
-      });
-    };
-    append("a", 1, 1);
-    append("c", 1, 2);
+    b.receive(firstEntryFrom("a", term(1)));
+    b.receive(firstEntryFrom("c", term(2)));
     expect(b.pending.length).to.equal(2);
     b.persist(1);
     expect(b.status.durableIndex, "entry 1 of term 2 is not on disk yet").to.equal(0);
