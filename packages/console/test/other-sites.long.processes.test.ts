@@ -1,5 +1,8 @@
 // Checks in a real browser that other sites can neither read nor change a node's data. The browser resolves every
 // *.test name to loopback. "node.test" is in --console-hosts, and "rebound.test" stands for DNS rebinding.
+//
+// `fetchIn` and `callIn` run inside a page, and return what that page can see. `callInit` makes a JSON POST. The pages
+// try to read the key "secret", and to create the key "planted".
 import type { Client } from "@raftkv/client";
 import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
@@ -7,14 +10,14 @@ import { until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { Protocol, Service } from "@raftkv/node";
-import { CLIENT_PATH } from "@raftkv/protocol";
 import { expect } from "chai";
 import { describeInBrowser, newPage, openPage, startConsole, urlOf } from "./support/browser.js";
 import type { Page } from "./support/browser.js";
 import { callIn, callInit, fetchIn, newKey } from "./support/calls.js";
+import { embed, openSocket, submitForm } from "./support/page-requests.js";
 import { startWebServer } from "./support/web-server.js";
 
-const PAGES = ["/health", "/ready", "/voting", "/livez", "/version", "/metrics", "/v1/status"];
+const OPEN_ROUTES = ["/health", "/ready", "/voting", "/livez", "/version", "/metrics", "/v1/status"];
 const GUARDED_ROUTES = [
   "/v1/snapshot",
   "/v1/status?hash=true",
@@ -28,38 +31,10 @@ const ROOT_POSTS = [
   "/v1/admin/history?keep=1h",
   "/v1/admin/resume-expiry",
 ];
-const SECRET = { key: "secret", revision: 0, known: 0 };
+const GET_SECRET = { key: "secret", revision: 0, known: 0 };
+/** What `fetchIn` returns if the browser withholds the answer. */
+const WITHHELD = { status: 0, text: "" };
 const GATEWAY_PUT = JSON.stringify({ key: btoa("planted"), value: btoa("value") });
-
-/** Loads a URL into a new element. Resolves with the event that follows, which is "load" or "error". */
-function embed(page: Page, tag: "img" | "script" | "iframe", src: string): Promise<string> {
-  return page.evaluate(`new Promise((resolve) => {
-    const done = ({ type }) => resolve(type);
-    const properties = { src: ${JSON.stringify(src)}, referrerPolicy: "no-referrer", onload: done, onerror: done };
-    document.body.append(Object.assign(document.createElement("${tag}"), properties));
-  })`);
-}
-
-/** Submits a form, whose plain-text encoding is chosen so that the body is this JSON object with one more field. */
-function submit(page: Page, action: string, json: string): Promise<unknown> {
-  return page.evaluate(`new Promise((onload) => {
-    const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
-    const target = String(Math.random());
-    const form = make("form", { action: ${JSON.stringify(action)}, method: "POST", enctype: "text/plain", target });
-    form.append(make("input", { name: ${JSON.stringify(`${json.slice(0, -1)},"x":"`)}, value: '"}' }));
-    const frame = make("iframe", { name: target });
-    document.body.append(frame, form);
-    frame.onload = () => onload();
-    form.submit();
-  })`);
-}
-
-function openSocket(page: Page, origin: string): Promise<string> {
-  return page.evaluate(`new Promise((resolve) => {
-    const socket = new WebSocket("${origin.replace("http", "ws")}${CLIENT_PATH}");
-    socket.onopen = socket.onerror = ({ type }) => resolve(type);
-  })`);
-}
 
 describeInBrowser("protection against other web pages (C16)", () => {
   let cluster: LocalNodes;
@@ -79,7 +54,7 @@ describeInBrowser("protection against other web pages (C16)", () => {
     },
   });
 
-  async function statusOf(request: string, send: () => Promise<unknown>): Promise<number> {
+  async function statusAtNode(request: string, send: () => Promise<unknown>): Promise<number> {
     answered.delete(request);
     await send();
     return until(`the node has answered ${request}`, () => answered.get(request) ?? null);
@@ -117,10 +92,10 @@ describeInBrowser("protection against other web pages (C16)", () => {
   for (const host of ["127.0.0.1", "node.test"]) {
     it(`control: the console's own page at ${host} can read and write`, async () => {
       const page = await openPage(`http://${host}:${port}/`);
-      expect((await fetchIn(page, "console/api/get", callInit(SECRET))).text).to.contain("hidden");
+      expect((await fetchIn(page, "console/api/get", callInit(GET_SECRET))).text).to.contain("hidden");
       expect(await callIn(page, "put", newKey("planted"))).to.equal("200");
       expect((await client.get("planted"))?.text()).to.equal("value");
-      for (const path of PAGES) expect((await fetchIn(page, path)).status, path).to.equal(200);
+      for (const path of OPEN_ROUTES) expect((await fetchIn(page, path)).status, path).to.equal(200);
       // Without Sec-Fetch-Site, the node cannot tell its own page's request from another site's image.
       const status = host === "127.0.0.1" ? 200 : 403;
       for (const path of GUARDED_ROUTES) expect((await fetchIn(page, path)).status, path).to.equal(status);
@@ -128,47 +103,61 @@ describeInBrowser("protection against other web pages (C16)", () => {
     });
   }
 
-  for (const [site, host] of [
-    ["127.0.0.1", "127.0.0.1"],
-    ["other.test", "127.0.0.1"],
-    ["other.test", "node.test"],
+  async function expectAnswersWithheld(page: Page, node: string): Promise<void> {
+    for (const path of ["/", "/console/page.js", ...OPEN_ROUTES]) {
+      expect(await fetchIn(page, node + path), path).to.deep.equal(WITHHELD);
+      expect(await embed(page, "script", node + path), path).to.equal("error");
+    }
+    expect(await embed(page, "img", `${node}/console/icon.svg`)).to.equal("error");
+    expect(await fetchIn(page, `${node}/console/api/get`, callInit(GET_SECRET))).to.deep.equal(WITHHELD);
+  }
+
+  async function expectGuardedRoutesRefused(page: Page, node: string): Promise<void> {
+    for (const path of GUARDED_ROUTES) {
+      const ways = [
+        () => fetchIn(page, node + path),
+        () => fetchIn(page, node + path, { mode: "no-cors", headers: { "user-agent": "curl/8" } }),
+        () => embed(page, "img", node + path),
+        () => embed(page, "script", node + path),
+      ];
+      for (const way of ways) expect(await statusAtNode(`GET ${path}`, way), String(way)).to.equal(403);
+    }
+  }
+
+  /** Writes with and without a CORS preflight: to /kv, to the console's calls, to admin routes and to the gateway. */
+  async function tryToWrite(page: Page, node: string): Promise<void> {
+    for (const method of ["PUT", "DELETE"])
+      expect(await fetchIn(page, `${node}/kv/secret`, { method })).to.deep.equal(WITHHELD);
+
+    const put = JSON.stringify(newKey("planted"));
+    for (const path of ["/console/api/put", ...ROOT_POSTS]) {
+      expect(await fetchIn(page, node + path, callInit(put)), path).to.deep.equal(WITHHELD);
+      const withoutPreflight = () => fetchIn(page, node + path, { ...callInit(put), mode: "no-cors" });
+      expect(await statusAtNode(`POST ${path}`, withoutPreflight), path).to.be.oneOf([400, 403]);
+    }
+    const form = () => submitForm(page, `${node}/console/api/put`, put);
+    expect(await statusAtNode("POST /console/api/put", form)).to.be.oneOf([400, 403]);
+
+    await fetchIn(page, `${node}/v3/kv/put`, { method: "POST", body: GATEWAY_PUT, mode: "no-cors" });
+    await submitForm(page, `${node}/v3/kv/put`, GATEWAY_PUT);
+  }
+
+  for (const { site, host } of [
+    { site: "127.0.0.1", host: "127.0.0.1" },
+    { site: "other.test", host: "127.0.0.1" },
+    { site: "other.test", host: "node.test" },
     // The name is in --console-hosts, but the port makes it another origin.
-    ["node.test", "node.test"],
+    { site: "node.test", host: "node.test" },
   ]) {
     it(`a page on ${site} can neither read nor change a node at ${host}`, async () => {
       const node = `http://${host}:${port}`;
       const page = await pageAt(`http://${site}:${sitePort}/`);
-      const hidden = { status: 0, text: "" };
-      for (const path of ["/", "/console/page.js", ...PAGES]) {
-        expect(await fetchIn(page, node + path), path).to.deep.equal(hidden);
-        expect(await embed(page, "script", node + path), path).to.equal("error");
-      }
-      expect(await embed(page, "img", `${node}/console/icon.svg`)).to.equal("error");
-      for (const path of GUARDED_ROUTES) {
-        const ways = [
-          () => fetchIn(page, node + path),
-          () => fetchIn(page, node + path, { mode: "no-cors", headers: { "user-agent": "curl/8" } }),
-          () => embed(page, "img", node + path),
-          () => embed(page, "script", node + path),
-        ];
-        for (const way of ways) expect(await statusOf(`GET ${path}`, way), String(way)).to.equal(403);
-      }
-      for (const method of ["PUT", "DELETE"])
-        expect(await fetchIn(page, `${node}/kv/secret`, { method })).to.deep.equal(hidden);
-      const put = JSON.stringify(newKey("planted"));
-      for (const path of ["/console/api/put", ...ROOT_POSTS]) {
-        expect(await fetchIn(page, node + path, callInit(put)), path).to.deep.equal(hidden);
-        const simple = () => fetchIn(page, node + path, { ...callInit(put), mode: "no-cors" });
-        expect(await statusOf(`POST ${path}`, simple), path).to.be.oneOf([400, 403]);
-      }
-      const form = () => submit(page, `${node}/console/api/put`, put);
-      expect(await statusOf("POST /console/api/put", form)).to.be.oneOf([400, 403]);
-      expect(await fetchIn(page, `${node}/console/api/get`, callInit(SECRET))).to.deep.equal(hidden);
-      await fetchIn(page, `${node}/v3/kv/put`, { method: "POST", body: GATEWAY_PUT, mode: "no-cors" });
-      await submit(page, `${node}/v3/kv/put`, GATEWAY_PUT);
+      await expectAnswersWithheld(page, node);
+      await expectGuardedRoutesRefused(page, node);
+      await tryToWrite(page, node);
       expect(await openSocket(page, node)).to.equal("error");
-      const link = () => page.evaluate(`void (location.href = "${node}/v1/snapshot")`);
-      expect(await statusOf("GET /v1/snapshot", link)).to.equal(403);
+      const followLink = () => page.evaluate(`void (location.href = "${node}/v1/snapshot")`);
+      expect(await statusAtNode("GET /v1/snapshot", followLink)).to.equal(403);
       await expectNoChange();
     });
   }
@@ -199,6 +188,7 @@ describeInBrowser("protection against other web pages (C16)", () => {
         .childFrames()
         .map((frame) => frame.evaluate("location.host")),
     );
+    // A blocked frame shows Chromium's error page. The site's own page, in the third frame, is the control.
     expect(shown).to.deep.equal(["chromewebdata", "chromewebdata", `other.test:${sitePort}`]);
     for (const url of urls) {
       await page.goto(`http://other.test:${sitePort}/`);
@@ -220,13 +210,13 @@ describeInBrowser("protection against other web pages (C16)", () => {
       { range: "bytes=0-" },
     ];
     for (const headers of disguises) {
-      for (const path of ["/", "/console/page.js", ...PAGES, ...GUARDED_ROUTES]) {
+      for (const path of ["/", "/console/page.js", ...OPEN_ROUTES, ...GUARDED_ROUTES]) {
         const { status, text } = await fetchIn(page, path, { headers });
         expect(status, `${path} ${JSON.stringify(headers)}`).to.equal(403);
         expect(text).to.contain("UNKNOWN_HOST").and.to.contain("--console-hosts");
       }
     }
-    expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
+    expect(await callIn(page, "get", GET_SECRET)).to.equal("403 UNKNOWN_HOST");
     expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
     for (const path of ["/v3/kv/put", ...ROOT_POSTS])
       expect((await fetchIn(page, path, callInit(GATEWAY_PUT))).status, path).to.equal(403);
@@ -238,22 +228,27 @@ describeInBrowser("protection against other web pages (C16)", () => {
 
   it("without --console-hosts, a page under any name reads only the routes that reveal no keys", async () => {
     const services: Service[] = [];
-    const keep = (service: Service): Protocol => (services.push(service), {});
-    const plain = await startConsole({ parts: { protocols: [keep, etcdApi, consoleProtocol] } });
+    const captureService = (service: Service): Protocol => {
+      services.push(service);
+      return {};
+    };
+    const plain = await startConsole({ parts: { protocols: [captureService, etcdApi, consoleProtocol] } });
     const page = await pageAt(`http://rebound.test:${plain.option("n1").listenClient.port}/health`);
-    for (const path of PAGES) expect((await fetchIn(page, path)).status, path).to.equal(200);
+    for (const path of OPEN_ROUTES) expect((await fetchIn(page, path)).status, path).to.equal(200);
     const guess = { headers: { authorization: `Basic ${btoa("root:guess")}` } };
     for (const path of ["/metrics", "/none"])
       expect((await fetchIn(page, path, guess)).text, path).to.contain("UNKNOWN_HOST");
     for (const path of ["/", ...GUARDED_ROUTES])
       expect((await fetchIn(page, path)).status, path).to.equal(403);
-    expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
+    expect(await callIn(page, "get", GET_SECRET)).to.equal("403 UNKNOWN_HOST");
     expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
     for (const path of ["/v3/kv/put", ...ROOT_POSTS])
       expect((await fetchIn(page, path, callInit(GATEWAY_PUT))).status, path).to.equal(403);
+
+    // The cause of a failure may name a key, so a failed node refuses the open routes too.
     services[0]?.fail(new Error('a record of the key "hidden" is damaged'));
     expect(await (await fetch(urlOf(plain, "health"))).text()).to.contain("hidden");
-    for (const path of PAGES) expect((await fetchIn(page, path)).text, path).to.contain("UNKNOWN_HOST");
+    for (const path of OPEN_ROUTES) expect((await fetchIn(page, path)).text, path).to.contain("UNKNOWN_HOST");
   });
 
   it("a page under a rebound name cannot push out the browser's headers with a thousand of its own", async () => {

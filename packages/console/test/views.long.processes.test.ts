@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
+import type { Client } from "@raftkv/client";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { RAFTKV, startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
@@ -9,11 +10,42 @@ import { PASSWORD, addAnn } from "./support/visit.js";
 
 const MARKUP = `<img src=x onerror="alert('1')"><b>&amp;`;
 const HOSTILE = `${MARKUP} שלום\u202egpj\x1b`;
+/** HOSTILE as the page must show it, with its invisible characters escaped. */
 const SHOWN = `${MARKUP} שלום\\u{202e}gpj\\x1b`;
 
 const press = (page: Page, name: string): Promise<void> =>
   page.getByRole("button", { name, exact: true }).click();
 const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+
+/** Puts the text into a key with two versions and a lease, a stream, an election, a dead job, a user and a role. */
+async function storeHostileTextEverywhere(client: Client): Promise<void> {
+  const lease = await client.lease({ ttlSeconds: 600 });
+  for (const value of [HOSTILE, `${HOSTILE}!`]) await client.put(`${HOSTILE}/${HOSTILE}`, value, { lease });
+  await client.stream(HOSTILE).append([{ body: HOSTILE, headers: { [MARKUP]: HOSTILE } }]);
+  await client.election(`e${HOSTILE}`).campaign(HOSTILE);
+  const queue = client.queue(MARKUP);
+  await queue.add(HOSTILE, { id: MARKUP, attempts: 1 });
+  queue.work(() => Promise.reject(new Error(HOSTILE)), { onError: () => undefined });
+  await until("the job is dead", async () => (await queue.counts()).dead === 1);
+  await Promise.all([client.auth.addUser(HOSTILE, null), client.auth.addRole(HOSTILE)]);
+  await client.auth.allow(HOSTILE, "read", { prefix: HOSTILE });
+}
+
+/** Expects the hostile text at least `times` times and only as text, and enough contrast in the color scheme. */
+async function expectShownAsText(page: Page, times: number, colorScheme: "light" | "dark"): Promise<void> {
+  const mainText = () => page.locator("main").innerText();
+  await until(`the text is shown ${times} times`, async () => (await mainText()).split(SHOWN).length > times);
+  expect(await page.locator("main :is(img, b)").count()).to.equal(0);
+  expect(await mainText()).to.not.match(/\u202e/);
+  await page.emulateMedia({ colorScheme });
+  await expectAccessible(page);
+}
+
+async function logInAsAnn(page: Page, password: string): Promise<void> {
+  await page.getByLabel("User").fill("ann");
+  await page.getByLabel("Password").fill(password);
+  await press(page, "Log in");
+}
 
 describeInBrowser("the console's views", () => {
   it("lets two people edit one key, and neither loses a change", async () => {
@@ -28,6 +60,7 @@ describeInBrowser("the console's views", () => {
     for (const page of [ann, bob]) await press(page, "Edit");
     await ann.getByLabel("Value", { exact: true }).fill("a=2\nb=1\n");
     await bob.getByLabel("Value", { exact: true }).fill("a=1\nb=2\n");
+
     // Bob's page learns nothing until he has saved, so only the node's compare can protect Ann's change.
     await bob.route("**/api/get", (route) => route.abort());
     await press(ann, "Save");
@@ -38,6 +71,7 @@ describeInBrowser("the console's views", () => {
     expect(await text()).to.equal("a=2\r\nb=1\r\n");
     expect(await bob.locator("ins").innerText()).to.contain("a=2");
     await expectAccessible(bob);
+
     // The draft also outlasts a look at another view.
     await bob.getByRole("link", { name: "Leases" }).click();
     await see(bob, "There are no leases");
@@ -48,6 +82,7 @@ describeInBrowser("the console's views", () => {
     await press(bob, "Save");
     await see(ann, "b=2");
     expect(await text()).to.equal("a=2\r\nb=2\r\n");
+
     await ann.getByRole("link", { name: "Version 1" }).click();
     await press(ann, "Restore…");
     await press(ann, "Restore");
@@ -57,30 +92,11 @@ describeInBrowser("the console's views", () => {
   it("shows markup, right-to-left text and control characters as text in every view, with enough contrast", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
-    const lease = await client.lease({ ttlSeconds: 600 });
-    for (const value of [HOSTILE, `${HOSTILE}!`]) await client.put(`${HOSTILE}/${HOSTILE}`, value, { lease });
-    await client.stream(HOSTILE).append([{ body: HOSTILE, headers: { [MARKUP]: HOSTILE } }]);
-    await client.election(`e${HOSTILE}`).campaign(HOSTILE);
-    const queue = client.queue(MARKUP);
-    await queue.add(HOSTILE, { id: MARKUP, attempts: 1 });
-    queue.work(() => Promise.reject(new Error(HOSTILE)), { onError: () => undefined });
-    await until("the job is dead", async () => (await queue.counts()).dead === 1);
-    await Promise.all([client.auth.addUser(HOSTILE, null), client.auth.addRole(HOSTILE)]);
-    await client.auth.allow(HOSTILE, "read", { prefix: HOSTILE });
+    await storeHostileTextEverywhere(client);
     const page = await openPage(urlOf(cluster, "#/keys"));
     const link = (name: string) => page.locator("main").getByRole("link", { name }).last().click();
     const tab = (name: string) => page.locator("header").getByRole("link", { name }).click();
-    let looks = 0;
-    const expectText = async (times: number): Promise<void> => {
-      await until(
-        `the text is shown ${times} times`,
-        async () => (await page.locator("main").innerText()).split(SHOWN).length > times,
-      );
-      expect(await page.locator("main :is(img, b)").count()).to.equal(0);
-      expect(await page.locator("main").innerText()).to.not.match(/\u202e/);
-      await page.emulateMedia({ colorScheme: looks++ % 2 === 0 ? "light" : "dark" });
-      await expectAccessible(page);
-    };
+
     await page
       .getByRole("link", { name: `${SHOWN}/` })
       .first()
@@ -88,19 +104,21 @@ describeInBrowser("the console's views", () => {
     await page.locator("td").getByRole("link", { name: SHOWN, exact: true }).click();
     await link("Version 1");
     await press(page, "Restore…");
-    await expectText(12);
+    await expectShownAsText(page, 12, "light");
     await page.keyboard.press("Escape");
     await tab("Streams");
     await link(SHOWN);
     await link("0");
-    await expectText(4);
+    await expectShownAsText(page, 4, "dark");
     await tab("Queues");
     await link(MARKUP);
-    await expectText(1);
+    await expectShownAsText(page, 1, "light");
     await tab("Leases");
-    await expectText(5);
+    await expectShownAsText(page, 5, "dark");
     await tab("Members");
-    await expectText(3);
+    await expectShownAsText(page, 3, "light");
+
+    // The long text does not widen any view on a phone.
     await page.setViewportSize({ width: 360, height: 700 });
     for (const view of ["Keys", "Streams", "Queues", "Leases", "Members"]) {
       await tab(view);
@@ -119,13 +137,13 @@ describeInBrowser("the console's views", () => {
     await client.put("secret/lock/1", "", { lease: await client.lease({ ttlSeconds: 600 }) });
     await addAnn(client);
     const page = await openPage(urlOf(cluster, "#/keys?key=motd"));
-    await page.getByLabel("User").fill("ann");
-    await page.getByLabel("Password").fill("wrong");
-    await press(page, "Log in");
+    await logInAsAnn(page, "wrong");
     await see(page, "LOGIN_FAILED");
     await expectAccessible(page);
     await page.getByLabel("Password").fill(PASSWORD);
     await press(page, "Log in");
+
+    // Ann may read `motd` and `public/`, may also write `team/`, and may do nothing else.
     await see(page, "Version 1");
     await see(page, "team/");
     expect(await page.getByLabel("List of keys").locator("td a").allInnerTexts()).to.deep.equal([
@@ -158,23 +176,18 @@ describeInBrowser("the console's views", () => {
     await client.put("team/a", "first");
     await addAnn(client);
     const page = await openPage(urlOf(cluster, "#/keys?prefix=team/"));
-    const logIn = async (password: string): Promise<void> => {
-      await page.getByLabel("User").fill("ann");
-      await page.getByLabel("Password").fill(password);
-      await press(page, "Log in");
-    };
-    await logIn(PASSWORD);
+    await logInAsAnn(page, PASSWORD);
     await see(page, "first");
     const root = await cluster.connect({ user: "root", password: PASSWORD });
     await root.auth.setPassword("ann", "another horse");
     await root.put("team/b", "second");
     await press(page, "Refresh");
     await see(page, "Your login has expired");
-    await logIn("another horse");
+    await logInAsAnn(page, "another horse");
     await see(page, "second");
   });
 
-  it("is used by keyboard, shows a value in three forms, follows a stream and retries a job", async () => {
+  it("is used by keyboard, and shows a value in three forms", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     for (const key of ["a/Needle", "b/hay", "c/needles"]) await client.put(key, '{"n":1}');
@@ -193,17 +206,31 @@ describeInBrowser("the console's views", () => {
         (await page.locator("pre").innerText()).includes(text),
       );
     }
+  });
+
+  it("follows a stream", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
     await client.stream("log").append([{ body: "early" }]);
-    await page.goto(urlOf(cluster, "#/streams?name=log"));
+    const page = await openPage(urlOf(cluster, "#/streams?name=log"));
     await see(page, "early");
     await client.stream("log").append([{ body: "late" }]);
     await see(page, /^late$/);
+  });
+
+  it("retries a dead job of a queue in a namespace", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
     const queue = client.namespace("shop/").queue("mail");
     await queue.add(1, { attempts: 1 });
     let runs = 0;
-    queue.work(() => ((runs += 1) === 1 ? Promise.reject(new Error("no luck")) : null), { onError() {} });
+    const failOnce = () => {
+      runs += 1;
+      return runs === 1 ? Promise.reject(new Error("no luck")) : null;
+    };
+    queue.work(failOnce, { onError() {} });
     await until("the job is dead", async () => (await queue.counts()).dead === 1);
-    await page.goto(urlOf(cluster, "#/queues"));
+    const page = await openPage(urlOf(cluster, "#/queues"));
     await page.getByRole("link", { name: "mail in shop/" }).click();
     await press(page, "Retry");
     await see(page, "No job has used up its attempts");
@@ -224,9 +251,11 @@ describeInBrowser("the console's views", () => {
     await see(page, "The queue is paused");
     await expectAccessible(page);
     expect(await page.evaluate("document.documentElement.scrollWidth")).to.be.at.most(360);
+
     await press(page, "Retry all…");
     await press(page, "Retry all");
     await see(page, "No job has used up its attempts");
+
     await page.getByLabel("A job's id").fill("job-7");
     await page.keyboard.press("Enter");
     await press(page, "Edit as a new job…");
@@ -237,6 +266,7 @@ describeInBrowser("the console's views", () => {
     await press(page, "Remove…");
     await press(page, "Remove it");
     await see(page, "The queue has no such job");
+
     await press(page, "End…");
     await press(page, "End it");
     await page.getByRole("heading", { name: "Schedules" }).waitFor({ state: "detached" });
@@ -248,16 +278,15 @@ describeInBrowser("the console's views", () => {
     const client = await cluster.connect();
     await client.put("a/1", "");
     const page = await openPage(urlOf(cluster, "#/keys?prefix=a/"));
-    const held = new Promise<() => Promise<void>>(
-      (resolve) => void page.route("**/api/removePrefix", (route) => resolve(() => route.continue())),
-    );
+    const heldRequests: { continue(): Promise<void> }[] = [];
+    await page.route("**/api/removePrefix", (route) => void heldRequests.push(route));
     await press(page, "Delete all…");
     await press(page, "Delete 1 key");
-    const release = await held;
+    const held = await until("the request is held", () => heldRequests[0] ?? null);
     await page.getByRole("button", { name: "Cancel", disabled: true }).waitFor();
     await page.keyboard.press("Escape");
     await client.put("a/2", "");
-    await release();
+    await held.continue();
     await see(page, "nothing was deleted");
     expect(await client.count({ prefix: "a/" })).to.equal(2);
   });
@@ -274,6 +303,7 @@ describeInBrowser("the console's views", () => {
     await page.getByLabel("Time to live").fill("3600");
     await press(page, "Create");
     await see(page, "Version 1");
+
     await press(page, "Export…");
     const [file] = await Promise.all([
       page.waitForEvent("download"),
@@ -296,6 +326,7 @@ describeInBrowser("the console's views", () => {
       "00ff",
     ]);
     expect(JSON.stringify(await copy.timeToLive("a/größe"))).to.match(/\d{4}/);
+
     // Going back changes the prefix, so the dialog must close, or it would delete another prefix.
     await page.goto(urlOf(cluster, "#/keys?prefix=a/g"));
     await press(page, "Delete all…");

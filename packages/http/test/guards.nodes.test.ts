@@ -1,4 +1,5 @@
-import { once } from "node:events";
+// A `Site` is one `durableStreams` handler. Its `send` and `status` call it without a socket, as http://localhost.
+import { EventEmitter, once } from "node:events";
 import { request as httpRequest } from "node:http";
 import type { IncomingMessage } from "node:http";
 import { buffer, text } from "node:stream/consumers";
@@ -49,21 +50,23 @@ describe("durableStreams: validation and access control", () => {
   });
 
   it("serves a request only if authorize returns true", async () => {
-    let verdict: unknown;
-    const site = new Site(node.client, { authorize: async () => verdict as boolean });
-    for (verdict of [false, undefined, "yes", new Error("denied")]) {
+    const siteWith = (verdict: unknown) => new Site(node.client, { authorize: async () => verdict as boolean });
+    for (const verdict of [false, undefined, "yes", new Error("denied")]) {
+      const site = siteWith(verdict);
       for (const method of ["GET", "HEAD", "PUT", "POST", "DELETE"])
         expect(await site.status(method, "log")).to.equal(403);
     }
-    verdict = true;
-    expect(await site.status("HEAD", "log")).to.equal(404);
+    expect(await siteWith(true).status("HEAD", "log")).to.equal(404);
   });
 
   it("shows authorize the path that it serves, and rejects ambiguous paths", async () => {
     const seen: StreamAccess[] = [];
     const { streams } = new Site(node.client, {
       basePath: "/s",
-      authorize: (_, access) => seen.push(access) > 0,
+      authorize(_, access) {
+        seen.push(access);
+        return true;
+      },
     });
     const port = await listen(streams.node);
     const ambiguous = [
@@ -85,9 +88,11 @@ describe("durableStreams: validation and access control", () => {
     for (const target of ["/s", "/s/", "/sx/a", "//s/a"])
       expect(await raw(port, "PUT", target)).to.match(/^404/);
     expect(await raw(port, "PUT", `/s/${"x".repeat(1025)}`)).to.match(/^414/);
+
+    // These are two spellings of one path, which is decoded exactly once.
     expect(await raw(port, "PUT", "/s/%61/%252e%20b?x=/..", "hi")).to.equal("201");
     expect(await raw(port, "GET", "/s/a/%252e%20b")).to.equal("200 hi");
-    expect(seen).to.deep.equal([true, false].map((writes) => ({ path: "a/%2e b", writes })));
+    expect(seen).to.deep.equal([{ path: "a/%2e b", writes: true }, { path: "a/%2e b", writes: false }]);
   });
 
   it("rejects malformed headers, and stores nothing", async () => {
@@ -122,27 +127,24 @@ describe("durableStreams: validation and access control", () => {
   it("accepts browser requests only from its own origin and the listed ones", async () => {
     const site = new Site(node.client, { origins: ["https://app.test", "capacitor://localhost"] });
     await site.send("PUT", "log", TEXT);
-    // Each case has the request's headers, the status of a POST, and the origin that CORS allows.
-    const cases: [Record<string, string>, number, string | null][] = [
-      [{ origin: "http://localhost" }, 204, null],
-      [{ origin: "https://proxied.test", "sec-fetch-site": "same-origin" }, 204, null],
-      [{ origin: "https://app.test", "sec-fetch-site": "cross-site" }, 204, "https://app.test"],
-      [{ origin: "https://app.test.other.test" }, 403, null],
-      [{ origin: "http://localhost:81", "sec-fetch-site": "same-site" }, 403, null],
-      [{ origin: "capacitor://localhost" }, 204, "capacitor://localhost"],
-      [{ origin: "null" }, 403, null],
-      [{ "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" }, 403, null],
-    ];
-    for (const [headers, status, allowed] of cases) {
+    /** Sends a POST and a preflight. `allowed` is the origin that CORS allows, which must be the same for both. */
+    const expectAnswer = async (headers: Record<string, string>, status: number, allowed: string | null = null) => {
       const response = await site.send("POST", "log", { ...TEXT, ...headers }, "x");
       const preflight = await site.send("OPTIONS", "log", headers);
-      const granted = [response, preflight].map((one) => one.headers.get("access-control-allow-origin"));
-      expect([response.status, ...granted], JSON.stringify(headers)).to.deep.equal([
-        status,
-        allowed,
-        allowed,
-      ]);
-    }
+      const what = JSON.stringify(headers);
+      expect(response.status, what).to.equal(status);
+      expect(response.headers.get("access-control-allow-origin"), what).to.equal(allowed);
+      expect(preflight.headers.get("access-control-allow-origin"), what).to.equal(allowed);
+    };
+    await expectAnswer({ origin: "http://localhost" }, 204);
+    await expectAnswer({ origin: "https://proxied.test", "sec-fetch-site": "same-origin" }, 204);
+    await expectAnswer({ origin: "https://app.test", "sec-fetch-site": "cross-site" }, 204, "https://app.test");
+    await expectAnswer({ origin: "capacitor://localhost" }, 204, "capacitor://localhost");
+
+    await expectAnswer({ origin: "https://app.test.other.test" }, 403);
+    await expectAnswer({ origin: "http://localhost:81", "sec-fetch-site": "same-site" }, 403);
+    await expectAnswer({ origin: "null" }, 403);
+    await expectAnswer({ "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" }, 403);
     expect(await site.text("log")).to.equal("xxxx");
   });
 
@@ -169,23 +171,25 @@ describe("durableStreams: validation and access control", () => {
   it("answers 413 while a body is still being sent, and stores no part of an aborted body", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT);
-    let onRequest = (_request: IncomingMessage): void => {};
-    const port = await listen(
-      (request, response) => (site.streams.node(request, response), onRequest(request)),
-    );
-    const post = () =>
-      httpRequest({ host: "127.0.0.1", port, method: "POST", path: "/log", headers: TEXT }).on(
-        "error",
-        () => {},
-      );
-    const large = post();
-    large.write(Buffer.alloc(APPEND_BYTES_MAX + 1));
-    expect(((await once(large, "response")) as [IncomingMessage])[0].statusCode).to.equal(413);
-    const aborted = post();
-    await new Promise((resolve) => {
-      onRequest = (request) => (request.once("close", resolve), void aborted.destroy());
-      aborted.write("half");
+    const arrivals = new EventEmitter();
+    const port = await listen((request, response) => {
+      site.streams.node(request, response);
+      arrivals.emit("request", request);
     });
+    const beginPost = () =>
+      httpRequest({ host: "127.0.0.1", port, method: "POST", path: "/log", headers: TEXT }).on("error", () => {});
+
+    const large = beginPost();
+    large.write(Buffer.alloc(APPEND_BYTES_MAX + 1));
+    const [refusal] = (await once(large, "response")) as [IncomingMessage];
+    expect(refusal.statusCode).to.equal(413);
+
+    const aborted = beginPost();
+    aborted.write("half");
+    const [received] = (await once(arrivals, "request")) as [IncomingMessage];
+    aborted.destroy();
+    await new Promise((resolve) => received.once("close", resolve));
+
     await site.send("POST", "log", TEXT, "whole");
     expect(await site.text("log")).to.equal("whole");
   });

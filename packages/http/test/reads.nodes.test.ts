@@ -2,9 +2,27 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { expect } from "chai";
-import type { StreamReadOptions } from "@raftkv/client";
+import type { Client, StreamReadOptions } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { CLOSE, Site, TEXT, altered, failureOf, listen, offsetOf, oneNode } from "./support.js";
+
+/** Wraps a client to count the stream reads that it starts with `follow`. */
+function countingFollowers(client: Client) {
+  let followers = 0;
+  const wrapped = altered(client, (real) => ({
+    stream(name: string) {
+      const stream = real.stream(name);
+      const read = stream.read.bind(stream);
+      return Object.assign(stream, {
+        read(options: StreamReadOptions) {
+          if (options.follow === true) followers += 1;
+          return read(options);
+        },
+      });
+    },
+  }));
+  return { client: wrapped, followers: () => followers };
+}
 
 // A `Site` is one handler. `follow` collects its server-sent events: "data" events have the messages, and "control"
 // events the next offset. The offset -1 is a stream's start, and a POST with `CLOSE` ends the stream for good.
@@ -31,13 +49,13 @@ describe("durableStreams: reads", () => {
     const tail = offsetOf(await site.send("POST", "log", CLOSE));
     const first = await site.send("GET", "log");
     const last = await site.send("GET", `log?offset=${offsetOf(first)}`);
-    const summary = async (page: Response) => [
-      [...new Set(await page.text())].join(""),
-      page.headers.get("stream-up-to-date"),
-      page.headers.get("stream-closed"),
-    ];
-    expect(await summary(first)).to.deep.equal(["ab", null, null]);
-    expect(await summary(last)).to.deep.equal(["cd", "true", "true"]);
+    const summary = async (page: Response) => ({
+      letters: [...new Set(await page.text())].join(""),
+      upToDate: page.headers.get("stream-up-to-date"),
+      closed: page.headers.get("stream-closed"),
+    });
+    expect(await summary(first)).to.deep.equal({ letters: "ab", upToDate: null, closed: null });
+    expect(await summary(last)).to.deep.equal({ letters: "cd", upToDate: "true", closed: "true" });
     expect(offsetOf(last)).to.equal(tail);
   });
 
@@ -51,20 +69,8 @@ describe("durableStreams: reads", () => {
   });
 
   it("serves all live readers from one stream read, and ends them when another handler closes it", async () => {
-    let followers = 0;
-    const counting = altered(node.client, (real) => ({
-      stream(name: string) {
-        const stream = real.stream(name);
-        const read = stream.read.bind(stream);
-        return Object.assign(stream, {
-          read: (options: StreamReadOptions) => (
-            (followers += Number(options.follow === true)),
-            read(options)
-          ),
-        });
-      },
-    }));
-    const [writer, site] = [new Site(node.client), new Site(counting, { idleMs: 3_600_000 })];
+    const counting = countingFollowers(node.client);
+    const [writer, site] = [new Site(node.client), new Site(counting.client, { idleMs: 3_600_000 })];
     await writer.send("PUT", "log", TEXT, "a");
     const readers = await Promise.all([1, 2, 3].map(() => site.follow("log")));
     const tail = offsetOf(await writer.send("POST", "log", TEXT, "b"));
@@ -77,7 +83,7 @@ describe("durableStreams: reads", () => {
       expect(reader.payloads("control").at(-1)).to.include(tail).and.include('"streamClosed":true');
     }
     expect([(await poll).status, (await poll).headers.get("stream-closed")]).to.deep.equal([204, "true"]);
-    expect(followers).to.equal(1);
+    expect(counting.followers()).to.equal(1);
   });
 
   it("keeps text intact in events: line breaks, leading spaces and split characters", async () => {
@@ -99,6 +105,7 @@ describe("durableStreams: reads", () => {
     const value = JSON.parse((await node.client.get(key))?.text() ?? "") as object;
     await node.client.put(key, JSON.stringify({ ...value, ttlSeconds: 0.02 }));
     const reader = await site.follow("log");
+    // The bytes are "€" in two parts, and the start of a character that never ends.
     for (const bytes of [[0xe2, 0x82], [0xac], [0xe2]]) {
       await site.send("POST", "log", TEXT, Uint8Array.from(bytes));
       const from = reader.raw.length;
@@ -147,12 +154,16 @@ describe("durableStreams: reads", () => {
     expect(letters === fast.text).to.equal(true);
   });
 
-  it("disconnects a reader that accepts no data, over fetch and over node:http", async () => {
+  it("disconnects a reader that accepts no data over fetch", async () => {
     const site = new Site(node.client, { idleMs: 10 });
     await site.send("PUT", "log", TEXT, "x".repeat(200_000));
     const { body } = await site.send("GET", "log?live=sse&offset=-1");
     expect(String(await body?.getReader().closed.catch((error: unknown) => error))).to.include("stalled");
+  });
 
+  it("disconnects a reader that accepts no data over node:http", async () => {
+    const site = new Site(node.client, { idleMs: 10 });
+    await site.send("PUT", "log", TEXT, "x".repeat(200_000));
     const responses: ServerResponse[] = [];
     const port = await listen((request, response) => {
       // A corked socket sends nothing, like one whose kernel buffer is full.

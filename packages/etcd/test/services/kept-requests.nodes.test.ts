@@ -6,7 +6,7 @@ import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import * as wire from "@raftkv/etcd";
 import { Election, GrpcClient, KV, Lock, Watch, encode, etcdApi } from "@raftkv/etcd";
-import type { Init, MessageType, Method } from "@raftkv/etcd";
+import type { MessageType, Method } from "@raftkv/etcd";
 import { closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
@@ -18,16 +18,33 @@ const MIB = 1024 * 1024;
 const TOO_LARGE = "3: etcdserver: request is too large";
 const SERVICES = [wire.Auth, wire.Cluster, Election, wire.Health, KV, wire.Lease, Lock, wire.Maintenance];
 
-/** Makes one request for each field of bytes or text, at any depth, in which that field is too long. */
-function* overlong(type: MessageType<unknown>, above: readonly unknown[] = []): Generator<object> {
-  if (above.includes(type)) return;
-  for (const { isList, kind, name, type: inner } of type.fields) {
-    const length = name === "value" ? MIB + 1 : KEY_BYTES + 2;
-    const isText = kind === "string" || kind === "secret";
-    const own = kind === "bytes" ? [Buffer.alloc(length, "k")] : isText ? ["k".repeat(length)] : [];
-    for (const value of inner === null ? own : overlong(inner(), [...above, type]))
-      yield { [name]: isList ? [value] : value };
+/** Returns a value that is too long for a field of bytes or text, and nothing for a field of another kind. */
+function overlongValues({ kind, name }: { kind: string; name: string }): (Buffer | string)[] {
+  // A range's end may be one byte longer than a key.
+  const length = name === "value" ? MIB + 1 : KEY_BYTES + 2;
+  if (kind === "bytes") return [Buffer.alloc(length, "k")];
+  if (kind === "string" || kind === "secret") return ["k".repeat(length)];
+  return [];
+}
+
+/** Makes one message for each field of bytes or text, at any depth, in which that field is too long. */
+function* overlongMessages(type: MessageType<unknown>, parents: readonly unknown[] = []): Generator<object> {
+  // A transaction may contain transactions, which would never end.
+  if (parents.includes(type)) return;
+  for (const field of type.fields) {
+    const values =
+      field.type === null ? overlongValues(field) : overlongMessages(field.type(), [...parents, type]);
+    for (const value of values) yield { [field.name]: field.isList ? [value] : value };
   }
+}
+
+/** Returns a gRPC body with the field `name`, which is small as sent but over 1 MiB once it is inflated. */
+function inflatingBody(name: Buffer): Buffer {
+  // The padding is an unknown field: the tag of field 15, a length of 1 MiB as a varint, and that many zeros.
+  const padding = Buffer.concat([Buffer.of(0x7a, 0x80, 0x80, 0x40), Buffer.alloc(MIB)]);
+  const message = Buffer.concat([encode(Lock.Lock.request, { name }), padding]);
+  const compressedFlag = 1;
+  return prefixed(gzipSync(message), compressedFlag);
 }
 
 function buffersInUse(): number {
@@ -56,16 +73,17 @@ describe("the limits on the memory that etcd requests keep (C7)", () => {
   it("refuse an overlong field in every method", async () => {
     const session = newSession();
     const methods = SERVICES.flatMap((service) => Object.values<Method>(service));
-    const outcomes = new Set<string>();
+    const notRefused: string[] = [];
     let fields = 0;
     for (const method of methods) {
-      for (const request of overlong(method.request)) {
+      for (const request of overlongMessages(method.request)) {
         const { code, message } = await call(session, method, request);
-        outcomes.add(`${code}: ${message}` === TOO_LARGE ? TOO_LARGE : `${method.path} ${code}: ${message}`);
+        const outcome = `${code}: ${message}`;
+        if (outcome !== TOO_LARGE) notRefused.push(`${method.path} ${outcome}`);
         fields += 1;
       }
     }
-    expect([...outcomes]).to.deep.equal([TOO_LARGE]);
+    expect(notRefused).to.deep.equal([]);
     expect(fields).to.be.above(45);
   });
 
@@ -93,13 +111,12 @@ describe("the limits on the memory that etcd requests keep (C7)", () => {
       const name = bytes("office");
       await client.call(Election.Campaign, { name, value: Buffer.alloc(MIB) });
       const before = buffersInUse();
-      // An unknown field, number 15, makes each message 1 MiB long once it is inflated.
-      const padding = Buffer.concat([Buffer.of(0x7a, 0x80, 0x80, 0x40), Buffer.alloc(MIB)]);
-      const body = prefixed(gzipSync(Buffer.concat([encode(Lock.Lock.request, { name }), padding])), 1);
+      // All these calls wait behind that leader. One that kept its request or the leader's value would hold 1 MiB.
+      const body = inflatingBody(name);
       for (const method of [Election.Observe, Election.Campaign, Lock.Lock])
         for (let calls = 0; calls < 12; calls += 1)
           begin(session, method, { "grpc-encoding": "gzip" }).resume().end(body);
-      await until("all wait", async () => (await metricOf(endpoint, "raftkv_watches")) === 36);
+      await until("all wait", async () => (await metricOf(endpoint, "raftkv_watches")) === 3 * 12);
       await until("the node keeps little", () => buffersInUse() - before < 8 * MIB);
     },
   );
@@ -107,19 +124,25 @@ describe("the limits on the memory that etcd requests keep (C7)", () => {
   it("allow one connection's watches half of the total, and free it when they end", async () => {
     await until("nothing is kept", async () => (await keptBytes()) === 0);
     const stream = newClient().open(Watch.Watch);
-    const ask = async (create_request: Init<wire.WatchCreateRequest>): Promise<string> => {
-      stream.send({ create_request });
-      return (await stream.next())?.cancel_reason ?? "the stream has ended";
+    /** Resolves to "created", or to the reason for the refusal. */
+    const watch = async (key: Buffer): Promise<string> => {
+      stream.send({ create_request: { key } });
+      const response = (await stream.next()) ?? expect.fail("the stream has ended");
+      return response.cancel_reason === "" ? "created" : response.cancel_reason;
     };
-    const key = Buffer.alloc(KEY_BYTES, "w");
-    expect(await ask({ key: Buffer.alloc(MIB) })).to.equal("raftkv: a key must be at most 65536 bytes");
-    let open = 0;
-    while (open < 200 && (await ask({ key })) === "") open += 1;
+    expect(await watch(Buffer.alloc(MIB))).to.equal("raftkv: a key must be at most 65536 bytes");
+
+    const longestKey = Buffer.alloc(KEY_BYTES, "w");
+    let created = 0;
+    while (created < 200 && (await watch(longestKey)) === "created") created += 1;
     // 4 MiB would hold 64 bare keys. Fewer watches fit, since the request for the next watch counts too.
-    expect(open).to.equal(62);
-    expect(await ask({ key })).to.match(/^raftkv: .*--max-kept-bytes/);
-    expect(await ask({ key: bytes("usual") })).to.equal("");
+    expect(created).to.equal(62);
+    expect(await watch(longestKey)).to.match(/^raftkv: .*--max-kept-bytes/);
+
+    // There is still room for a short key, and for another connection's request.
+    expect(await watch(bytes("usual"))).to.equal("created");
     await newClient().call(KV.Put, { key: bytes("other"), value: Buffer.alloc(MIB) });
+
     stream.cancel();
     await until("nothing is kept", async () => (await keptBytes()) === 0);
   });
@@ -132,6 +155,8 @@ describe("the limits on the memory that etcd requests keep (C7)", () => {
     const waiting = [campaign(), campaign(), campaign()];
     await until("three wait", async () => (await keptBytes()) > 3 * MIB);
     expect(await failureOf(campaign())).to.match(/^8: raftkv: .*--max-kept-bytes/);
+
+    // Each candidate resigns once it is elected, which lets the next one in.
     const resigned = waiting.map(async (elected) =>
       client.call(Election.Resign, { leader: (await elected).leader }),
     );

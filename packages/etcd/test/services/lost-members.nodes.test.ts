@@ -11,48 +11,49 @@ import type { LocalMember } from "../../dist/api/local-member.js";
 import { bytes } from "../support/served.js";
 import { begin, outcomeOf, prefixed } from "../transport/support/node-http2.js";
 
-describe("Gate, given streams that require a leader while there is none (E4)", () => {
-  const node = { leader: null as object | null, options: { electionTimeoutMs: 1_000 }, members: () => [] };
-  let gate: Gate;
-  let seen: string[];
+/**
+ * Returns a gate whose node has an election timeout of 1 s, and last had a leader at 10 s. A Watch and an Observe have
+ * opened at 12.9 s, just within three timeouts of that. `seen` records whether each stream is served or fails.
+ */
+function setUpGate() {
+  const node = { leader: {} as object | null, options: { electionTimeoutMs: 1_000 }, members: () => [] };
+  const gate = new Gate({ node } as unknown as LocalMember);
+  const seen: string[] = [];
 
-  /**
-   * Opens a stubbed stream with the metadata `hasleader: true`, and records in `seen` whether it is served or fails.
-   */
   function open(kind: "watch" | "observe"): void {
     const call = {
       isOver: false,
       onCancel: null,
+      // The gate asks for the metadata `hasleader`.
       metadata: () => "true",
       fail({ message }: Status) {
         call.isOver = true;
         seen.push(`${kind}: ${message}`);
       },
     };
-    const served = () => {
+    const serve = () => {
       seen.push(`${kind} is served`);
       return { onRequest() {}, onEnd() {} };
     };
     const guarded = gate.guard(
-      kind === "watch" ? duplexRoute(Watch.Watch, served) : route(Election.Observe, served),
+      kind === "watch" ? duplexRoute(Watch.Watch, serve) : route(Election.Observe, serve),
     );
+    // A duplex route has `open`, and the other kind has `handle`.
     guarded.open?.(call as unknown as Call<unknown>);
     guarded.handle?.({}, call as unknown as Call<unknown>);
   }
 
-  // A leader is last seen at 10 s. Both streams open at 12.9 s, just within three election timeouts of that.
-  beforeEach(() => {
-    seen = [];
-    gate = new Gate({ node } as unknown as LocalMember);
-    node.leader = {};
-    gate.tick(10_000);
-    node.leader = null;
-    gate.tick(12_900);
-    open("watch");
-    open("observe");
-  });
+  gate.tick(10_000);
+  node.leader = null;
+  gate.tick(12_900);
+  open("watch");
+  open("observe");
+  return { node, gate, seen, open };
+}
 
+describe("Gate, given streams that require a leader while there is none (E4)", () => {
   it("serves a Watch at once, and an Observe, which begins with a read, once there is a leader", () => {
+    const { node, gate, seen } = setUpGate();
     expect(seen).to.deep.equal(["watch is served"]);
     node.leader = {};
     gate.tick(12_950);
@@ -61,10 +62,15 @@ describe("Gate, given streams that require a leader while there is none (E4)", (
   });
 
   it("ends them three election timeouts after the last leader, and refuses new ones from then on", () => {
+    const { gate, seen, open } = setUpGate();
     gate.tick(13_200);
     open("watch");
-    const ended = ["watch", "observe", "watch"].map((kind) => `${kind}: etcdserver: no leader`);
-    expect(seen).to.deep.equal(["watch is served", ...ended]);
+    expect(seen).to.deep.equal([
+      "watch is served",
+      "watch: etcdserver: no leader",
+      "observe: etcdserver: no leader",
+      "watch: etcdserver: no leader",
+    ]);
   });
 });
 
@@ -81,27 +87,31 @@ describe("a node's planned stop (E4)", () => {
       const session = connect(`http://${cluster.endpoint(name)}`).on("error", () => undefined);
       closeWithTest({ close: () => session.destroy() });
       const body = prefixed(encode(KV.Put.request, { key: bytes(role) }));
-      const outcomes: string[] = [];
       let isSentAway = false;
-      // This put's stream opens before the stop, but its body is sent only after the GOAWAY.
+
+      // One put opens its stream before the stop, but sends its body only after the GOAWAY.
       const slow = begin(session, KV.Put);
+      const slowOutcome = outcomeOf(slow, KV.Put);
       session.once("goaway", () => {
         isSentAway = true;
         slow.end(body);
       });
-      // Records a put's status. After the GOAWAY, puts that the node never accepted are left out.
-      const note = async (stream: typeof slow): Promise<void> => {
-        const { code, message } = await outcomeOf(stream, KV.Put);
-        const isUntouched =
-          stream !== slow && (stream.rstCode === constants.NGHTTP2_REFUSED_STREAM || Number.isNaN(code));
-        if (!isUntouched || !isSentAway) outcomes.push(`${code} ${message}`);
+
+      // Eight writers put until the connection closes. After the GOAWAY, the node need not accept a put.
+      const outcomes: string[] = [];
+      const keepPutting = async (): Promise<void> => {
+        while (!session.closed) {
+          const stream = begin(session, KV.Put).end(body);
+          const { code, message } = await outcomeOf(stream, KV.Put);
+          const wasAccepted = stream.rstCode !== constants.NGHTTP2_REFUSED_STREAM && !Number.isNaN(code);
+          if (wasAccepted || !isSentAway) outcomes.push(`${code} ${message}`);
+        }
       };
-      const write = async (): Promise<void> => {
-        while (!session.closed) await note(begin(session, KV.Put).end(body));
-      };
-      const writers = [note(slow), ...Array.from({ length: 8 }, write)];
+      const writers = Array.from({ length: 8 }, keepPutting);
       await until("puts are under way", () => outcomes.length > 50);
+
       await Promise.all([once(session, "goaway"), cluster.stop(name), ...writers]);
+      expect(await slowOutcome).to.include({ code: 0, message: "" });
       expect([...new Set(outcomes)]).to.deep.equal(["0 "]);
       await cluster.start(name);
     });

@@ -3,6 +3,9 @@ import { EVENT_TYPE, FILTER_TYPE, KV, Watch } from "@raftkv/etcd";
 import type { Init, WatchCreateRequest, WatchResponse } from "@raftkv/etcd";
 import { Served, bytes, prefix } from "../support/served.js";
 
+/** The id in a refusal, and in the answer to a progress request. */
+const NO_WATCH = -1;
+
 const eventsOf = ({ events }: WatchResponse): string[] =>
   events.map(({ kv, prev_kv, type }) => {
     const before = prev_kv === null ? "" : ` was ${String(prev_kv.value)}`;
@@ -10,6 +13,7 @@ const eventsOf = ({ events }: WatchResponse): string[] =>
   });
 
 describe("etcd's Watch service", () => {
+  // The tests share one node. `served.put` returns the revision of its write.
   const served = new Served(1, { etcdProgressMs: 100, etcdRequestBytes: "256KiB" });
 
   function open() {
@@ -25,23 +29,27 @@ describe("etcd's Watch service", () => {
   it("assigns free ids, accepts chosen ones, and keeps the stream open after refusing a watch", async () => {
     const { create, next, stream } = open();
     const key = bytes("id");
-    const answers = [];
-    // The id 0 asks the server to assign one.
-    for (const watch_id of [1, 0, 0, 2n ** 62n, 1]) answers.push(await create({ key, watch_id }));
-    answers.push(await create({ key, range_end: bytes("a") }));
-    expect(answers.map((one) => [one.watch_id, one.cancel_reason])).to.deep.equal([
-      [1, ""],
-      [0, ""],
-      [2, ""],
-      [2n ** 62n, ""],
-      [-1, "mvcc: duplicate watch ID provided on the WatchStream"],
-      [-1, "mvcc: watcher range is empty"],
-    ]);
+    const ANY_ID = 0;
+    const LARGE_ID = 2n ** 62n;
+    expect(await create({ key, watch_id: 1 })).to.include({ watch_id: 1, cancel_reason: "" });
+    expect(await create({ key, watch_id: ANY_ID })).to.include({ watch_id: 0, cancel_reason: "" });
+    expect(await create({ key, watch_id: ANY_ID })).to.include({ watch_id: 2, cancel_reason: "" });
+    expect(await create({ key, watch_id: LARGE_ID })).to.include({ watch_id: LARGE_ID, cancel_reason: "" });
+    expect(await create({ key, watch_id: 1 })).to.include({
+      watch_id: NO_WATCH,
+      cancel_reason: "mvcc: duplicate watch ID provided on the WatchStream",
+    });
+    expect(await create({ key, range_end: bytes("a") })).to.include({
+      watch_id: NO_WATCH,
+      cancel_reason: "mvcc: watcher range is empty",
+    });
+
+    // The unknown id 77 gets no answer, and the remaining watch outlives the client's end of the stream.
     for (const watch_id of [77, 0, 1, 2]) stream.send({ cancel_request: { watch_id } });
     for (const watch_id of [0, 1, 2]) expect(await next()).to.include({ watch_id, canceled: true });
     stream.end();
     await served.put("id");
-    expect((await next()).watch_id).to.equal(2n ** 62n);
+    expect((await next()).watch_id).to.equal(LARGE_ID);
   });
 
   it("applies filters, returns prev_kv, and waits for a future start_revision", async () => {
@@ -53,6 +61,7 @@ describe("etcd's Watch service", () => {
       prev_kv: true,
       filters: [FILTER_TYPE.NODELETE],
     });
+    // The watch reports neither the put, which is before its start, nor the delete, which it filters out.
     await served.put("f/a", "2");
     await served.client.call(KV.DeleteRange, { key: bytes("f/a") });
     await served.put("f/b", "1");
@@ -93,8 +102,8 @@ describe("etcd's Watch service", () => {
     stream.send({ create_request: { key: bytes("beside") } });
     const responses = [];
     for (let at = 0; at < 13; at += 1) responses.push(await next());
-    const created = responses.findIndex((one) => one.created);
-    expect(created).to.be.oneOf([0, 12]);
+    const createdAt = responses.findIndex((one) => one.created);
+    expect(createdAt, "before or after all 12 fragments").to.be.oneOf([0, 12]);
   });
 
   it("sends past events in one response even if the store needs several reads for them", async () => {
@@ -117,8 +126,12 @@ describe("etcd's Watch service", () => {
     stream.send({ progress_request: {} });
     let events = 0;
     let response = await next();
-    for (; response.watch_id !== -1; response = await next()) events += response.events.length;
-    expect([events, response.header?.revision]).to.deep.equal([1_501, latest]);
+    while (response.watch_id !== NO_WATCH) {
+      events += response.events.length;
+      response = await next();
+    }
+    expect(events).to.equal(1 + 1_500);
+    expect(response.header?.revision).to.equal(latest);
   });
 
   it("reports no progress at a revision before a watch's start (E2)", async () => {
@@ -128,7 +141,8 @@ describe("etcd's Watch service", () => {
     stream.send({ progress_request: {} });
     expect(await create({ key: bytes("other") })).to.include({ created: true, watch_id: 1 });
     await served.put("unwatched");
-    const mark = await next();
-    expect([mark.watch_id, mark.header?.revision, mark.events]).to.deep.equal([0, revision + 1, []]);
+    const progress = await next();
+    expect(progress).to.deep.include({ watch_id: 0, events: [] });
+    expect(progress.header?.revision).to.equal(revision + 1);
   });
 });

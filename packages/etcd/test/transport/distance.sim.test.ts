@@ -9,6 +9,8 @@ import type { SimulatedCluster } from "@raftkv/kit/sim";
 const TRIP_MS = 40;
 const MIB = 1024 * 1024;
 const LONG_BYTES = 100_000;
+const WIDENED = [2, 1];
+const STAYED_NARROW = [2, 2];
 /** This node has memory for one connection with wide windows. */
 const ONE_WIDE_CONNECTION = { nodes: 1, settings: { maxPartialBytes: "16MiB" } };
 
@@ -31,7 +33,7 @@ async function farClient(cluster: SimulatedCluster) {
     await client.call(KV.Put, { key: Buffer.from("key"), value: Buffer.alloc(bytes) });
     return (cluster.world.nowMs - fromMs) / TRIP_MS;
   };
-  /** Returns [2, 1] if the first put has widened the windows, and [2, 2] if they stay narrow. */
+  /** Returns the whole round trips of each put. The second takes only one if the first has widened the windows. */
   const twoLongPuts = async (): Promise<number[]> =>
     [await put(LONG_BYTES), await put(LONG_BYTES)].map(Math.floor);
   await put(1);
@@ -53,19 +55,22 @@ describe("etcd's API over long links", () => {
         await farClient(cluster),
         await farClient(cluster),
       ];
-      expect(await first.twoLongPuts()).to.deep.equal([2, 1]);
-      expect(await second.twoLongPuts()).to.deep.equal([2, 2]);
+      expect(await first.twoLongPuts()).to.deep.equal(WIDENED);
+      expect(await second.twoLongPuts()).to.deep.equal(STAYED_NARROW);
+
       first.client.close();
-      expect(await second.twoLongPuts()).to.deep.equal([2, 1]);
+      expect(await second.twoLongPuts()).to.deep.equal(WIDENED);
+
+      // The second connection is idle for so long that it loses its wide windows.
       await pause(80_000);
-      expect(await third.twoLongPuts()).to.deep.equal([2, 1]);
-      expect(await second.twoLongPuts()).to.deep.equal([2, 2]);
+      expect(await third.twoLongPuts()).to.deep.equal(WIDENED);
+      expect(await second.twoLongPuts()).to.deep.equal(STAYED_NARROW);
     }));
 
   itLong("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put, twoLongPuts } = await farClient(cluster);
-      expect(await twoLongPuts()).to.deep.equal([2, 1]);
+      expect(await twoLongPuts()).to.deep.equal(WIDENED);
       await Promise.all(Array.from({ length: 28 }, () => put(1e6)));
       await pause(10_000);
       expect((await twoLongPuts())[1]).to.equal(1);
@@ -75,12 +80,12 @@ describe("etcd's API over long links", () => {
   it("answers 256 concurrent writers after one round trip to the leader and one to a follower", () =>
     simulate({}, async (cluster) => {
       const { put } = await farClient(cluster);
-      const putter = async (_: unknown, at: number): Promise<number> => {
+      const averageOfThreePuts = async (_: unknown, at: number): Promise<number> => {
         await pause(at / 4);
-        return (await put(256)) + (await put(256)) + (await put(256));
+        return ((await put(256)) + (await put(256)) + (await put(256))) / 3;
       };
-      const trips = await Promise.all(Array.from({ length: 256 }, putter));
-      expect(Math.max(...trips) / 3).to.be.below(2.5);
+      const trips = await Promise.all(Array.from({ length: 256 }, averageOfThreePuts));
+      expect(Math.max(...trips)).to.be.below(2.5);
     }));
 
   itLong("sends a restarted follower megabytes in each round trip", () =>
