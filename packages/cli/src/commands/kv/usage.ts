@@ -29,7 +29,7 @@ function rowOf(name: string, { keys, liveBytes, oldBytes, oldVersions }: Figures
 }
 
 /** Returns a row for what the listed folders leave of the total, or none if that is nothing. */
-function othersRow({ isEstimate, total }: Usage, listed: readonly Figures[]): string[][] {
+function othersRow({ isEstimate, total }: Usage<Uint8Array>, listed: readonly Figures[]): string[][] {
   const rest = (figure: keyof Figures): number => {
     const left = listed.reduce((sum, folder) => sum - folder[figure], total[figure]);
     return Math.max(0, left);
