@@ -30,7 +30,11 @@ function withholdReplies({ state, leader }: FakeCluster): { held: () => number; 
 }
 
 /** Makes the leader answer its `nth` transaction, counted from 1, with `refuse`. It serves all other requests. */
-function refuseNthTxn({ state, leader }: FakeCluster, nth: number, refuse: (request: TxnRequest) => WireReply): void {
+function refuseNthTxn(
+  { state, leader }: FakeCluster,
+  nth: number,
+  refuse: (request: TxnRequest) => WireReply,
+): void {
   const serve = state.script();
   let txns = 0;
   leader.script = (request, node, origin) => {
@@ -364,7 +368,9 @@ describe("Appender", () => {
     const client = await cluster.connect();
     refuseNthTxn(cluster, 3, (request) => refusal(request, "WRONG_ROUTE", { retryable: false }));
     const appender = client.appender({ pipelineSize: 4 });
-    const codes = await outcomesOf(Array.from({ length: 10 }, (_, i) => appender.append([put("k", String(i))])));
+    const codes = await outcomesOf(
+      Array.from({ length: 10 }, (_, i) => appender.append([put("k", String(i))])),
+    );
     expect(codes).to.deep.equal(["done", "done", "WRONG_ROUTE", ...Array<string>(7).fill("CLOSED")]);
     expect(state.revision).to.equal(2);
     const error = await failure(appender.append([put("k", "late")]), "CLOSED");

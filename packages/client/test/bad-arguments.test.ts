@@ -65,8 +65,16 @@ describe("Client fails with INVALID_ARGUMENT, and sends nothing,", () => {
 
   it("if a transaction has an invalid argument", () =>
     expectRefused((client) => [
-      () => client.txn().if("x" as never).commit(),
-      () => client.txn().then(undefined as never).commit(),
+      () =>
+        client
+          .txn()
+          .if("x" as never)
+          .commit(),
+      () =>
+        client
+          .txn()
+          .then(undefined as never)
+          .commit(),
       () => untyped(compare("k").version).equals("x"),
       () => untyped(client).stm(),
       () => client.stm((tx) => untyped(tx).put("k", undefined)),

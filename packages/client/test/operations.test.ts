@@ -59,7 +59,9 @@ describe("a client's ranges", () => {
     const all = ["user/0", "user/1", "user/2", "user/3", "user/4", "user/5", "user/6", "user/7"];
     expect(keys.slice(0, 8)).to.deep.equal(all);
     // The first page asks for the latest revision, as 0. That is 9 after nine puts, and the later pages ask for it.
-    const revisions = leader.requests.flatMap((request) => (request.op === Op.range ? [request.revision] : []));
+    const revisions = leader.requests.flatMap((request) =>
+      request.op === Op.range ? [request.revision] : [],
+    );
     expect(revisions).to.deep.equal([0, 9, 9, 9].slice(0, revisions.length));
     const down = await client.getRange({ start: "user/", end: "user/8" }, { order: "descending" });
     expect(keysOf(down)).to.deep.equal(all.toReversed());
@@ -231,7 +233,13 @@ describe("transactions", () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     const refusalOf = (operations: ReturnType<typeof put>[]) =>
-      failure(client.txn().then(...operations).commit(), "TOO_LARGE");
+      failure(
+        client
+          .txn()
+          .then(...operations)
+          .commit(),
+        "TOO_LARGE",
+      );
     const tooMany = Array.from({ length: 1025 }, (_, i) => put(`k${i}`, "v"));
     expect(await refusalOf(tooMany)).to.include({ limit: 1024 });
     const sixMegabytes = Array.from({ length: 6 }, (_, i) => put(`k${i}`, "v".repeat(1_000_000)));
@@ -416,7 +424,9 @@ describe("leases and locks", () => {
     /** Freezes the leader while a `lock` waits for its turn. Returns false if the call timed out before that. */
     async function timesOutWhileFrozen(timeoutMs: number): Promise<boolean> {
       let hasTimedOut = false;
-      const waiting = failure(client.lock("seat", { timeoutMs }), "TIMEOUT").finally(() => (hasTimedOut = true));
+      const waiting = failure(client.lock("seat", { timeoutMs }), "TIMEOUT").finally(
+        () => (hasTimedOut = true),
+      );
       await until("it waits for its turn", () => hasTimedOut || state.watchers.length > 0);
       const isWaiting = !hasTimedOut;
       if (isWaiting) leader.freeze();

@@ -52,9 +52,7 @@ describe("DueQueue", () => {
       for (const one of items) queue.add(one);
       for (const one of items) if (one.id % every !== 0) queue.remove(one);
       expect(queue.heapSize).to.be.below(items.length);
-      const left = items
-        .filter(({ removed }) => !removed)
-        .toSorted(byTimeThenId);
+      const left = items.filter(({ removed }) => !removed).toSorted(byTimeThenId);
       expect(ids(queue.due(100, 1_000)), `one of ${every} stays`).to.deep.equal(ids(left));
     }
   });

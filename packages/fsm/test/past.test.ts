@@ -20,7 +20,8 @@ const byClient = (name: string): Around => ({ client: `10.0.0.1 ${name}` });
 
 describe("The state machine's history and undo", () => {
   let log: TestLog;
-  const raiseLogFormat = (logFormat: number) => log.apply({ kind: "settingsChange", settings: { logFormat } });
+  const raiseLogFormat = (logFormat: number) =>
+    log.apply({ kind: "settingsChange", settings: { logFormat } });
   const recordOrigin = (originMs: number) => log.apply({ kind: "calendar", originMs });
   /** Returns the revision after the command. */
   const write = async (command: Command, around: Around = {}): Promise<number> => {
@@ -42,7 +43,11 @@ describe("The state machine's history and undo", () => {
    * Undoes `revision` for these keys. Returns the keys' verdicts, or the code of the refusal. Without `isPartial`,
    * nothing is restored if any key has to be skipped.
    */
-  const undo = async (revision: number, keys: readonly string[], options: Around & { isPartial?: boolean } = {}) => {
+  const undo = async (
+    revision: number,
+    keys: readonly string[],
+    options: Around & { isPartial?: boolean } = {},
+  ) => {
     const { isPartial = false, ...around } = options;
     const changes = keys.map((key) => ({ key: bytes(key), revision }));
     const result = await log.apply({ kind: "undo", changes, isPartial }, around);
@@ -177,7 +182,10 @@ describe("The state machine's history and undo", () => {
     await log.nextTerm();
     // A new leader's first entries carry no time.
     await write(put("after", ""), { stampMs: 0 });
-    expect(await lastChangeOf("after")).to.include({ timeMs: READER_ORIGIN_MS + 10, isTimeApproximate: true });
+    expect(await lastChangeOf("after")).to.include({
+      timeMs: READER_ORIGIN_MS + 10,
+      isTimeApproximate: true,
+    });
     await log.restart();
     await recordOrigin(ORIGIN_MS + 5_000);
     expect(await lastChangeOf("after")).to.include({ timeMs: ORIGIN_MS + 5_010, isTimeApproximate: false });
@@ -214,7 +222,8 @@ describe("The state machine's history and undo", () => {
     for (let era = 101; era < ERAS_MAX + 2; era++) await beginEra(era);
     await log.restart();
     // There were two eras too many. Era 100 has joined era 99, which is 1 ms away, and era 1 has joined era 0.
-    for (const era of [1, 100]) expect(await changeOfEra(era), `era ${era}`).to.include({ isTimeApproximate: true });
+    for (const era of [1, 100])
+      expect(await changeOfEra(era), `era ${era}`).to.include({ isTimeApproximate: true });
     for (const era of [2, 98, 101])
       expect(await changeOfEra(era), `era ${era}`).to.include({ isTimeApproximate: false });
   });
@@ -278,7 +287,9 @@ describe("The state machine's history and undo", () => {
     it("needs read and write permission on each key of an undo", async () => {
       const { ann, revision } = await setUp();
       for (const key of ["b", "c", "d"])
-        expect(await undo(revision, ["a", key], { isPartial: true, user: ann }), key).to.equal("PERMISSION_DENIED");
+        expect(await undo(revision, ["a", key], { isPartial: true, user: ann }), key).to.equal(
+          "PERMISSION_DENIED",
+        );
       expect(await undo(revision, ["a"], { user: ann })).to.equal("restore");
     });
 

@@ -152,7 +152,9 @@ describe("A session (F3)", () => {
     await log.apply(putWith("a", "1", { lease: UNKNOWN_ID }), { session, number: 1 });
     await log.apply(put("b", "2"), { session, number: 2 });
     for (const odd of [3, 5, 7]) {
-      expect(await putInChain("a", odd)).to.deep.equal(refusal("PREDECESSOR_FAILED", { predecessor: odd - 2 }));
+      expect(await putInChain("a", odd)).to.deep.equal(
+        refusal("PREDECESSOR_FAILED", { predecessor: odd - 2 }),
+      );
       expect(await putInChain("b", odd + 1)).to.have.property("kind", "put");
     }
     expect(log.store.get(bytes("a"))).to.equal(null);
@@ -241,8 +243,7 @@ describe("A session (F3)", () => {
     await write({ session: third, number: 4 });
     // The new limit is below the eight slots in use.
     await log.apply({ kind: "settingsChange", settings: { allResultsMax: 5, sessionsMax: 5 } });
-    for (const number of [1, 2, 3])
-      expect(await write({ session, number })).to.have.property("kind", "put");
+    for (const number of [1, 2, 3]) expect(await write({ session, number })).to.have.property("kind", "put");
     const full = refusal("OVERLOADED", { allResultsMax: 5 });
     expect(await write({ session, number: 5 })).to.deep.equal(full);
     const confirmed = { session, number: 5, answeredBelow: 5 };

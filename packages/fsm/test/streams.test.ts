@@ -184,10 +184,7 @@ describe("Streams", () => {
     await log.apply(create("idle", { deleteEmptyMs: 50 }));
     await fill("s", 2);
     expect(await planUpkeep("idle", 49)).to.equal(null);
-    const planned = [
-      await planUpkeep("s", 50),
-      await planUpkeep("idle", 50),
-    ];
+    const planned = [await planUpkeep("s", 50), await planUpkeep("idle", 50)];
     await log.apply(create("s", { keepRecords: 0 }));
     await log.apply(append("idle", ["a"]));
     for (const command of planned) await log.apply(command as Command);

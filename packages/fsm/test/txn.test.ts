@@ -475,9 +475,7 @@ describe("A delete of a range", () => {
     expect(await log.apply(delRange("b", "c"))).to.include({ revision: 6, deleted: 0 });
     expect(await log.apply(delRange("c", "a"))).to.include({ revision: 6, deleted: 0 });
     const all = await log.apply(delRange("", null, true));
-    expect(all.kind === "delete" && all.previous.map(({ key }) => text(key))).to.deep.equal(
-      ["a", "c"],
-    );
+    expect(all.kind === "delete" && all.previous.map(({ key }) => text(key))).to.deep.equal(["a", "c"]);
     expect(all).to.include({ revision: 7, deleted: 2 });
   });
 

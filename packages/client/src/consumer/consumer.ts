@@ -40,7 +40,8 @@ class RecordFailure extends Error {
     // Tag the error with `recordSeq`, so that the caller can see which record failed. If the error is a primitive or is
     // frozen, it cannot be tagged, so the record is named in a warning instead.
     const isTagged = cause === Object(cause) && Reflect.set(Object(cause), "recordSeq", seq);
-    if (!isTagged) process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
+    if (!isTagged)
+      process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
   }
 }
 

@@ -93,7 +93,11 @@ describe("Consumer", () => {
   it("halves a refused batch, and stops at a record that is refused alone", async () => {
     const tooLarge = errorOf("TOO_LARGE");
     expect(await consume({ commitErrors: [tooLarge] })).to.deep.equal({
-      batches: [[0, 1, 2, 3], [0, 1], [2, 3]],
+      batches: [
+        [0, 1, 2, 3],
+        [0, 1],
+        [2, 3],
+      ],
       error: null,
     });
     expect(await consume({ follow: true, commitErrors: [tooLarge, tooLarge, tooLarge] })).to.deep.equal({

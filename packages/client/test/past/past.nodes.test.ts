@@ -36,9 +36,7 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
   /** Puts the keys k0, k1 and so on, in transactions of 500. */
   const fill = async (count: number): Promise<void> => {
     for (let from = 0; from < count; from += 500) {
-      const puts = Array.from({ length: Math.min(500, count - from) }, (_, at) =>
-        put(`k${from + at}`, "v"),
-      );
+      const puts = Array.from({ length: Math.min(500, count - from) }, (_, at) => put(`k${from + at}`, "v"));
       await client
         .txn()
         .then(...puts)
@@ -64,7 +62,9 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
     await shop.close();
     const again = await client.put("a", "2");
     const { entries, more, isComplete } = await client.history("a");
-    expect(entries.map(({ revision, puts, deletes, keys }) => ({ revision, puts, deletes, keys }))).to.deep.equal([
+    expect(
+      entries.map(({ revision, puts, deletes, keys }) => ({ revision, puts, deletes, keys })),
+    ).to.deep.equal([
       { revision: again.revision, puts: 1, deletes: 0, keys: ["a"] },
       { revision: gone.revision, puts: 0, deletes: 1, keys: ["a"] },
       { revision: first.revision, puts: 1, deletes: 0, keys: ["a"] },

@@ -13,7 +13,10 @@ async function removeHungJob(jobs: Queue, { timeLimitMs }: { timeLimitMs?: numbe
     seen.push(id);
     return id === "hangs" ? forEver() : null;
   };
-  jobs.work(handler, { timeLimitMs, onError: (error) => seen.push((error as Error).message.split(":")[0] ?? "") });
+  jobs.work(handler, {
+    timeLimitMs,
+    onError: (error) => seen.push((error as Error).message.split(":")[0] ?? ""),
+  });
   await until("the first job runs", () => seen.length === 1, LONG);
   await jobs.remove("hangs");
   await pause(60_000);

@@ -105,7 +105,9 @@ describe("a queue that is used in a way that cannot work", () => {
 
   it("refuses an ambiguous or misspelled time zone", async () => {
     for (const timeZone of ["BST", "Europe/Olso"]) {
-      const { message } = await failure(real.client.queue("zones").schedule("s", { cron: "@daily", timeZone }));
+      const { message } = await failure(
+        real.client.queue("zones").schedule("s", { cron: "@daily", timeZone }),
+      );
       expect(message).to.contain("an IANA name");
     }
   });

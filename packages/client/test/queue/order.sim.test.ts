@@ -38,7 +38,18 @@ describe("the priorities of a queue (C17)", () => {
         return pause(100);
       }, QUIET);
       await reaches(jobs);
-      expect(seen).to.deep.equal(["high 1", "high 2", "high 1", "normal 1", "kept 1", "normal 2", "kept 2", "low 1", "low 2", "high later"]);
+      expect(seen).to.deep.equal([
+        "high 1",
+        "high 2",
+        "high 1",
+        "normal 1",
+        "kept 1",
+        "normal 2",
+        "kept 2",
+        "low 1",
+        "low 2",
+        "high later",
+      ]);
     }),
   );
 

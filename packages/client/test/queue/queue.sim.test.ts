@@ -151,7 +151,13 @@ describe("a work queue (C15)", () => {
           }, QUIET);
           await reaches(jobs, { dead: 1 });
           // The backoff of 3 s doubles, so the third attempt starts at 3 + 6 s.
-          expect(starts).to.deep.equal(["failing at 0 s", "warm at 2 s", "failing at 3 s", "cold at 4 s", "failing at 9 s"]);
+          expect(starts).to.deep.equal([
+            "failing at 0 s",
+            "warm at 2 s",
+            "failing at 3 s",
+            "cold at 4 s",
+            "failing at 9 s",
+          ]);
         }),
       );
     }

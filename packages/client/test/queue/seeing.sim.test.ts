@@ -12,7 +12,9 @@ const STATES: readonly JobState[] = ["waiting", "delayed", "active", "dead", "do
 
 async function idsByState(jobs: Queue): Promise<Record<string, string[]>> {
   const idsIn = async (state: JobState) => (await all(jobs.list({ state }))).map(({ id }) => id);
-  return Object.fromEntries(await Promise.all(STATES.map(async (state) => [state, await idsIn(state)] as const)));
+  return Object.fromEntries(
+    await Promise.all(STATES.map(async (state) => [state, await idsIn(state)] as const)),
+  );
 }
 
 /** Adds the job "held" before the client has read the cluster's time, so an expiring key implements its delay. */
@@ -112,7 +114,8 @@ describe("inspecting and managing a Queue", () => {
         await reaches(jobs);
         const done = await all(jobs.list({ state: "done" }));
         expect(done).to.have.length(2);
-        for (const { failures, result } of done) expect({ failures, result }).to.deep.equal({ failures: 0, result: undefined });
+        for (const { failures, result } of done)
+          expect({ failures, result }).to.deep.equal({ failures: 0, result: undefined });
         expect(reports).to.deep.equal([
           "the result of the job large is not kept",
           "the result of the job map is not kept",

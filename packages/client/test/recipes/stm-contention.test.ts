@@ -87,7 +87,9 @@ describe("client.stm under contention", () => {
     it(`${count} increments in one client and its namespaces take about two runs each`, async () => {
       const { client, increment, numberAt, tally } = await setUp();
       await Promise.all(
-        times(count, (at) => (at % 2 === 0 ? increment(client, "n/k") : increment(client.namespace("n/"), "k"))),
+        times(count, (at) =>
+          at % 2 === 0 ? increment(client, "n/k") : increment(client.namespace("n/"), "k"),
+        ),
       );
       expect(await numberAt("n/k")).to.equal(count);
       expect(tally.runs).to.be.at.most(3 * count);
@@ -362,7 +364,9 @@ describe("client.stm under contention", () => {
         await add(tx, "k");
         await delay(10);
       };
-      const outcomes = await Promise.all(times(40, () => commitsInTime(client.stm(addSlowly, { timeoutMs: 200 }))));
+      const outcomes = await Promise.all(
+        times(40, () => commitsInTime(client.stm(addSlowly, { timeoutMs: 200 }))),
+      );
       const committed = outcomes.filter(Boolean).length;
       expect(committed).to.be.below(40);
       expect(await numberAt("k")).to.equal(committed);

@@ -71,7 +71,13 @@ describe("afterRefusal and wantedWaitMs (C1)", () => {
 
   it("keep the outcome unknown after a lost reply if a refusal speaks only for the refusing node", () => {
     const afterLostReply = { ...IN_SESSION, hasLostReply: true };
-    const ofOneNode: ErrorCode[] = ["INVALID_ARGUMENT", "TOO_LARGE", "NOT_UPGRADED", "PEERS_NOT_SECURED", "UNKNOWN_GROUP"];
+    const ofOneNode: ErrorCode[] = [
+      "INVALID_ARGUMENT",
+      "TOO_LARGE",
+      "NOT_UPGRADED",
+      "PEERS_NOT_SECURED",
+      "UNKNOWN_GROUP",
+    ];
     for (const code of ofOneNode) expect(verdictOn(code, afterLostReply), code).to.equal("unknown");
     expect(verdictOn("LEASE_NOT_FOUND", afterLostReply)).to.equal("give up");
   });

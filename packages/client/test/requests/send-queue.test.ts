@@ -85,10 +85,25 @@ describe("SendQueue", () => {
   });
 
   for (const { when, part, obstacle, remedies } of [
-    { when: "the connection is congested", part: "connection", obstacle: { congested: true }, remedies: ["seek"] },
-    { when: "the connection is not writable", part: "connection", obstacle: { isWritable: false }, remedies: ["disconnect", "seek"] },
+    {
+      when: "the connection is congested",
+      part: "connection",
+      obstacle: { congested: true },
+      remedies: ["seek"],
+    },
+    {
+      when: "the connection is not writable",
+      part: "connection",
+      obstacle: { isWritable: false },
+      remedies: ["disconnect", "seek"],
+    },
     { when: "the session is full", part: "session", obstacle: { isFull: true }, remedies: ["seek"] },
-    { when: "no session is open", part: "sessions", obstacle: { currentAt: () => null }, remedies: ["open", "seek"] },
+    {
+      when: "no session is open",
+      part: "sessions",
+      obstacle: { currentAt: () => null },
+      remedies: ["open", "seek"],
+    },
   ] as const)
     it(`holds a write for as long as ${when}`, () => {
       const { events, queue, send, sentIds, ...fakes } = newQueue();

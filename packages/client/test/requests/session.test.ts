@@ -29,7 +29,8 @@ async function threeNodes() {
     ...cluster,
     successor,
     electSuccessor: () => cluster.state.lead(successor, third),
-    untilFollowerIsConnected: () => until("a second node is connected", () => successor.connected + third.connected > 0),
+    untilFollowerIsConnected: () =>
+      until("a second node is connected", () => successor.connected + third.connected > 0),
   };
 }
 
@@ -57,7 +58,11 @@ describe("sessions (F3)", () => {
     const client = await connect();
     await failure(client.put("k", "v", { lease: 999 }), "LEASE_NOT_FOUND");
     await Promise.all([client.get("k"), client.put("k", "v"), client.get("k")]);
-    expect(leader.frames.map(({ session }) => session?.session ?? null)).to.deep.equal([null, SESSION_ID, SESSION_ID]);
+    expect(leader.frames.map(({ session }) => session?.session ?? null)).to.deep.equal([
+      null,
+      SESSION_ID,
+      SESSION_ID,
+    ]);
   });
 
   it("a write whose answer was lost is sent again, and carried out once", async () => {

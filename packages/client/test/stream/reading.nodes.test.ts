@@ -53,7 +53,10 @@ const fromTime = (timestampMs: number): Bound => ({
   options: { from: { timestampMs } },
   admits: (seq, sign) => sign * (timeOf(seq) - timestampMs) >= 0,
 });
-const fromLast = (last: number): Bound => ({ options: { from: { last } }, admits: (seq) => seq >= NEXT - last });
+const fromLast = (last: number): Bound => ({
+  options: { from: { last } },
+  admits: (seq) => seq >= NEXT - last,
+});
 
 const STARTS: readonly Bound[] = [
   { options: {}, admits: () => true },
@@ -69,12 +72,19 @@ const ENDS: readonly Bound[] = [
   { options: { end: { timestampMs: 1012 } }, admits: (seq, sign) => sign * (timeOf(seq) - 1012) < 0 },
 ];
 
-async function expectBetween(stream: Stream<string>, start: Bound, end: Bound, order: "ascending" | "descending") {
+async function expectBetween(
+  stream: Stream<string>,
+  start: Bound,
+  end: Bound,
+  order: "ascending" | "descending",
+) {
   const sign = order === "ascending" ? 1 : -1;
   const ordered = order === "ascending" ? numbers(FIRST, NEXT) : numbers(FIRST, NEXT).toReversed();
   const admitted = ordered.filter((seq) => start.admits(seq, sign) && end.admits(seq, sign));
   const options = { ...start.options, ...end.options, order };
-  expect(await seqs(stream, options), JSON.stringify(options)).to.deep.equal(admitted.slice(0, options.limit));
+  expect(await seqs(stream, options), JSON.stringify(options)).to.deep.equal(
+    admitted.slice(0, options.limit),
+  );
 }
 
 describe("against a real node with pages of two chunks", () => {

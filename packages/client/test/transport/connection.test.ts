@@ -19,7 +19,11 @@ import { Connection } from "../../dist/transport/connection.js";
 // Every request is sent as this put of 100,000 bytes.
 const WIRE = [1, Op.put, 0, Buffer.from("k"), Buffer.alloc(100_000), 0, false] as never;
 const read = (id: number): object => ({ id, call: { isWrite: false }, session: null, toWire: () => WIRE });
-const write = (id: number, session: object | null): object => ({ ...read(id), call: { isWrite: true }, session });
+const write = (id: number, session: object | null): object => ({
+  ...read(id),
+  call: { isWrite: true },
+  session,
+});
 
 /** Makes the server welcome its next client and then stay silent. Returns the number of requests in each frame. */
 function welcomeNextClient(server: WebSocketServer, version: number, limits: object): number[] {

@@ -29,7 +29,8 @@ const newPlanner = (leaderEndpoint = {}) =>
   } as never);
 
 /** Returns the plan of a client that knows the leader, but has no connection to it. */
-const planWith = (planner: RelayPlanner, ...connections: Connection[]) => planner.next(LEADER, null, connections);
+const planWith = (planner: RelayPlanner, ...connections: Connection[]) =>
+  planner.next(LEADER, null, connections);
 
 describe("RelayPlanner (C13)", () => {
   const clock = stoppedClock();
@@ -93,7 +94,7 @@ describe("RelayPlanner (C13)", () => {
     const planner = newPlanner();
     const relay = connectionTo("a", { isRelayed: true });
     const dialedAtMs = 10;
-    planner.dialed(relay, dialedAtMs);
+    planner.dialed({ address: "a", isRelayed: true, at: dialedAtMs }, dialedAtMs);
     const directDial = { address: "leader", isRelayed: false, at: dialedAtMs + 2_000 };
     expect(planner.next(LEADER, relay, [relay])).to.deep.equal(directDial);
     expect(planner.next(LEADER, relay, [relay, connectionTo("leader")]), "dialled already").to.equal(null);

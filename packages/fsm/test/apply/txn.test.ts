@@ -72,7 +72,12 @@ describe("decideTxn", () => {
         more: true,
         count: 3,
       },
-      { options: { ...sortedBy("value"), countOnly: true, maxModRevision: 2 }, keys: "", more: false, count: 2 },
+      {
+        options: { ...sortedBy("value"), countOnly: true, maxModRevision: 2 },
+        keys: "",
+        more: false,
+        count: 2,
+      },
     ];
     for (const { options, ...expected } of cases)
       expect(answerTo({ ...GET_ALL, ...options }), JSON.stringify(options)).to.deep.equal(expected);

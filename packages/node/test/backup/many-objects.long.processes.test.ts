@@ -95,7 +95,13 @@ async function addObjectPerEntry({ bucketKeyOf, folder, key }: Backup, objects: 
       const preceding = at === 0 ? 0 : 1;
       const body = Buffer.concat(frames.slice(at - preceding, at + 1).map(({ bytes }) => bytes));
       const revision = index === log.index ? log.revision : 0;
-      const { name } = named("log", { ...log, index, first: index - preceding, revision, bytes: body.length });
+      const { name } = named("log", {
+        ...log,
+        index,
+        first: index - preceding,
+        revision,
+        bytes: body.length,
+      });
       objects.set(bucketKeyOf(name), seal([key], `${folder.clusterId}/${name}`, [body]).toString("latin1"));
     }
   }

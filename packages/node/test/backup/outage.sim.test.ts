@@ -114,7 +114,10 @@ describe("a cluster whose backup location is unavailable", () => {
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
       await backedUp(cluster);
-      const endOutage = bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") });
+      const endOutage = bucket.impair({
+        kind: "hangs",
+        hits: ({ names }) => names.join().includes("/parts/"),
+      });
       bucket.objects.clear();
       await writeFor(cluster, await cluster.connect(), 10_000);
       expect(bucket.names("/log/")).not.to.deep.equal([]);
@@ -123,15 +126,23 @@ describe("a cluster whose backup location is unavailable", () => {
       await backedUp(cluster);
     }));
 
-  itLong("compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4)", () => {
-    const settings = { ...SHORT_PERIODS, ...SHORT_LOG, logKeepSnapshotBytes: 0 };
-    return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster));
-  });
+  itLong(
+    "compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4)",
+    () => {
+      const settings = { ...SHORT_PERIODS, ...SHORT_LOG, logKeepSnapshotBytes: 0 };
+      return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster));
+    },
+  );
 
-  itLong("compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4)", () => {
-    const settings = { ...SHORT_PERIODS, ...SHORT_LOG, spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 };
-    return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster, () => nearlyFillDisks(cluster)));
-  });
+  itLong(
+    "compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4)",
+    () => {
+      const settings = { ...SHORT_PERIODS, ...SHORT_LOG, spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 };
+      return simulate({ settings }, (cluster) =>
+        expectGapAfterOutage(cluster, () => nearlyFillDisks(cluster)),
+      );
+    },
+  );
 
   it("replaces a wiped member while its listing hangs, and resumes the backup under it (B5, B10)", () =>
     simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {
@@ -143,7 +154,10 @@ describe("a cluster whose backup location is unavailable", () => {
       restartEmpty(cluster, "n1");
       await until("n1 votes", async () => (await cluster.page("n1", "/voting")).status === 200, SLOWLY);
       await client.members.transferLeadership({ to: "n1" });
-      const endPartsOutage = bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") });
+      const endPartsOutage = bucket.impair({
+        kind: "hangs",
+        hits: ({ names }) => names.join().includes("/parts/"),
+      });
       bucket.objects.clear();
       await writeFor(cluster, client, 5_000);
       endRootOutage();
@@ -155,7 +169,10 @@ describe("a cluster whose backup location is unavailable", () => {
   it("changes no object when it takes a snapshot of the same index again (B1)", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
-      const endOutage = bucket.impair({ kind: "fails", hits: ({ names }) => names.join().includes("/snapshots/") });
+      const endOutage = bucket.impair({
+        kind: "fails",
+        hits: ({ names }) => names.join().includes("/snapshots/"),
+      });
       await until("there is a third attempt", () => linesLike(cluster, /the backup gets a snapshot/) >= 3);
       endOutage();
       await backedUp(cluster);

@@ -58,7 +58,8 @@ describe("a start after a crash while a damaged log was moved aside (R32)", () =
     const record = readRecord(dir);
     expect(record).to.include({ start: "join", begun: false, clusterId: null, rejoins: CLUSTER_ID });
     expect(record.serverId).not.to.equal(oldId);
-    for (const file of [...OLD_FILES, "node.json"]) expect(existsSync(join(aside, file)), file).to.equal(true);
+    for (const file of [...OLD_FILES, "node.json"])
+      expect(existsSync(join(aside, file)), file).to.equal(true);
     for (const file of OLD_FILES) expect(existsSync(join(dir, file)), file).to.equal(false);
     for (const file of UNRELATED_FILES) expect(existsSync(join(dir, file)), file).to.equal(true);
     expect(isMovingAside(dir)).to.equal(false);

@@ -80,7 +80,10 @@ describe("Group, between a step of the Raft core and the next turn", () => {
   });
 
   /** Makes the member the leader and starts adding n4. Returns the array that will receive the outcome. */
-  async function startMemberChange(member: LoneMember, { expiresAtMs }: { expiresAtMs: number }): Promise<string[]> {
+  async function startMemberChange(
+    member: LoneMember,
+    { expiresAtMs }: { expiresAtMs: number },
+  ): Promise<string[]> {
     await member.winElection();
     const { group } = member;
     const ack = { kind: "appendResponse", success: true, prevLogIndex: 0, hintIndex: 0, hintTerm: 0 };

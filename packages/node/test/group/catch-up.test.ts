@@ -12,7 +12,10 @@ const MIB = 1024 * 1024;
 const TOO_MANY_UNAPPLIED = 100_000;
 
 /** Returns an append to a member that lags by `commitIndex - prevLogIndex`. By default, n1 has committed 100,000. */
-function appendAfter(prevLogIndex: number, { commitIndex = 100_000, bytes = 100, from = "n1", term = 1 } = {}) {
+function appendAfter(
+  prevLogIndex: number,
+  { commitIndex = 100_000, bytes = 100, from = "n1", term = 1 } = {},
+) {
   const entries = Buffer.alloc(bytes);
   return { kind: "appendRequest", from, term, prevLogIndex, commitIndex, entries } as unknown as Append;
 }

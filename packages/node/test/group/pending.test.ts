@@ -25,7 +25,9 @@ describe("PendingWrites (C1)", () => {
         configuration: null,
       });
     const apply = (entry: { index: number; term: number }, result: typeof RESULT | null = RESULT): void =>
-      writes.applied(logIndex(entry.index), term(entry.term), result, (lost) => lost.refused(notLeader(null)));
+      writes.applied(logIndex(entry.index), term(entry.term), result, (lost) =>
+        lost.refused(notLeader(null)),
+      );
     return { answers, append, apply, proposal, writes };
   }
 
@@ -60,8 +62,7 @@ describe("PendingWrites (C1)", () => {
       append({ index: 10, term: 2 }, [proposal(10), proposal(11)]);
       append({ index: 12, term: 2 }, [proposal(12), proposal(13)]);
       writes.covered(logIndex(last));
-      for (let index = last + 1; index <= 13; index += 1)
-        apply({ index, term: 2 });
+      for (let index = last + 1; index <= 13; index += 1) apply({ index, term: 2 });
       expect(answers, `a snapshot up to ${last}`).to.have.members(
         [10, 11, 12, 13].map((index) => `${index} ${index <= last ? "OUTCOME_UNKNOWN" : "applied"}`),
       );
@@ -224,7 +225,8 @@ describe("PendingReads (R18)", () => {
     const answers: string[] = [];
     let isLeaseValid = true;
     const permits = new Map<string, ReadPermit>();
-    const withValidPermit = (): string[] => [...permits.keys()].filter((name) => permits.get(name)?.isValid());
+    const withValidPermit = (): string[] =>
+      [...permits.keys()].filter((name) => permits.get(name)?.isValid());
     const reads = pending(() => isLeaseValid);
     const asked = (name: string) => ({
       ...read(answers, name),

@@ -134,7 +134,9 @@ describe("SpaceRecovery (W15)", () => {
       await tick({ leaderBytes });
       return tick({ leaderBytes });
     }
-    const configured = (voters: string[], outgoing: string[] = []) => ({ configuration: { voters, outgoing } });
+    const configured = (voters: string[], outgoing: string[] = []) => ({
+      configuration: { voters, outgoing },
+    });
 
     it("gives up its store only for a snapshot that is smaller than that store plus the free space", async () => {
       expect(await nextAction({}, { leaderBytes: 100 + 20 - 1 })).to.equal("give up store");

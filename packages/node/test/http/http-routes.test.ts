@@ -94,7 +94,10 @@ describe("httpRoutes", () => {
   it("reports a failure on its probes and on the routes that need data", async () => {
     const { expectAnswers, source } = leader();
     Object.assign(source, { failure: () => new Error("broken") });
-    await expectAnswers(["GET /health", "GET /ready", "GET /voting", "GET /v1/snapshot", HISTORY], /^503.*broken/);
+    await expectAnswers(
+      ["GET /health", "GET /ready", "GET /voting", "GET /v1/snapshot", HISTORY],
+      /^503.*broken/,
+    );
   });
 
   it("reports that the node is alive while healing", async () => {

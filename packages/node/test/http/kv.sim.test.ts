@@ -40,7 +40,11 @@ class ListAppender {
 
     this.#lastItem += 1;
     const item = String(this.#lastItem);
-    const { status } = await this.#ask("PUT /kv/list", { "if-match": `"${modRevision}"` }, `${value} ${item}`);
+    const { status } = await this.#ask(
+      "PUT /kv/list",
+      { "if-match": `"${modRevision}"` },
+      `${value} ${item}`,
+    );
     if (status === 200) this.acknowledged.push(item);
     else if (status === 504) this.unknown.push(item);
     else expect(status).to.be.oneOf([412, 503]);

@@ -84,7 +84,15 @@ async function runWorkload(client: Client): Promise<number> {
 }
 
 // The workload gets these answers, by operation. The client opens its session by itself.
-const WRITES = { put: 20 + 80 + 1, delete: 10, txn: 7, leaseGrant: 1, leaseRevoke: 1, compact: 1, sessionOpen: 1 };
+const WRITES = {
+  put: 20 + 80 + 1,
+  delete: 10,
+  txn: 7,
+  leaseGrant: 1,
+  leaseRevoke: 1,
+  compact: 1,
+  sessionOpen: 1,
+};
 const ANSWERS = { ...WRITES, get: 25 + 5, range: 1, watch: 1, watchCancel: 1 };
 const REFUSALS = { LEASE_NOT_FOUND: 1, FUTURE_REVISION: 1, COMPACTED: 3 };
 

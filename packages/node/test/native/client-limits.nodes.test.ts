@@ -141,7 +141,9 @@ describe("the limits on connections to the client address (C7)", () => {
 
   it("a new connection beyond --max-waiting-connections evicts the oldest with 503", async () => {
     const waiting = [openTcp(), openTcp(), openTcp()];
-    const firstClosed = Promise.race(waiting.map(({ received }, at) => received.then((text) => ({ at, text }))));
+    const firstClosed = Promise.race(
+      waiting.map(({ received }, at) => received.then((text) => ({ at, text }))),
+    );
     await Promise.all(waiting.map(({ socket }) => once(socket, "connect")));
     await greeted();
     const { at, text } = await firstClosed;

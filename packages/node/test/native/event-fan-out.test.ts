@@ -52,7 +52,11 @@ function fanOutOf({ isShared }: { isShared: boolean }): EventFanOut {
 /** The revisions of each watch's events, in order, by watch id. */
 type RevisionsByWatch = Record<number, number[]>;
 
-function record(revisions: RevisionsByWatch, watchId: number, events: readonly { modRevision: number }[]): void {
+function record(
+  revisions: RevisionsByWatch,
+  watchId: number,
+  events: readonly { modRevision: number }[],
+): void {
   (revisions[watchId] ??= []).push(...events.map(({ modRevision }) => modRevision));
 }
 
@@ -100,7 +104,8 @@ describe("EventFanOut (F6)", () => {
   it("keeps within the frame limit, however many watches share an event (C7)", () => {
     const fanOut = fanOutOf({ isShared: true });
     const large = event(1, 500);
-    for (let watchId = 1; watchId <= 300; watchId += 1) fanOut.add(watchId * 1_000_000, [large], REVISION_ENDS);
+    for (let watchId = 1; watchId <= 300; watchId += 1)
+      fanOut.add(watchId * 1_000_000, [large], REVISION_ENDS);
     const frames = fanOut.take();
     for (const frame of frames) expect(frame.length).to.be.at.most(FRAME_BYTES);
     expect(frames.length).to.be.below(10);

@@ -124,7 +124,8 @@ describe("Reads, with large replies (C5, C7)", () => {
     const store = { revision: 7, get: (key: Buffer) => ({ key, value: values.get(key.toString()) }) };
     const { reads, readPath } = readsOf(store, { limits: { frameRequests: 100 }, requestTimeoutMs: 30_000 });
     const answered: string[] = [];
-    const clientNamed = (name: string) => standIn<Requester>({ ...NEW_CLIENT, answer: () => answered.push(name) });
+    const clientNamed = (name: string) =>
+      standIn<Requester>({ ...NEW_CLIENT, answer: () => answered.push(name) });
     const [heavy, light, newcomer] = [clientNamed("heavy"), clientNamed("light"), clientNamed("newcomer")];
     // One small reply makes a client known as light.
     reads.serve(getOf(11, "small"), light);

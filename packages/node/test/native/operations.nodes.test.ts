@@ -95,7 +95,9 @@ describe("the operations of the native protocol", () => {
     const reply = await client.one(getRequest(id(), NO_DEADLINE, bytes("past"), LINEARIZABLE, revision));
     expect(reply).to.deep.include({ op: Op.get, revision });
     expect(expectOp(Op.get, reply).value?.toString()).to.equal("one");
-    const future = await client.one(getRequest(id(), NO_DEADLINE, bytes("past"), LINEARIZABLE, revision + 1_000));
+    const future = await client.one(
+      getRequest(id(), NO_DEADLINE, bytes("past"), LINEARIZABLE, revision + 1_000),
+    );
     expect(future).to.deep.include({
       op: REPLY_ERROR,
       code: "FUTURE_REVISION",
@@ -157,10 +159,7 @@ describe("the operations of the native protocol", () => {
     for (const key of ["x", "y"]) await put(`gone/${key}`, key);
     const reply = await client.one(deleteRangeRequest(id(), NO_DEADLINE, prefixRange(bytes("gone/")), true));
     expect(reply).to.deep.include({ op: Op.delete, deleted: 2 });
-    expect(expectOp(Op.delete, reply).previous.map(({ value }) => text(value))).to.deep.equal([
-      "x",
-      "y",
-    ]);
+    expect(expectOp(Op.delete, reply).previous.map(({ value }) => text(value))).to.deep.equal(["x", "y"]);
     expect([...(await range("gone/")).entries]).to.deep.equal([]);
   });
 
@@ -178,9 +177,7 @@ describe("the operations of the native protocol", () => {
     expect(expectOp(Op.txn, then).results.map(({ kind }) => kind)).to.deep.equal(["put", "get"]);
     const otherwise = await client.one(txnRequest(id(), NO_DEADLINE, txn(7)));
     expect(otherwise).to.deep.include({ op: Op.txn, succeeded: false });
-    expect(expectOp(Op.txn, otherwise).results).to.deep.equal([
-      { kind: "delete", deleted: 1, previous: [] },
-    ]);
+    expect(expectOp(Op.txn, otherwise).results).to.deep.equal([{ kind: "delete", deleted: 1, previous: [] }]);
   });
 
   it("txn refuses a reply above --max-answer-bytes, whether it writes or only reads (F1)", async () => {
@@ -231,13 +228,18 @@ describe("the operations of the native protocol", () => {
   });
 
   it("a lease below --min-ttl-ms is refused", async () => {
-    expect(await client.one(leaseGrantRequest(id(), NO_DEADLINE, 1))).to.deep.include({ code: "INVALID_ARGUMENT" });
+    expect(await client.one(leaseGrantRequest(id(), NO_DEADLINE, 1))).to.deep.include({
+      code: "INVALID_ARGUMENT",
+    });
   });
 
   it("compact makes reads below the floor fail with COMPACTED, but not reads at the floor (S8)", async () => {
     await put("old", "one");
     const { revision: floor } = await put("old", "two");
-    expect(await client.one(compactRequest(id(), NO_DEADLINE, floor))).to.deep.include({ op: Op.compact, floor });
+    expect(await client.one(compactRequest(id(), NO_DEADLINE, floor))).to.deep.include({
+      op: Op.compact,
+      floor,
+    });
     const at = await client.one(getRequest(id(), NO_DEADLINE, bytes("old"), LINEARIZABLE, floor));
     expect(expectOp(Op.get, at).value?.toString()).to.equal("two");
     const compacted = { op: REPLY_ERROR, code: "COMPACTED", floor, retryable: false };
@@ -284,7 +286,9 @@ describe("the operations of the native protocol", () => {
           groupId,
         };
       });
-      expect(await client.one(catalogChangeRequest(id(), NO_DEADLINE, before.version, routes))).to.deep.include({
+      expect(
+        await client.one(catalogChangeRequest(id(), NO_DEADLINE, before.version, routes)),
+      ).to.deep.include({
         op: REPLY_ERROR,
         code: "UNKNOWN_GROUP",
         retryable: false,

@@ -249,7 +249,9 @@ class RandomLeader {
     if (this.#appliedIndex >= this.#lastIndex) return;
     this.#appliedIndex += 1;
     const result = { kind: "put", revision: this.#appliedIndex, previous: null } as const;
-    this.#pending.applied(logIndex(this.#appliedIndex), term(this.#term), result, (lost) => refuseAll([lost]));
+    this.#pending.applied(logIndex(this.#appliedIndex), term(this.#term), result, (lost) =>
+      refuseAll([lost]),
+    );
   }
 
   #passTime(): void {

@@ -31,7 +31,11 @@ const member = (name: string, more: Partial<PeerMember> = {}): PeerMember => ({
 });
 
 /** Returns the identity that a member of a formed cluster reports. Index 0 means that its founders are unchanged. */
-const handshakeOf = (name: string, members: readonly PeerMember[], { membersIndex }: { membersIndex: number }): PeerIdentity => ({
+const handshakeOf = (
+  name: string,
+  members: readonly PeerMember[],
+  { membersIndex }: { membersIndex: number },
+): PeerIdentity => ({
   clusterId: "c".repeat(32),
   name,
   serverId: id(name),
@@ -130,7 +134,9 @@ describe("Formation (R21, R25)", () => {
 
   it("ignores a cluster that does not list this founder's name", () => {
     const founder = startNode("n1", "init");
-    expect(founder.meet(handshakeOf("n2", [member("n2"), member("n3")], { membersIndex: 7 }))).to.equal(NOT_THEIRS);
+    expect(founder.meet(handshakeOf("n2", [member("n2"), member("n3")], { membersIndex: 7 }))).to.equal(
+      NOT_THEIRS,
+    );
     expect([founder.formed, events]).to.deep.equal([false, []]);
   });
 
@@ -178,17 +184,24 @@ describe("Formation (R21, R25)", () => {
   it("prefers a peer's committed member list to its own older, uncommitted one (R21)", () => {
     const { all, node } = joined({ membersIndex: 5 });
     node.configured(configuration(withN2At(all, "127.0.0.1:7999")), 9, UNCOMMITTED);
-    expect(node.meet(handshakeOf("n3", withN2At(all, "127.0.0.1:7888"), { membersIndex: 12 }))).to.equal(null);
+    expect(node.meet(handshakeOf("n3", withN2At(all, "127.0.0.1:7888"), { membersIndex: 12 }))).to.equal(
+      null,
+    );
     expect(peerOf(node, "n2")).to.equal("127.0.0.1:7888");
     node.configured(configuration(withN2At(all, "127.0.0.1:7777")), 20, UNCOMMITTED);
-    expect(node.meet(handshakeOf("n3", withN2At(all, "127.0.0.1:7666"), { membersIndex: 15 }))).to.equal(null);
+    expect(node.meet(handshakeOf("n3", withN2At(all, "127.0.0.1:7666"), { membersIndex: 15 }))).to.equal(
+      null,
+    );
     expect(peerOf(node, "n2"), "a newer one stays").to.equal("127.0.0.1:7777");
   });
 
   it("joins a cluster that formed and changed its members while this founder was away (R25)", () => {
     const node = startNode("n1", "init");
     const left = [member("n1", { serverId: node.record.serverId }), member("n2")];
-    expect(node.meet(handshakeOf("n2", [...left, member("n3")], { membersIndex: 0 })), "as they formed").to.equal(null);
+    expect(
+      node.meet(handshakeOf("n2", [...left, member("n3")], { membersIndex: 0 })),
+      "as they formed",
+    ).to.equal(null);
     expect(node.formed).to.equal(false);
     expect(node.meet(handshakeOf("n2", left, { membersIndex: 7 }))).to.equal(null);
     expect(events).to.include("formed");

@@ -186,7 +186,9 @@ describe("the probe /reached", () => {
         cluster.launch(member);
         await passes(cluster, member, "/voting");
         await pause(AMPLE_MS);
-        expect(await probe(cluster, member, "/reached")).to.match(new RegExp(`^503 .*member and ${voter} have not`));
+        expect(await probe(cluster, member, "/reached")).to.match(
+          new RegExp(`^503 .*member and ${voter} have not`),
+        );
 
         for (const heal of heals) heal();
         await passes(cluster, member, "/reached");

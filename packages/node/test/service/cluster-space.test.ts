@@ -28,7 +28,10 @@ const admitting = (room: Room): Verdict => ({ admits: room, handsOverTo: null })
 const FOLLOWER_HEADROOM_BYTES = 300;
 
 /** Runs leader "a" for two seconds, with the room that each follower has reported (null for no report). */
-async function verdictOn(reported: Readonly<Record<string, Room | null>>, given: Given = {}): Promise<Verdict> {
+async function verdictOn(
+  reported: Readonly<Record<string, Room | null>>,
+  given: Given = {},
+): Promise<Verdict> {
   const ids = Object.keys(reported);
   const rooms = Object.entries(reported).filter(([, room]) => room !== null);
   const status = {
@@ -41,7 +44,12 @@ async function verdictOn(reported: Readonly<Record<string, Room | null>>, given:
   const space = new ClusterSpace({
     disk: { room: given.own ?? writes, neededBytes: 80, thresholds: { writes: 80, deletes: 64 } },
     peers: {
-      rooms: new Map(rooms.map(([id, room]) => [id, { room, headroomBytes: room === writes ? FOLLOWER_HEADROOM_BYTES : -1 }])),
+      rooms: new Map(
+        rooms.map(([id, room]) => [
+          id,
+          { room, headroomBytes: room === writes ? FOLLOWER_HEADROOM_BYTES : -1 },
+        ]),
+      ),
       reaches: (id: string) => id !== "a",
       reportRoom: () => undefined,
     },
@@ -93,7 +101,10 @@ describe("ClusterSpace (W14)", () => {
 
   it("hands over only to a member with data, and only if a majority has more room", async () => {
     const given = { own: deletes, configuration: { witnesses: ["b"] } };
-    expect(await verdictOn({ b: writes, c: writes }, given)).to.deep.equal({ admits: deletes, handsOverTo: "c" });
+    expect(await verdictOn({ b: writes, c: writes }, given)).to.deep.equal({
+      admits: deletes,
+      handsOverTo: "c",
+    });
     expect(await verdictOn({ b: deletes, c: writes }, given)).to.deep.equal(admitting(deletes));
   });
 });

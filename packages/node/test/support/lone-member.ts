@@ -131,7 +131,9 @@ export class LoneMember {
   }
 
   /** Returns the latest message of a kind, once there is one. */
-  async untilSent<Kind extends PeerMessage["kind"]>(kind: Kind): Promise<Extract<PeerMessage, { kind: Kind }>> {
+  async untilSent<Kind extends PeerMessage["kind"]>(
+    kind: Kind,
+  ): Promise<Extract<PeerMessage, { kind: Kind }>> {
     await until(`a ${kind} is sent`, () => this.sent.some((message) => message.kind === kind));
     return this.sent.findLast((message) => message.kind === kind) as Extract<PeerMessage, { kind: Kind }>;
   }

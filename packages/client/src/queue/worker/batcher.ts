@@ -134,7 +134,8 @@ function packSteps(steps: readonly PendingStep[], operationsMax: number): Batch[
     const usedKeys = keys === undefined ? [] : [...keys.keys()];
     // All compares of a transaction see the state before it, so a step must not use a key that an earlier one writes.
     const fits = (candidate: Batch): boolean =>
-      candidate.operations + operations <= operationsMax && !usedKeys.some((key) => candidate.written.has(key));
+      candidate.operations + operations <= operationsMax &&
+      !usedKeys.some((key) => candidate.written.has(key));
     let batch = batches.find(fits);
     if (batch === undefined) {
       // A new batch starts at one operation, which is the compare `#isAlive`.

@@ -226,7 +226,9 @@ export class JobRun implements Controls {
           return false;
         }
       }
-      const ending = await (isPostponed ? this.#job.postpone(delayMs) : this.#job.finish(tx, changes, result));
+      const ending = await (isPostponed
+        ? this.#job.postpone(delayMs)
+        : this.#job.finish(tx, changes, result));
       if (ending === "committed") this.#outcome = isPostponed ? "postponed" : "done";
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";

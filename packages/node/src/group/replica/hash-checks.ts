@@ -306,8 +306,7 @@ export class HashChecks {
       .sort()
       .join(", ");
     const message =
-      `replicas differ at index ${index}${where}, ` +
-      `and no majority says yet which is right: ${hashes}`;
+      `replicas differ at index ${index}${where}, ` + `and no majority says yet which is right: ${hashes}`;
     if (message !== this.#tie?.message) logger.error({ index }, message);
     this.#tie = { message, hashes: new Map(hashByServer) };
   }

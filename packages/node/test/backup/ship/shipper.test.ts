@@ -45,7 +45,11 @@ function leader({ base = 3 } = {}) {
     { group, log, store: {}, data: { replica: { machine } } } as never,
   );
   const adopt = ({ end, highestIndex = end, lastLog }: Found) =>
-    shipper.adopt({ end: end === 0 ? null : { index: end }, highestIndex, lastLog: lastLog ?? null } as never);
+    shipper.adopt({
+      end: end === 0 ? null : { index: end },
+      highestIndex,
+      lastLog: lastLog ?? null,
+    } as never);
   return { adopt, folder, group, machine, shipper, written };
 }
 

@@ -91,8 +91,16 @@ class Leader {
 describe("Members' requests (R20, R21, C1)", () => {
   for (const { when, change, outcome } of [
     { when: "it is committed", change: { commitIndex: 6 }, outcome: "done" },
-    { when: "another entry took its place", change: { commitIndex: 6, termAt: () => 2 }, outcome: "NOT_LEADER" },
-    { when: "its place is compacted", change: { commitIndex: 6, termAt: () => null }, outcome: "OUTCOME_UNKNOWN" },
+    {
+      when: "another entry took its place",
+      change: { commitIndex: 6, termAt: () => 2 },
+      outcome: "NOT_LEADER",
+    },
+    {
+      when: "its place is compacted",
+      change: { commitIndex: 6, termAt: () => null },
+      outcome: "OUTCOME_UNKNOWN",
+    },
     { when: "the leader is deposed", change: { isLeader: false }, outcome: "OUTCOME_UNKNOWN" },
   ])
     it(`answers an appended change with ${outcome} when ${when}`, () => {

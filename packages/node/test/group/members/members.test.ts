@@ -132,8 +132,9 @@ const addOf = (name: string, { learnerOnly = true } = {}) =>
 
 /** Counts the proposals that bind a server to a member's name, which makes the server a learner. */
 const bindCount = (raft: FakeRaft): number =>
-  raft.steps.filter((step) => step.kind === "changeMembership" && step.change.members[0]?.kind === "addLearner")
-    .length;
+  raft.steps.filter(
+    (step) => step.kind === "changeMembership" && step.change.members[0]?.kind === "addLearner",
+  ).length;
 
 /** Returns a core in which n2 is a learner that is to become a voter. */
 const withLearner = (): FakeRaft =>
@@ -235,7 +236,10 @@ describe("Members", () => {
     expect(beyond.refusal).to.include({ code: "TOO_LARGE", limit: MEMBERS_MAX });
     expect(beyond.steps).to.equal(0);
     expect(add(new FakeRaft(all), "n2"), "repeated").to.deep.equal({ refusal: null, steps: 0 });
-    expect(add(new FakeRaft(all.slice(1)), "n99"), "the last place").to.deep.equal({ refusal: null, steps: 1 });
+    expect(add(new FakeRaft(all.slice(1)), "n99"), "the last place").to.deep.equal({
+      refusal: null,
+      steps: 1,
+    });
   });
 
   it("refuses a repeated add with MEMBER_EXISTS if its learnerOnly differs", () => {
@@ -263,7 +267,10 @@ describe("Members", () => {
       return outcomes;
     };
     expect(outcomesAtStop({ isAppended: false })).to.deep.equal(["queued UNAVAILABLE", "active UNAVAILABLE"]);
-    expect(outcomesAtStop({ isAppended: true })).to.deep.equal(["queued UNAVAILABLE", "active OUTCOME_UNKNOWN"]);
+    expect(outcomesAtStop({ isAppended: true })).to.deep.equal([
+      "queued UNAVAILABLE",
+      "active OUTCOME_UNKNOWN",
+    ]);
   });
 
   it("queues a change behind an uncommitted one on the leader, but redirects it on a follower (R21)", () => {

@@ -83,7 +83,10 @@ function append(to: string, indexes: readonly [number, ...number[]], { inTerm = 
 const emptyAppend = (to: string, { after }: { after: number }): AppendRequest =>
   appendOfRange(to, { from: after + 1, count: 0, inTerm: 3 });
 
-function appendOfRange(to: string, { from, count, inTerm }: Record<"from" | "count" | "inTerm", number>): AppendRequest {
+function appendOfRange(
+  to: string,
+  { from, count, inTerm }: Record<"from" | "count" | "inTerm", number>,
+): AppendRequest {
   const range = { from: logIndex(from), to: logIndex(from + count) };
   return {
     kind: "appendRequest",
@@ -138,7 +141,11 @@ describe("Outgoing", () => {
     const frames = [entry(1), entry(2)];
     const { sent, send } = outgoingOver({ cached: () => frames });
     send([append("b", [1, 2]), vote("b"), append("c", [1, 2]), ack("b"), vote("b")]);
-    const described = sent.map(({ peer, lane, messages }) => ({ peer, lane, kinds: messages.map(({ kind }) => kind) }));
+    const described = sent.map(({ peer, lane, messages }) => ({
+      peer,
+      lane,
+      kinds: messages.map(({ kind }) => kind),
+    }));
     expect(described).to.deep.equal([
       { peer: "b", lane: "bulk", kinds: ["appendRequest", "appendResponse"] },
       { peer: "b", lane: "control", kinds: ["voteResponse", "voteResponse"] },
@@ -158,7 +165,9 @@ describe("Outgoing", () => {
 
   it("puts at most 1 MiB of entries in a frame, unless a single entry is larger", () => {
     const sizes: Record<number, number> = { 1: 600 * KIB, 2: 600 * KIB, 3: 3_000 * KIB, 4: 10 };
-    const { sent, send } = outgoingOver({ cached: (_group, from) => [entry(from, { bytes: sizes[from] ?? 0 })] });
+    const { sent, send } = outgoingOver({
+      cached: (_group, from) => [entry(from, { bytes: sizes[from] ?? 0 })],
+    });
     send([append("b", [1]), append("b", [2]), append("b", [3]), append("b", [4]), ack("b")]);
     expect(sent.map(({ messages }) => messages.length)).to.deep.equal([1, 1, 1, 2]);
     expect(sent[2]?.bytes).to.be.within(3_000 * KIB, 3_001 * KIB);
@@ -211,7 +220,13 @@ describe("Outgoing", () => {
   it("sends each peer its own range of entries when the ranges overlap (W2)", () => {
     const frames = [1, 2, 3, 4].map((index) => entry(index));
     const { sent, send } = outgoingOver({ cached: (_group, from, to) => frames.slice(from - 1, to - 1) });
-    send([append("b", [1, 2, 3]), append("c", [1, 2]), append("d", [2, 3]), append("e", [2, 3]), append("f", [2, 3, 4])]);
+    send([
+      append("b", [1, 2, 3]),
+      append("c", [1, 2]),
+      append("d", [2, 3]),
+      append("e", [2, 3]),
+      append("f", [2, 3, 4]),
+    ]);
     expect(entriesOf(sent)).to.deep.equal(["b: 1 2 3", "c: 1 2", "d: 2 3", "e: 2 3", "f: 2 3 4"]);
   });
 
@@ -245,7 +260,13 @@ describe("Outgoing", () => {
       },
     };
     const { sent, send } = outgoingOver(log);
-    send([append("b", [1]), append("b", [2]), emptyAppend("b", { after: 2 }), append("c", [2]), emptyAppend("c", { after: 2 })]);
+    send([
+      append("b", [1]),
+      append("b", [2]),
+      emptyAppend("b", { after: 2 }),
+      append("c", [2]),
+      emptyAppend("c", { after: 2 }),
+    ]);
     const sentSoFar = () =>
       sent.map(({ peer, messages }) => ({
         peer,
@@ -363,7 +384,10 @@ describe("Outgoing", () => {
           );
           return `${peer}: ${kinds.join(" ")}`;
         });
-      const toBoth = (indexes: [number, ...number[]]): Message[] => [append("b", indexes), append("c", indexes)];
+      const toBoth = (indexes: [number, ...number[]]): Message[] => [
+        append("b", indexes),
+        append("c", indexes),
+      ];
       // Appends are delayed only if they are frequent, so send one beforehand.
       made.send(toBoth([1]));
       made.sent.splice(0);

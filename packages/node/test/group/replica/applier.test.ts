@@ -13,7 +13,10 @@ const indexesOf = (entries: Entries): string => entries.map(({ index }) => index
  * Returns an applier over a state machine with this `apply`. Unless `options` says otherwise, a client awaits the
  * state, and the log has every entry, with its index plus 10 as its term. `commit` hands it the entries [from, to).
  */
-function applierOver(apply: (entries: Entries, answerBytesMax: number) => Promise<unknown[]>, options: object) {
+function applierOver(
+  apply: (entries: Entries, answerBytesMax: number) => Promise<unknown[]>,
+  options: object,
+) {
   const cached = (_group: number, from: number, to: number) =>
     Array.from({ length: to - from }, (_, at) => ({ index: from + at, term: from + at + 10, size: 1 }));
   const applier = new Applier({

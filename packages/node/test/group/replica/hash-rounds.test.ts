@@ -158,7 +158,9 @@ describe("HashChecks over several parts", () => {
     for (let round = 0; round < 8; round += 1)
       for (const start of ["", "c", "e"]) await cluster.checkEqualPart(start);
     expect(cluster.leader.hashedParts).to.deep.equal(other.hashedParts);
-    const chosen = new Set(cluster.leader.hashedParts.map(({ values }) => `${values?.turn} of ${values?.of}`));
+    const chosen = new Set(
+      cluster.leader.hashedParts.map(({ values }) => `${values?.turn} of ${values?.of}`),
+    );
     expect([...chosen].sort()).to.deep.equal(Array.from({ length: 10 }, (_, turn) => `${turn} of 10`));
     expect(cluster.leader.checks.state.alarm).to.contain("differ");
   });

@@ -85,22 +85,22 @@ async function compacted({
   return compactedTo;
 }
 
-async function expectCompactedTo(index: number | null, given: Parameters<typeof compacted>[0]): Promise<void> {
+async function expectCompactedTo(
+  index: number | null,
+  given: Parameters<typeof compacted>[0],
+): Promise<void> {
   expect(await compacted(given)).to.equal(index);
 }
 
 describe("LogCompaction (W5, W15)", () => {
-  it("keeps a tail of limited bytes", () =>
-    expectCompactedTo(1_000 - KEEP_BYTES, {}));
+  it("keeps a tail of limited bytes", () => expectCompactedTo(1_000 - KEEP_BYTES, {}));
 
   it("keeps a tail of limited entries", () =>
     expectCompactedTo(1_000 - 30, { policy: { logKeepEntries: 30 } }));
 
-  it("stops at the checkpoint", () =>
-    expectCompactedTo(500, { checkpoint: 500 }));
+  it("stops at the checkpoint", () => expectCompactedTo(500, { checkpoint: 500 }));
 
-  it("stops at the core's applied index", () =>
-    expectCompactedTo(400, { status: { appliedIndex: 400 } }));
+  it("stops at the core's applied index", () => expectCompactedTo(400, { status: { appliedIndex: 400 } }));
 
   it("keeps one segment when space is tight", () =>
     expectCompactedTo(1_000 - SEGMENT_BYTES, { options: TIGHT }));
@@ -108,8 +108,7 @@ describe("LogCompaction (W5, W15)", () => {
   it("keeps only the last segment on a full disk", () =>
     expectCompactedTo(1_000 - LAST_SEGMENT_BYTES, { options: FULL }));
 
-  it("keeps what an active follower needs", () =>
-    expectCompactedTo(850, { follower: { matchIndex: 850 } }));
+  it("keeps what an active follower needs", () => expectCompactedTo(850, { follower: { matchIndex: 850 } }));
 
   it("limits what it keeps for a follower", () =>
     expectCompactedTo(1_000 - KEEP_ACTIVE_BYTES, { follower: { matchIndex: 20 } }));
@@ -150,8 +149,7 @@ describe("LogCompaction (W5, W15)", () => {
   it("keeps on a witness what the data members lack", () =>
     expectCompactedTo(300, { options: { isWitness: true }, status: { dataDurableIndex: 300 } }));
 
-  it("does nothing without a newer checkpoint", () =>
-    expectCompactedTo(null, { checkpoint: BASE }));
+  it("does nothing without a newer checkpoint", () => expectCompactedTo(null, { checkpoint: BASE }));
 
   it("deletes leftover segments when space is tight", () =>
     expectCompactedTo(BASE, { checkpoint: BASE, options: TIGHT }));

@@ -36,7 +36,13 @@ interface Case {
  * The log has 100 entries of one byte, so keeping N bytes means compacting up to 100 - N.
  */
 async function compactedTo(given: Case) {
-  const { appliedIndex = 100, checkpoint = 100, snapshotIndexes = {}, dataDurableIndex, hasSpare = true } = given;
+  const {
+    appliedIndex = 100,
+    checkpoint = 100,
+    snapshotIndexes = {},
+    dataDurableIndex,
+    hasSpare = true,
+  } = given;
   const { policy, progress = [], warned = [] } = given;
   const status = {
     id: "a",
@@ -107,7 +113,9 @@ describe("LogCompaction as disk space runs out (W15)", () => {
 
   it("keeps what a lagging member needs until the disk is full, or that member has no room for it", async () => {
     expect(await compactedTo({ ...ample, progress, hasSpare: false })).to.equal(20);
-    expect(await compactedTo({ ...ample, progress, hasSpare: false, isFull: true })).to.equal(100 - SEGMENT_BYTES);
+    expect(await compactedTo({ ...ample, progress, hasSpare: false, isFull: true })).to.equal(
+      100 - SEGMENT_BYTES,
+    );
     expect(await compactedTo({ ...ample, progress, stranded: "b" })).to.equal(100);
   });
 });
@@ -164,9 +172,9 @@ describe("LogCompaction with several lagging members (R23)", () => {
     const progress = ["b", "c", "d"].map(sentSnapshot);
     expect(await compactedTo({ progress, snapshotIndexes: { b: 80, c: 60, d: 70 } })).to.equal(60);
     const warned: string[] = [];
-    expect(
-      await compactedTo({ progress, snapshotIndexes: { b: 30, c: 60, d: 40 }, warned }),
-    ).to.equal(100 - KEEP_SNAPSHOT_BYTES);
+    expect(await compactedTo({ progress, snapshotIndexes: { b: 30, c: 60, d: 40 }, warned })).to.equal(
+      100 - KEEP_SNAPSHOT_BYTES,
+    );
     expect(warned.map((line) => line.split(" ")[0])).to.deep.equal(["b", "d"]);
   });
 });

@@ -67,7 +67,11 @@ async function expectQuarantined(nodes: LocalNodes, bad: string, good: string[])
   expect(await metricOf(endpoint, "raftkv_hash_differs")).to.equal(1);
   const client = await RawClient.greeted(endpoint);
   const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
-  expect(reply, "serializable reads too").to.include({ op: REPLY_ERROR, code: "UNAVAILABLE", retryable: true });
+  expect(reply, "serializable reads too").to.include({
+    op: REPLY_ERROR,
+    code: "UNAVAILABLE",
+    retryable: true,
+  });
   client.close();
 }
 
@@ -127,7 +131,12 @@ describe("background hash checks", () => {
     await untilCompared(nodes, "n1", (await statusOf(nodes, "n1")).lastIndex);
     await restartWithWrongValue(nodes, "n2", "key 5");
     for (const name of ["n1", "n2"]) {
-      const status = await untilStatus(nodes, name, "raises the alarm", ({ hashAlarm }) => hashAlarm !== null);
+      const status = await untilStatus(
+        nodes,
+        name,
+        "raises the alarm",
+        ({ hashAlarm }) => hashAlarm !== null,
+      );
       expect(status.failure).to.equal(null);
       expect(status.hashAlarm).to.match(
         /differ at index \d+, and no majority says yet which is right: n1 .*, n2 /,

@@ -12,7 +12,16 @@ import type { SnapshotMessage } from "@raftkv/protocol";
 import { installSnapshot } from "@raftkv/store";
 import { serverId, term } from "raft-ts";
 import { fromWire } from "../../../dist/group/snapshot/wire.js";
-import { FOLLOWER, IDLE_MS, LEADER, NEVER_IDLE_MS, SnapshotLink, TERM, VALUE, baseAt } from "../../support/snapshot-link.js";
+import {
+  FOLLOWER,
+  IDLE_MS,
+  LEADER,
+  NEVER_IDLE_MS,
+  SnapshotLink,
+  TERM,
+  VALUE,
+  baseAt,
+} from "../../support/snapshot-link.js";
 
 describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => {
   it("ends with the snapshot installed, the core informed and the leader's stream closed", async () => {

@@ -27,7 +27,13 @@ function setUp() {
   const index = new FakeExpiringKeys();
   const expiry = new KeyExpiry(index as unknown as ExpiringKeys);
   /** Returns the leader's next command, after a scan if one starts. `appliedMs` is the last applied entry's time. */
-  async function proposed({ nowMs, appliedMs }: { nowMs: number; appliedMs: number }): Promise<Command | null> {
+  async function proposed({
+    nowMs,
+    appliedMs,
+  }: {
+    nowMs: number;
+    appliedMs: number;
+  }): Promise<Command | null> {
     const command = expiry.next(nowMs, appliedMs);
     if (command !== null) return command;
     await nextTurn();
@@ -52,14 +58,23 @@ describe("KeyExpiry (F9)", () => {
   it("finds a new key that sorts before one that it has expired ahead of the applied time", async () => {
     const { index, proposed } = setUp();
     index.keys = [{ key: Buffer.from("z"), dueMs: 101 }];
-    expect(await proposed({ nowMs: 500, appliedMs: 100 })).to.deep.equal({ kind: "expire", keys: [Buffer.from("z")] });
+    expect(await proposed({ nowMs: 500, appliedMs: 100 })).to.deep.equal({
+      kind: "expire",
+      keys: [Buffer.from("z")],
+    });
     index.keys = [{ key: Buffer.from("a"), dueMs: 101 }];
-    expect(await proposed({ nowMs: 600, appliedMs: 600 })).to.deep.equal({ kind: "expire", keys: [Buffer.from("a")] });
+    expect(await proposed({ nowMs: 600, appliedMs: 600 })).to.deep.equal({
+      kind: "expire",
+      keys: [Buffer.from("a")],
+    });
   });
 
   it("expires all of 2,500 keys with one due time, even if one of its entries is lost", async () => {
     const { index, proposed } = setUp();
-    index.keys = Array.from({ length: 2_500 }, (_, at) => ({ key: Buffer.from(String(10_000 + at)), dueMs: 50 }));
+    index.keys = Array.from({ length: 2_500 }, (_, at) => ({
+      key: Buffer.from(String(10_000 + at)),
+      dueMs: 50,
+    }));
     for (let entry = 0; entry < 100; entry += 1) {
       const command = await proposed({ nowMs: 100 + entry, appliedMs: 100 + entry });
       const isLost = entry === 3;

@@ -39,7 +39,8 @@ function connected() {
     account as never,
     undefined,
   );
-  const checkSilenceAt = (nowMs: number, { wasStalled = false } = {}) => client.look(nowMs, wasStalled, SILENCE_MS);
+  const checkSilenceAt = (nowMs: number, { wasStalled = false } = {}) =>
+    client.look(nowMs, wasStalled, SILENCE_MS);
   return { account, checkSilenceAt, client, socket };
 }
 

@@ -26,7 +26,8 @@ describe("preconditionsOf, which parses If-Match and If-None-Match", () => {
 
 describe("guarded, which wraps an operation in a transaction that checks the preconditions", () => {
   function isAllowedByRfc(match: Tags, noneMatch: Tags, revision: number): boolean {
-    const lists = (tags: "*" | number[]) => (tags === "*" ? revision !== MISSING_KEY : tags.includes(revision));
+    const lists = (tags: "*" | number[]) =>
+      tags === "*" ? revision !== MISSING_KEY : tags.includes(revision);
     if (match !== null && !lists(match)) return false;
     return noneMatch === null || !lists(noneMatch);
   }

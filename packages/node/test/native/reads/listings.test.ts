@@ -20,7 +20,10 @@ interface ListOptions {
 }
 
 /** Lists keys of which the one at position N has N milliseconds to live. */
-function list(keys: Buffer[], { after = null, rightsOf = () => RIGHTS, isWanted = true }: ListOptions): Promise<unknown> {
+function list(
+  keys: Buffer[],
+  { after = null, rightsOf = () => RIGHTS, isWanted = true }: ListOptions,
+): Promise<unknown> {
   const all = keys.map((key, at) => ({ key, dueMs: NOW_MS + at }));
   const between = async (from: { dueMs: number }, _: number, limit: number) => ({
     keys: all.filter(({ dueMs }) => dueMs >= from.dueMs).slice(0, limit),

@@ -5,7 +5,12 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { MEMBER_USER } from "@raftkv/fsm";
 import { Op } from "@raftkv/protocol";
-import { ANSWER_INDEX, EXPIRES_AT_MS, ForwardingMember, SESSION_OPEN_CALL } from "../../support/forwarding-member.js";
+import {
+  ANSWER_INDEX,
+  EXPIRES_AT_MS,
+  ForwardingMember,
+  SESSION_OPEN_CALL,
+} from "../../support/forwarding-member.js";
 import { standIn } from "../../support/stand-in.js";
 
 /** The result of an entry that the state machine has refused. */
@@ -16,11 +21,36 @@ describe("Forwarder's outcomes (C1, C10)", () => {
 
   // A write has the outcome `ifSentOnce`, or `afterLostCopy` if an earlier copy was lost and may have been applied.
   const ANSWERS = [
-    { what: "a result that was not kept", result: { kind: "notKept" }, ifSentOnce: "OUTCOME_UNKNOWN", afterLostCopy: "OUTCOME_UNKNOWN" },
-    { what: "a login that the log rejects", result: refused("UNAUTHENTICATED"), ifSentOnce: "UNAUTHENTICATED", afterLostCopy: "OUTCOME_UNKNOWN" },
-    { what: "a missing lease", result: refused("LEASE_NOT_FOUND"), ifSentOnce: "LEASE_NOT_FOUND", afterLostCopy: "LEASE_NOT_FOUND" },
-    { what: "a full table", result: refused("OVERLOADED"), ifSentOnce: "OVERLOADED", afterLostCopy: "a retry" },
-    { what: "too many kept results", result: refused("OVERLOADED", { allResultsMax: 1 }), ifSentOnce: "a retry", afterLostCopy: "a retry" },
+    {
+      what: "a result that was not kept",
+      result: { kind: "notKept" },
+      ifSentOnce: "OUTCOME_UNKNOWN",
+      afterLostCopy: "OUTCOME_UNKNOWN",
+    },
+    {
+      what: "a login that the log rejects",
+      result: refused("UNAUTHENTICATED"),
+      ifSentOnce: "UNAUTHENTICATED",
+      afterLostCopy: "OUTCOME_UNKNOWN",
+    },
+    {
+      what: "a missing lease",
+      result: refused("LEASE_NOT_FOUND"),
+      ifSentOnce: "LEASE_NOT_FOUND",
+      afterLostCopy: "LEASE_NOT_FOUND",
+    },
+    {
+      what: "a full table",
+      result: refused("OVERLOADED"),
+      ifSentOnce: "OVERLOADED",
+      afterLostCopy: "a retry",
+    },
+    {
+      what: "too many kept results",
+      result: refused("OVERLOADED", { allResultsMax: 1 }),
+      ifSentOnce: "a retry",
+      afterLostCopy: "a retry",
+    },
   ];
   for (const { what, result, ifSentOnce, afterLostCopy } of ANSWERS) {
     it(`turns ${what} into ${ifSentOnce}`, async () => {

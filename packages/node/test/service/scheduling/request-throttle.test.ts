@@ -153,7 +153,8 @@ describe("a RequestScheduler's window, under the throttle (C5, C7)", () => {
 
     // With another client active, the heavy sender gets one slice at a time.
     window.ended(100);
-    for (let i = 0; i < SLICE && window.hasRoom; i += 1) window.began(REQUEST_BYTES, performance.now(), WEIGHT);
+    for (let i = 0; i < SLICE && window.hasRoom; i += 1)
+      window.began(REQUEST_BYTES, performance.now(), WEIGHT);
     expect(window.hasRoom, "its slice is used up").to.equal(false);
 
     window.close(owner);

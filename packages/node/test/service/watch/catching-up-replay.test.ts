@@ -21,7 +21,10 @@ async function storedChanges(from: number, { fromFloor }: { fromFloor: boolean }
   const lowestReadable = fromFloor ? FLOOR : FLOOR + 1;
   if (from < lowestReadable) throw new CompactedError(from, FLOOR);
   const revisions = REVISIONS.filter((revision) => revision >= from);
-  return { changes: revisions.map((revision) => ({ kind: "put", key: KEY, revision, sub: 0 })), nextRevision: 7 };
+  return {
+    changes: revisions.map((revision) => ({ kind: "put", key: KEY, revision, sub: 0 })),
+    nextRevision: 7,
+  };
 }
 
 /** With `readError`, every read of the store fails. */

@@ -299,8 +299,7 @@ describe("Watches (F6)", () => {
       const { client, host } = setUp();
       host.write([put("a")]);
       const wants = [false, true, false, true];
-      for (const [at, wantPrevious] of wants.entries())
-        host.open(at + 1, key("a"), { wantPrevious });
+      for (const [at, wantPrevious] of wants.entries()) host.open(at + 1, key("a"), { wantPrevious });
       host.write([remove("a")]);
       expect(wants.map((_, at) => client.events(at + 1)[0]?.previous !== null)).to.deep.equal(wants);
     });

@@ -92,7 +92,13 @@ describe("watches (F6)", () => {
     const writer = await connectWriter(endpoint);
     await writer.one(putRequest(1, 0, bytes("k1"), bytes("one")));
     await writer.one(putRequest(2, 0, bytes("k1"), bytes("two")));
-    const putK2 = { kind: "put", key: bytes("k2"), value: bytes("2"), lease: 0, wantPrevious: false } as const;
+    const putK2 = {
+      kind: "put",
+      key: bytes("k2"),
+      value: bytes("2"),
+      lease: 0,
+      wantPrevious: false,
+    } as const;
     const deleteK1 = { kind: "delete", range: singleKey(bytes("k1")), wantPrevious: false } as const;
     const txn = await writer.one(txnRequest(3, 0, { compares: [], then: [putK2, deleteK1], else: [] }));
     const txnRevision = txn.op === Op.txn ? txn.revision : 0;
@@ -105,7 +111,14 @@ describe("watches (F6)", () => {
     expect([puts.marks, deletes.marks]).to.deep.equal([[], []]);
 
     // A watch id cannot be used twice, and this connection may have four watches.
-    const spec = { range, fromRevision: 0, wantPrevious: false, noPut: false, noDelete: false, progress: false };
+    const spec = {
+      range,
+      fromRevision: 0,
+      wantPrevious: false,
+      noPut: false,
+      noDelete: false,
+      progress: false,
+    };
     const [reused, fourth, fifth] = await client.ask([
       watchRequest(91, 0, { ...spec, watchId: 1 }),
       watchRequest(92, 0, { ...spec, watchId: 94 }),

@@ -19,13 +19,18 @@ class Workload {
     log: new WatchLog(singleKey(bytes(name)), 1),
     revisions: [] as number[],
   }));
-  readonly #prefixLogs = Array.from({ length: PREFIX_WATCHES }, () => new WatchLog(prefixRange(bytes(PREFIX)), 1));
+  readonly #prefixLogs = Array.from(
+    { length: PREFIX_WATCHES },
+    () => new WatchLog(prefixRange(bytes(PREFIX)), 1),
+  );
   readonly logs = [...this.#keys.map(({ log }) => log), ...this.#prefixLogs];
   #puts = 0;
 
   async putEveryKey(cluster: SimulatedCluster): Promise<void> {
     const client = await cluster.connect();
-    const puts = this.#keys.map(async ({ name, revisions }) => revisions.push((await client.put(name, "v")).revision));
+    const puts = this.#keys.map(async ({ name, revisions }) =>
+      revisions.push((await client.put(name, "v")).revision),
+    );
     await Promise.all(puts);
     await client.close();
     this.#puts += KEYS;
@@ -39,7 +44,10 @@ class Workload {
 
   expectEachEventOnce(): void {
     const wrong = this.#keys.filter(({ log, revisions }) => log.revisions.join() !== revisions.join());
-    expect(wrong.map(({ log }) => log.revisions), "of watches that saw something else").to.deep.equal([]);
+    expect(
+      wrong.map(({ log }) => log.revisions),
+      "of watches that saw something else",
+    ).to.deep.equal([]);
     const seenOnPrefix = new Set(this.#prefixLogs.map((log) => log.revisions.join()));
     expect([...seenOnPrefix]).to.deep.equal([this.#prefixRevisions().join()]);
   }
