@@ -23,6 +23,14 @@ function withLaggingFollower(settings: ClusterOptions = {}): Cluster {
 const progressOf = (cluster: Cluster, id: string) =>
   cluster.leader?.status.progress.find((known) => known.id === serverId(id));
 
+/** As `withLaggingFollower`, but a has begun to send b a snapshot, whose data has not arrived. */
+function withSnapshotUnderWay(): Cluster {
+  const cluster = withLaggingFollower();
+  cluster.heldSnapshots.add("b");
+  cluster.until("a snapshot is under way", () => progressOf(cluster, "b")?.state === "snapshot");
+  return cluster;
+}
+
 describe("snapshots and compaction (thesis §5, R23)", () => {
   it("a compacted log knows the term of its base, and accepts further entries", () => {
     const cluster = new Cluster(["a", "b", "c"]);
@@ -51,9 +59,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
   });
 
   it("the leader sends no appends to a follower until it has acknowledged its snapshot", () => {
-    const cluster = withLaggingFollower();
-    cluster.heldSnapshots.add("b");
-    cluster.until("a snapshot is under way", () => progressOf(cluster, "b")?.state === "snapshot");
+    const cluster = withSnapshotUnderWay();
     cluster.propose("a", "more");
     cluster.round(2 * ELECTION_TICKS);
     expect(progressOf(cluster, "b")).to.deep.include({
@@ -67,7 +73,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(cluster.get("b").applied.at(-1)).to.equal("more");
   });
 
-  it("catchingUp is true from a snapshot's start until the follower reaches the commit index or it fails", () => {
+  it("catchingUp is true from a snapshot's start until the follower reaches the commit index", () => {
     const cluster = withLaggingFollower();
     cluster.heldSnapshots.add("b");
     expect(progressOf(cluster, "b")?.catchingUp).to.equal(false);
@@ -77,16 +83,17 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     const b = cluster.get("b");
     b.finishSnapshot();
     b.persist(b.pending.length);
+    // Only the acknowledgement of the snapshot is delivered, so b still lacks entries 7 to 9.
     while (cluster.deliver(({ to }) => to === serverId("a")));
     expect(progressOf(cluster, "b")).to.deep.include({ matchIndex: 6, catchingUp: true });
     cluster.settle();
     expect(progressOf(cluster, "b")).to.deep.include({ matchIndex: 9, catchingUp: false });
+  });
 
-    const other = withLaggingFollower();
-    other.heldSnapshots.add("b");
-    other.until("a snapshot is under way", () => progressOf(other, "b")?.state === "snapshot");
-    other.get("a").step({ kind: "snapshotReported", peer: serverId("b"), ok: false });
-    expect(progressOf(other, "b")).to.deep.include({ state: "probe", catchingUp: false });
+  it("catchingUp is false again once a snapshot has failed", () => {
+    const cluster = withSnapshotUnderWay();
+    cluster.get("a").step({ kind: "snapshotReported", peer: serverId("b"), ok: false });
+    expect(progressOf(cluster, "b")).to.deep.include({ state: "probe", catchingUp: false });
   });
 
   it("a snapshot is acknowledged only when its base is on disk (R1)", () => {
@@ -131,9 +138,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
   });
 
   it("a follower catches up even if the leader compacts further while the snapshot is being sent", () => {
-    const cluster = withLaggingFollower();
-    cluster.heldSnapshots.add("b");
-    cluster.until("a snapshot is under way", () => progressOf(cluster, "b")?.state === "snapshot");
+    const cluster = withSnapshotUnderWay();
     cluster.get("a").compact(logIndex(8));
     cluster.heldSnapshots.clear();
     cluster.get("b").finishSnapshot();
@@ -145,7 +150,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
   it("a snapshot that matches the log only advances the commit index, and one that conflicts replaces it", () => {
     const cluster = new Cluster(["a", "b", "c"], { logs: { b: [1, 1, 2, 2, 2] }, terms: { b: 3 } });
     const b = cluster.get("b");
-    const message = (index: number, baseTerm: number) => ({
+    const snapshotOf = ({ index, baseTerm }: { index: number; baseTerm: number }) => ({
       kind: "installSnapshot" as const,
       from: serverId("a"),
       to: b.id,
@@ -153,11 +158,14 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
       base: { index: logIndex(index), term: term(baseTerm), configuration: configurationOf(["a", "b", "c"]) },
       withData: true,
     });
-    b.step({ kind: "receive", message: message(2, 1) });
+
+    // The log of b has the terms 1, 1, 2, 2, 2. Its entry 2 matches this snapshot.
+    b.step({ kind: "receive", message: snapshotOf({ index: 2, baseTerm: 1 }) });
     expect(b.status).to.deep.include({ commitIndex: 2, lastIndex: 5, incomingSnapshot: null });
-    const conflicting = message(4, 4);
+
+    // Its entry 4 conflicts with this one. The bodies stand for the snapshot's data.
     b.receive({
-      message: conflicting,
+      message: snapshotOf({ index: 4, baseTerm: 4 }),
       bodies: [1, 1, 4, 4].map((value, at) => ({
         index: logIndex(at + 1),
         term: term(value),
@@ -189,6 +197,8 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
       base: cluster.get("a").status.base,
     });
     expect(b.status.base.index).to.equal(0);
+
+    // Once c leads, the data from a comes too late.
     cluster.isolate("a");
     cluster.until("another leader", () => cluster.leader?.id === serverId("c"));
     expect(b.status.incomingSnapshot).to.equal(null);

@@ -2,7 +2,7 @@
 // and w are witnesses. A log's base is its last compacted entry.
 import { expect } from "chai";
 import { logIndex, serverId } from "../../dist/core/index.js";
-import type { MemberChange } from "../../dist/core/index.js";
+import type { MemberChange, Message } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
 import type { ClusterOptions } from "./support/cluster.js";
 
@@ -16,10 +16,37 @@ function change(cluster: Cluster, members: readonly MemberChange[]): void {
   cluster.get("a").step({ kind: "changeMembership", change: { members, joint: "auto" } });
 }
 
-/** Delivers one message, and completes the pending writes of every server. */
-function stepOnce(cluster: Cluster): void {
-  cluster.deliver();
+function completeWrites(cluster: Cluster): void {
   for (const server of cluster.servers.values()) server.persist(server.pending.length);
+}
+
+/** Crashes the leader a after it has committed "x" with w alone. */
+function leaveNewestEntryOnWitness(cluster: Cluster): void {
+  cluster.elect("a");
+  cluster.isolate("b");
+  cluster.propose("a", "x");
+  cluster.settle();
+  cluster.crash("a");
+  cluster.mend();
+}
+
+/** Takes entries 2 to 4. Entry 1 is the leader's empty one. */
+function proposeThree(cluster: Cluster): void {
+  for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
+}
+
+/** Delivers one message at a time, and stops as soon as a replicates to d. Returns d's `matchIndex` at that moment. */
+function runUntilReplicatingToD(cluster: Cluster): number {
+  const progress = () => cluster.get("a").status.progress.find(({ id }) => id === serverId("d"));
+  const isReplicating = (): boolean => progress()?.state === "replicate";
+  while (!isReplicating()) {
+    cluster.tick("a");
+    for (let step = 0; step < 20 && !isReplicating(); step += 1) {
+      cluster.deliver();
+      completeWrites(cluster);
+    }
+  }
+  return progress()?.matchIndex ?? 0;
 }
 
 describe("witnesses (R24)", () => {
@@ -35,12 +62,7 @@ describe("witnesses (R24)", () => {
 
   it("a witness that alone has the newest entry is elected, brings a data member up to date and hands over", () => {
     const cluster = withWitness();
-    cluster.elect("a");
-    cluster.isolate("b");
-    cluster.propose("a", "x");
-    cluster.settle();
-    cluster.crash("a");
-    cluster.mend();
+    leaveNewestEntryOnWitness(cluster);
     cluster.until("b leads", () => cluster.leader?.id === cluster.get("b").id, 800);
     expect(cluster.get("b").applied).to.include("x");
   });
@@ -62,12 +84,7 @@ describe("witnesses (R24)", () => {
         if (id === serverId("w") && softState?.role === "leader") cluster.heldDisks.add("b");
       },
     });
-    cluster.elect("a");
-    cluster.isolate("b");
-    cluster.propose("a", "x");
-    cluster.settle();
-    cluster.crash("a");
-    cluster.mend();
+    leaveNewestEntryOnWitness(cluster);
     const w = cluster.get("w");
     cluster.until("w leads", () => w.status.role === "leader", 800);
     cluster.propose("w", "y");
@@ -81,7 +98,7 @@ describe("witnesses (R24)", () => {
     const cluster = withWitness();
     const a = cluster.elect("a");
     cluster.isolate("b");
-    for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
+    proposeThree(cluster);
     cluster.round(2 * HEARTBEAT_TICKS);
     expect(a.status.commitIndex).to.equal(4);
     expect(cluster.get("w").status.witnessCompactable, "b lacks the rest").to.equal(1);
@@ -99,25 +116,17 @@ describe("witnesses (R24)", () => {
       options: { messageBytesMax: 1, inflightMessagesMax: 1 },
     });
     const a = cluster.elect("a");
-    for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
+    proposeThree(cluster);
     cluster.round(2 * HEARTBEAT_TICKS);
     for (const name of ["v", "w"]) {
       const witness = cluster.get(name);
       expect(witness.status.witnessCompactable).to.equal(4);
       witness.compact(logIndex(4));
     }
-    const seen = { matchIndex: 0 };
-    const isReplicating = (): boolean => {
-      const known = a.status.progress.find(({ id }) => id === serverId("d"));
-      seen.matchIndex = known?.matchIndex ?? 0;
-      return known?.state === "replicate";
-    };
+
     change(cluster, [{ kind: "addLearner", id: serverId("d"), witness: false }]);
-    while (!isReplicating()) {
-      cluster.tick("a");
-      for (let step = 0; step < 20 && !isReplicating(); step += 1) stepOnce(cluster);
-    }
-    expect(seen.matchIndex).to.be.below(4);
+    const matchIndex = runUntilReplicatingToD(cluster);
+    expect(matchIndex).to.be.below(4);
     change(cluster, [{ kind: "promote", id: serverId("d") }]);
     expect(a.refused.map(({ reason }) => reason)).to.deep.equal(["notCaughtUp"]);
 
@@ -145,12 +154,14 @@ describe("witnesses (R24)", () => {
     // b and w miss entries 2 to 4. Then w skips them with a snapshot, so only v still has them in its log.
     cluster.isolate("b");
     cluster.isolate("w");
-    for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
+    proposeThree(cluster);
     cluster.round(2 * HEARTBEAT_TICKS);
     for (const name of ["a", "c"]) cluster.get(name).compact(a.status.appliedIndex);
     cluster.mend();
     cluster.isolate("b");
     cluster.until("w has the base", () => cluster.get("w").status.base.index === 4);
+
+    // Only b, v and w remain. Once b and v have given up on a, w is the first to campaign.
     cluster.crash("a");
     cluster.crash("c");
     cluster.mend();
@@ -158,6 +169,8 @@ describe("witnesses (R24)", () => {
     cluster.timeout("w");
     cluster.settle();
     expect(cluster.leader?.id).to.equal("w");
+
+    // Only v can bring b up to date, so b can lead only if w hands over to v.
     cluster.until("b leads", () => cluster.leader?.id === serverId("b"), 800);
     expect(cluster.get("b").applied).to.include("z");
   });
@@ -166,22 +179,21 @@ describe("witnesses (R24)", () => {
     const cluster = withWitness();
     const a = cluster.elect("a");
     cluster.isolate("w");
-    for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
+    proposeThree(cluster);
     cluster.settle();
     a.compact(logIndex(3));
     cluster.mend();
-    let withData: boolean | null = null;
+    const sent: Message[] = [];
     for (let ticks = 0; ticks < 60 && cluster.get("w").status.base.index === 0; ticks += 1) {
-      for (const { message } of cluster.network)
-        if (message.kind === "installSnapshot") ({ withData } = message);
       cluster.tick("a");
+      // Everything else is delivered first, so that a snapshot stays in the network to be looked at.
       while (cluster.deliver(({ kind }) => kind !== "installSnapshot"));
-      for (const { message } of cluster.network)
-        if (message.kind === "installSnapshot") ({ withData } = message);
+      sent.push(...cluster.network.map(({ message }) => message));
       cluster.deliver();
-      for (const server of cluster.servers.values()) server.persist(server.pending.length);
+      completeWrites(cluster);
     }
-    expect(withData).to.equal(false);
+    const snapshots = sent.filter(({ kind }) => kind === "installSnapshot");
+    expect(snapshots.at(-1)).to.include({ withData: false });
     expect(cluster.get("w").status.base.index).to.equal(3);
   });
 });

@@ -39,7 +39,7 @@ function open(disk: SimulatedDisk, onEvent: (event: WalEvent) => void = () => {}
 }
 
 /** Writes entries 1 to 60 of term 1, one per batch, over many segments. Term and vote are set once, at the start. */
-async function filled(onEvent?: (event: WalEvent) => void): Promise<[SimulatedDisk, LogWriter]> {
+async function filled(onEvent?: (event: WalEvent) => void): Promise<{ disk: SimulatedDisk; log: LogWriter }> {
   const disk = new SimulatedDisk();
   const log = await open(disk, onEvent);
   await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));
@@ -47,7 +47,7 @@ async function filled(onEvent?: (event: WalEvent) => void): Promise<[SimulatedDi
   expect(log.stats().segments).to.be.at.least(6);
   // Wait until the next segment is prepared, so that all later disk operations belong to the compaction.
   await settle();
-  return [disk, log];
+  return { disk, log };
 }
 
 function segmentsOf(disk: SimulatedDisk): string[] {
@@ -57,7 +57,7 @@ function segmentsOf(disk: SimulatedDisk): string[] {
 describe("LogWriter.compact (W5)", () => {
   it("syncs the base, then deletes segments oldest first, syncing the directory after each", async () => {
     const deleted: number[] = [];
-    const [disk, log] = await filled((event) => {
+    const { disk, log } = await filled((event) => {
       if (event.kind === "segment-deleted") deleted.push(event.number);
     });
     const before = log.stats();
@@ -67,11 +67,13 @@ describe("LogWriter.compact (W5)", () => {
     expect(written).to.match(/^writev .*\.wal$/);
     expect(synced).to.match(/^datasync .*\.wal$/);
     expect(rest.length).to.be.at.least(6);
-    for (let at = 0; at < rest.length; at += 2) {
-      expect(rest[at]).to.equal(`unlink ${DIR}/${String(at / 2 + 1).padStart(16, "0")}.wal`);
-      expect(rest[at + 1]).to.equal(`syncDirectory ${DIR}`);
-    }
-    expect(deleted).to.deep.equal(Array.from({ length: rest.length / 2 }, (_, at) => at + 1));
+    expect(deleted).to.deep.equal(deleted.map((_, at) => at + 1));
+    const deletionOf = (number: number): string[] => [
+      `unlink ${DIR}/${String(number).padStart(16, "0")}.wal`,
+      `syncDirectory ${DIR}`,
+    ];
+    expect(rest).to.deep.equal(deleted.flatMap(deletionOf));
+
     const after = log.stats();
     expect(result.segments).to.equal(deleted.length);
     expect(after.segments, "statistics (W8)").to.equal(before.segments - deleted.length);
@@ -82,7 +84,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("makes reads at or below the base fail with LogCompactedError at once, and keeps later entries", async () => {
-    const [, log] = await filled();
+    const { log } = await filled();
     const underWay = failure(log.read(GROUP, { from: logIndex(2), to: logIndex(9) }, { maxBytes: 1e6 }));
     const compacted = log.compact(GROUP, base(30, 1));
     const below = await failure(log.read(GROUP, { from: logIndex(30), to: logIndex(32) }, { maxBytes: 1e6 }));
@@ -96,7 +98,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("removes the compacted entries from the memtable, and from the metadata that recovery returns", async () => {
-    const [disk, log] = await filled();
+    const { disk, log } = await filled();
     expect(log.stats().groups[0]?.memtableBytes).to.be.above(1000);
     await log.compact(GROUP, base(60, 1));
     expect(log.stats().groups[0]?.memtableBytes).to.equal(0);
@@ -112,7 +114,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("keeps term, vote, base and configuration of every group, whatever segment they were written in (W10)", async () => {
-    const [disk, log] = await filled();
+    const { disk, log } = await filled();
     await commit(log, batch([], { group: OTHER, hardState: hardState(7, "c"), base: base(5, 3) }));
     const written = segmentsOf(disk).at(-1);
     for (let index = 61; index <= 90; index += 1) await commit(log, batch([entry(index, 1, 300)]));
@@ -140,6 +142,7 @@ describe("LogWriter.compact (W5)", () => {
     const disk = new SimulatedDisk();
     const log = await open(disk);
     await commit(log, batch(entries(1, 4, 7, 300), { hardState: hardState(7, "b") }));
+    // This configuration makes the base too large for the first segment.
     const large = { ...CONFIGURATION, learners: [serverId("d".repeat(3000))] };
     await log.compact(GROUP, base(3, 7, large));
     disk.killProcess();
@@ -182,7 +185,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("deletes segments of overwritten entries once the last live entry before them is compacted", async () => {
-    const [, log] = await filled();
+    const { log } = await filled();
     await commit(log, batch(entries(30, 33, 2)));
     await log.compact(GROUP, base(28, 1));
     const shrunk = log.stats().segments;
@@ -196,10 +199,12 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("resumes the deletions after a crash when it is called with the same base", async () => {
-    const [disk, log] = await filled();
+    const { disk, log } = await filled();
     let unlinks = 0;
     disk.fault = (operation) => {
-      if (operation === "unlink" && (unlinks += 1) === 3) disk.killProcess();
+      if (operation !== "unlink") return null;
+      unlinks += 1;
+      if (unlinks === 3) disk.killProcess();
       return null;
     };
     void log.compact(GROUP, base(60, 1));
@@ -212,12 +217,12 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("keeps the segment with the newest state until the next one's first batch is on disk (W10)", async () => {
-    const [disk, log] = await filled();
-    // Stops in the middle of the deletions.
-    let goOn = (): void => {};
+    const { disk, log } = await filled();
+    // The first segment is deleted, but that unlink does not return until `resumeDeletions`.
+    let resumeDeletions = (): void => {};
     disk.pace = (operation, path, effect, done) => {
       effect();
-      if (operation === "unlink" && path.endsWith("1.wal")) goOn = done;
+      if (operation === "unlink" && path.endsWith("1.wal")) resumeDeletions = done;
       else queueMicrotask(done);
     };
     const compacted = log.compact(GROUP, base(60, 1));
@@ -227,7 +232,7 @@ describe("LogWriter.compact (W5)", () => {
     disk.holdSyncs = true;
     log.append(batch([entry(61, 2, SEGMENT_BYTES / 2)]));
     await until("a new segment is begun", () => log.stats().segments > segments && disk.heldSyncs === 1);
-    goOn();
+    resumeDeletions();
     await compacted;
     expect(log.stats().segments, "the one with the base, and the new one").to.equal(2);
     disk.powerLoss(LOSE_ALL);
@@ -237,7 +242,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("stops after the current deletion when the log is closed", async () => {
-    const [disk, log] = await filled();
+    const { disk, log } = await filled();
     const closing: Promise<void>[] = [];
     disk.fault = (operation) => {
       if (operation === "unlink" && closing.length === 0) closing.push(log.close());
@@ -254,7 +259,7 @@ describe("LogWriter.compact (W5)", () => {
 
   for (const operation of ["unlink", "syncDirectory"] as const) {
     it(`poisons the log when ${operation} fails, so all later calls fail and no file is touched (W1)`, async () => {
-      const [disk, log] = await filled();
+      const { disk, log } = await filled();
       disk.fault = (asked) => (asked === operation ? systemError("EIO", "the disk") : null);
       const compacting = failure(log.compact(GROUP, base(60, 1)));
       await until(
@@ -276,7 +281,7 @@ describe("LogWriter.compact (W5)", () => {
   }
 
   it("fails an append that is in flight when a deletion fails (W1)", async () => {
-    const [disk, log] = await filled();
+    const { disk, log } = await filled();
     const outcomes: (Error | null)[] = [];
     disk.fault = (operation) => {
       if (operation !== "unlink") return null;
@@ -294,7 +299,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("rejects a base that is not in the log with InvariantViolation, and changes nothing", async () => {
-    const [, log] = await filled();
+    const { log } = await filled();
     await log.compact(GROUP, base(30, 1));
     const before = log.stats();
     for (const wrong of [base(61, 1), base(40, 2), base(29, 1), base(30, 2)]) {
@@ -306,7 +311,7 @@ describe("LogWriter.compact (W5)", () => {
   });
 
   it("tailStart returns the first index within a given number of bytes of the log's end", async () => {
-    const [, log] = await filled();
+    const { log } = await filled();
     const { bytes } = log.stats();
     expect(log.tailStart(GROUP, bytes)).to.equal(1);
     expect(log.tailStart(GROUP, 0)).to.equal(61);
@@ -315,43 +320,6 @@ describe("LogWriter.compact (W5)", () => {
     expect(log.tailStart(OTHER, bytes)).to.equal(1);
     await log.close();
   });
-});
-
-describe("a crash at any step of a compaction (W5, W10)", function () {
-  const plans: readonly (readonly [string, CrashPlan | null])[] = [
-    ["killed", null],
-    ["power loss drops all unsynced changes", LOSE_ALL],
-    ["power loss keeps all unsynced changes", KEEP_ALL],
-    ["power loss keeps file sizes and random other changes", { ...randomCrashPlan(1), size: () => true }],
-    ["power loss keeps random changes", randomCrashPlan(2)],
-  ];
-  for (const [how, plan] of plans) {
-    it(`loses no entry above the base, no term, no vote, no configuration: ${how}`, async () => {
-      const bases = new Set<number>();
-      let steps = 0;
-      // Each pass crashes one disk operation later, until the compaction finishes before the crash.
-      for (let finished = false; !finished; steps += 1) {
-        const [disk, log] = await filled();
-        await commit(log, batch([], { group: OTHER, hardState: hardState(7, "c"), base: base(5, 3) }));
-        let left = steps;
-        const crash = new Promise<boolean>((resolve) => {
-          disk.fault = () => {
-            left -= 1;
-            if (left >= 0) return null;
-            if (plan === null) disk.killProcess();
-            else disk.powerLoss(plan);
-            resolve(false);
-            return null;
-          };
-        });
-        finished = await Promise.race([crash, log.compact(GROUP, base(45, 1)).then(() => true)]);
-        disk.killProcess();
-        bases.add(await expectRecovered(disk));
-      }
-      expect(steps, "writev, datasync, and two for each segment").to.be.above(12);
-      expect([...bases]).to.have.members([0, 45]);
-    });
-  }
 });
 
 /** Reopens the log, checks its state and entries and that it still works, and returns the recovered base index. */
@@ -378,3 +346,53 @@ function randomCrashPlan(seed: number): CrashPlan {
   const keep = (): boolean => next(2) === 0;
   return { sector: keep, size: keep, name: keep };
 }
+
+/** Compacts up to entry 45, and crashes after that many disk operations. Returns true if the compaction ends first. */
+function compactUntilCrash(
+  { disk, log }: { disk: SimulatedDisk; log: LogWriter },
+  operations: number,
+  crash: (disk: SimulatedDisk) => void,
+): Promise<boolean> {
+  let left = operations;
+  const crashed = new Promise<boolean>((resolve) => {
+    disk.fault = () => {
+      left -= 1;
+      if (left >= 0) return null;
+      crash(disk);
+      resolve(false);
+      return null;
+    };
+  });
+  return Promise.race([crashed, log.compact(GROUP, base(45, 1)).then(() => true)]);
+}
+
+describe("a crash at any step of a compaction (W5, W10)", () => {
+  const powerLoss = (plan: CrashPlan) => (disk: SimulatedDisk) => disk.powerLoss(plan);
+  const crashes: Record<string, (disk: SimulatedDisk) => void> = {
+    killed: (disk) => disk.killProcess(),
+    "power loss drops all unsynced changes": powerLoss(LOSE_ALL),
+    "power loss keeps all unsynced changes": powerLoss(KEEP_ALL),
+    "power loss keeps file sizes and random other changes": powerLoss({
+      ...randomCrashPlan(1),
+      size: () => true,
+    }),
+    "power loss keeps random changes": powerLoss(randomCrashPlan(2)),
+  };
+  for (const [how, crash] of Object.entries(crashes)) {
+    it(`loses no entry above the base, no term, no vote, no configuration: ${how}`, async () => {
+      const recoveredBases = new Set<number>();
+      let operations = 0;
+      let hasFinished = false;
+      while (!hasFinished) {
+        const { disk, log } = await filled();
+        await commit(log, batch([], { group: OTHER, hardState: hardState(7, "c"), base: base(5, 3) }));
+        hasFinished = await compactUntilCrash({ disk, log }, operations, crash);
+        disk.killProcess();
+        recoveredBases.add(await expectRecovered(disk));
+        operations += 1;
+      }
+      expect(operations, "writev, datasync, and two for each segment").to.be.above(12);
+      expect([...recoveredBases]).to.have.members([0, 45]);
+    });
+  }
+});

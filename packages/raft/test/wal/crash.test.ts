@@ -11,41 +11,62 @@ import { batch, commit, DIR, durable, entries, entry, names, openLog, readAll } 
 
 const SEGMENT_BYTES = 4096;
 
-/** A log of several segments whose last batch, of several sectors, is written and not synced. */
-async function withBatchInFlight(
-  lastBytes: number,
-): Promise<{ disk: SimulatedDisk; acknowledged: number; all: number }> {
+/** Makes a log of several segments whose last batch, of about 1,500 bytes, is written and not synced. */
+async function withBatchInFlight(): Promise<{ disk: SimulatedDisk; acknowledged: number; all: number }> {
   const disk = new SimulatedDisk();
   const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
   const acknowledged = 60;
   for (let index = 1; index <= acknowledged; index += 1) await commit(log, batch([entry(index, 1, 60)]));
   expect(log.stats().segments).to.be.at.least(3);
   disk.holdSyncs = true;
-  const count = Math.ceil(lastBytes / 100);
+  const count = 15;
   log.append(batch(entries(acknowledged + 1, acknowledged + 1 + count, 2, 68)));
   await until("the last batch is being synced", () => disk.heldSyncs === 1);
   return { disk, acknowledged, all: acknowledged + count };
 }
 
+/** Zeroes the first byte of the body of an entry of term 1. */
+function damageEntry(disk: SimulatedDisk, path: string, index: number): void {
+  const bytes = disk.contents(path);
+  bytes[bytes.indexOf(`1/1/${index} `)] = 0;
+  disk.put(path, bytes);
+}
+
+/** Starts a recovery, and resolves when `crashIfDue`, which runs before each disk operation, has ended it. */
+async function recoverUntilCrash(
+  disk: SimulatedDisk,
+  crashIfDue: (operation: string, path: string) => void,
+): Promise<void> {
+  const mount = disk.mount();
+  disk.fault = (operation, path) => {
+    crashIfDue(operation, path);
+    return null;
+  };
+  void openLog({ fileSystem: mount });
+  await mount.dead;
+}
+
 /** crash-matrix.test.ts tries every point at which a crash can tear the last batch. */
 describe("a power loss during the last batch (W3)", () => {
   it("recovery reports the torn tail, and truncates and syncs it before it starts a new segment", async () => {
-    const { disk, acknowledged } = await withBatchInFlight(1500);
+    const { disk, acknowledged } = await withBatchInFlight();
     const last = disk.pending().at(-1)?.sector;
     disk.powerLoss({ ...LOSE_ALL, sector: (_path, sector) => sector !== last });
     const torn = disk.files().at(-1) ?? "";
     const events: WalEvent[] = [];
-    const from = disk.operations.length;
+    const operationsBefore = disk.operations.length;
     const log = await openLog({
       fileSystem: disk.mount(),
       segmentBytes: SEGMENT_BYTES,
       onEvent: (event) => events.push(event),
     });
+
     const cut = events.find((event) => event.kind === "tail-cut");
     expect(cut).to.include({ file: torn });
     expect(cut?.offset).to.be.at.least(SECTOR_BYTES);
     expect(cut?.bytes).to.equal(SEGMENT_BYTES - (cut?.offset ?? 0));
-    const operations = disk.operations.slice(from);
+
+    const operations = disk.operations.slice(operationsBefore);
     const truncated = operations.indexOf(`truncate ${torn}`);
     expect(truncated).to.be.above(0);
     expect(operations[truncated + 1]).to.equal(`sync ${torn}`);
@@ -53,6 +74,8 @@ describe("a power loss during the last batch (W3)", () => {
       (operation) => operation.startsWith("writev") && operation.endsWith(".tmp"),
     );
     expect(created, "the next segment begins after the cut").to.be.above(truncated + 1);
+
+    // An entry that replaces the torn ones survives the next power loss.
     await commit(log, batch([entry(acknowledged + 1, 3)]));
     disk.powerLoss(LOSE_ALL);
     const again = await openLog({ fileSystem: disk.mount() });
@@ -62,13 +85,16 @@ describe("a power loss during the last batch (W3)", () => {
 });
 
 describe("a recovery that is killed while it truncates a torn tail (W3, W11)", () => {
-  /** Tears a batch by a power loss. Returns the path of its segment and the index of its entry. */
-  async function tear(disk: SimulatedDisk): Promise<{ readonly torn: string; readonly index: number }> {
+  /**
+   * Tears the first batch of the second segment by a power loss, so that nothing in that segment is whole. Returns the
+   * segment's path and the number of entries before it.
+   */
+  async function tear(disk: SimulatedDisk): Promise<{ readonly torn: string; readonly intact: number }> {
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
-    const segments = (): number => log.stats().segments;
-    let index = 1;
-    for (; segments() === 1; index += 1) {
-      // The first batch of the second segment is torn: nothing in that segment is ever whole.
+    let index = 0;
+    while (log.stats().segments === 1) {
+      index += 1;
+      // Only the sync of the entry that does not fit into the first segment is held.
       disk.holdSyncs = log.stats().bytes > SEGMENT_BYTES - 600;
       const seq = log.append(batch([entry(index, 1, 600)]));
       await until("it is on its way", () => disk.heldSyncs === 1 || log.durability.durableSeq === seq);
@@ -76,51 +102,39 @@ describe("a recovery that is killed while it truncates a torn tail (W3, W11)", (
     const torn = disk.pending()[0]?.path ?? "";
     const [first] = disk.pending().map(({ sector }) => sector);
     disk.powerLoss({ ...LOSE_ALL, sector: (_path, sector) => sector === first });
-    return { torn, index: index - 1 };
+    return { torn, intact: index - 1 };
   }
 
   it("the next recovery syncs the unsynced truncation, so the log survives a later power loss", async () => {
     const disk = new SimulatedDisk();
-    const { index, torn } = await tear(disk);
+    const { intact, torn } = await tear(disk);
     // The first recovery is killed between the truncation and its sync.
-    const killed = disk.mount();
-    disk.fault = (operation, path) => {
+    await recoverUntilCrash(disk, (operation, path) => {
       const isCut = disk.operations.includes(`truncate ${torn}`);
       if (operation === "sync" && path === torn && isCut) disk.killProcess();
-      return null;
-    };
-    void openLog({ fileSystem: killed });
-    await killed.dead;
+    });
     expect(disk.operations.slice(-2)).to.deep.equal([`truncate ${torn}`, `sync ${torn}`]);
 
     // The second loses power just before it deletes the emptied segment.
-    const lost = disk.mount();
-    disk.fault = (operation, path) => {
+    await recoverUntilCrash(disk, (operation, path) => {
       if (operation === "unlink" && path === torn) disk.powerLoss(LOSE_ALL);
-      return null;
-    };
-    void openLog({ fileSystem: lost });
-    await lost.dead;
+    });
     const again = await openLog({ fileSystem: disk.mount() });
-    expect(await readAll(again)).to.have.length(index - 1);
+    expect(await readAll(again)).to.have.length(intact);
     await again.close();
   });
 
   it("the log still opens if a power loss leaves the file only partly truncated (W4)", async () => {
     const disk = new SimulatedDisk();
-    const { index, torn } = await tear(disk);
-    const killed = disk.mount();
-    disk.fault = (operation, path) => {
+    const { intact, torn } = await tear(disk);
+    await recoverUntilCrash(disk, (operation, path) => {
       if (operation === "truncate" && path === torn) disk.killProcess();
-      return null;
-    };
-    void openLog({ fileSystem: killed });
-    await killed.dead;
+    });
     disk.fault = () => null;
     disk.powerLoss(LOSE_ALL);
     disk.put(torn, Buffer.from(disk.contents(torn).subarray(0, SECTOR_BYTES + 300)));
     const again = await openLog({ fileSystem: disk.mount() });
-    expect(await readAll(again)).to.have.length(index - 1);
+    expect(await readAll(again)).to.have.length(intact);
     await again.close();
   });
 });
@@ -133,11 +147,8 @@ describe("corruption of acknowledged batches (W2, W3)", () => {
     const batches = log.stats().batches;
     await until("the seal is written, without another append", () => log.stats().batches === batches + 1);
     const path = disk.files()[0] ?? "";
-    const bytes = disk.contents(path);
     disk.killProcess();
-    const at = bytes.indexOf("1/1/2");
-    bytes[at] = 0;
-    disk.put(path, bytes);
+    damageEntry(disk, path, 2);
     const error = await failure(openLog({ fileSystem: disk.mount() }));
     expect(error).to.be.instanceOf(WalCorruptError);
     expect(error).to.include({ file: path });
@@ -149,10 +160,7 @@ describe("corruption of acknowledged batches (W2, W3)", () => {
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch(entries(1, 4)));
     await log.close();
-    const path = disk.files()[0] ?? "";
-    const bytes = disk.contents(path);
-    bytes[bytes.indexOf("1/1/2")] = 0;
-    disk.put(path, bytes);
+    damageEntry(disk, disk.files()[0] ?? "", 2);
     expect(await failure(openLog({ fileSystem: disk.mount() }))).to.be.instanceOf(WalCorruptError);
   });
 
@@ -168,9 +176,7 @@ describe("corruption of acknowledged batches (W2, W3)", () => {
       [5, 6],
     ]) {
       const disk = written.clone();
-      const bytes = disk.contents(path);
-      for (const index of damaged) bytes[bytes.indexOf(`1/1/${index} `)] = 0;
-      disk.put(path, bytes);
+      for (const index of damaged) damageEntry(disk, path, index);
       const error = await failure(openLog({ fileSystem: disk.mount() }));
       expect(error, `entries ${damaged.join(", ")}`).to.be.instanceOf(WalCorruptError);
       expect((error as WalCorruptError).found).to.match(/a whole batch follows at byte \d+/);
@@ -192,7 +198,7 @@ describe("corruption of acknowledged batches (W2, W3)", () => {
 
 describe("a last batch that is complete only in the page cache (W11)", () => {
   it("is made durable by recovery, so it survives a later power loss", async () => {
-    const { disk, all } = await withBatchInFlight(1500);
+    const { disk, all } = await withBatchInFlight();
     disk.killProcess();
     const log = await openLog({ fileSystem: disk.mount() });
     expect(await readAll(log)).to.have.length(all);
@@ -224,17 +230,17 @@ describe("preparing a segment (W4)", () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
     for (let index = 1; index <= 40; index += 1) await commit(log, batch([entry(index, 1, 60)]));
-    const linked = disk.operations.findIndex((operation) =>
-      operation.startsWith(`link ${DIR}/0000000000000002`),
-    );
-    const before = disk.operations
-      .slice(0, linked)
-      .filter((operation) => operation.includes("0000000000000002.wal.tmp"));
-    expect(before.at(-1)).to.equal(`sync ${DIR}/0000000000000002.wal.tmp`);
-    const behind = disk.operations.slice(linked);
-    const synced = behind.indexOf(`syncDirectory ${DIR}`);
-    const firstWrite = behind.indexOf(`writev ${DIR}/0000000000000002.wal`);
-    expect(synced).to.be.within(1, firstWrite - 1);
+
+    // The second segment is synced under its temporary name and then linked. Its name is synced before it is used.
+    const second = `${DIR}/0000000000000002.wal`;
+    const linkAt = disk.operations.findIndex((operation) => operation.startsWith(`link ${second}`));
+    const beforeLink = disk.operations.slice(0, linkAt);
+    const afterLink = disk.operations.slice(linkAt);
+    const onTemporary = beforeLink.filter((operation) => operation.includes(`${second}.tmp`));
+    expect(onTemporary.at(-1)).to.equal(`sync ${second}.tmp`);
+    const firstWriteAt = afterLink.indexOf(`writev ${second}`);
+    expect(afterLink.indexOf(`syncDirectory ${DIR}`)).to.be.within(1, firstWriteAt - 1);
+
     disk.powerLoss(LOSE_ALL);
     disk.put(`${DIR}/0000000000000009.wal.tmp`, Buffer.alloc(700, 1));
     const again = await openLog({ fileSystem: disk.mount() });

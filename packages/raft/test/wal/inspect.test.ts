@@ -26,28 +26,38 @@ function withHooks(
   } as FileSystem;
 }
 
-async function filled(count: number): Promise<[SimulatedDisk, LogWriter, FileSystem]> {
+/** Returns a hook that acts only on its `nth` call. */
+function onCall(nth: number, act: () => unknown): () => Promise<void> {
+  let calls = 0;
+  return async () => {
+    calls += 1;
+    if (calls === nth) await act();
+  };
+}
+
+/** Writes entries 1 to `count`, one per batch, each with a body of 300 bytes. */
+async function filled(count: number): Promise<{ disk: SimulatedDisk; log: LogWriter; mount: FileSystem }> {
   const disk = new SimulatedDisk();
   const mount = disk.mount();
   const log = await openLog({ fileSystem: mount, segmentBytes: SEGMENT_BYTES });
   await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));
   for (let index = 1; index <= count; index += 1) await commit(log, batch([entry(index, 1, 300)]));
-  return [disk, log, mount];
+  return { disk, log, mount };
 }
 
 describe("inspectLog", () => {
   it("reports each record's location and checksum, and the totals of the log", async () => {
-    const [disk, log, mount] = await filled(20);
+    const { disk, log, mount } = await filled(20);
     await log.close();
     const records: InspectedRecord[] = [];
-    let last = 0;
+    let bytesRead = 0;
     const inspection = await inspectLog({
       dir: DIR,
       fileSystem: mount,
       onRecords: (some) => void records.push(...some),
       onProgress: (bytes, total) => {
-        expect(bytes).to.be.within(last, total);
-        last = bytes;
+        expect(bytes).to.be.within(bytesRead, total);
+        bytesRead = bytes;
       },
     });
     const commands = records.filter((record) => record.type === "command");
@@ -56,26 +66,21 @@ describe("inspectLog", () => {
     );
     for (const { checksum, file, index, length, offset } of commands) {
       const written = entry(index ?? 0, 1, 300).bytes;
-      expect(
-        disk
-          .contents(file)
-          .subarray(offset, offset + length)
-          .equals(written),
-      ).to.equal(true);
+      const onDisk = disk.contents(file).subarray(offset, offset + length);
+      expect(onDisk.equals(written)).to.equal(true);
       expect(checksum).to.equal(written.readUInt32LE(4));
     }
-    expect(records.map((record) => record.position)).to.deep.equal(
-      records.map((record) => record.position).toSorted((left, right) => left - right),
-    );
+    const positions = records.map((record) => record.position);
+    expect(positions).to.deep.equal(positions.toSorted((left, right) => left - right));
     expect(inspection).to.deep.include({ entries: 20, lastPosition: 21, epoch: 1, tornTail: null });
     expect(inspection.groups).to.deep.equal([{ group: GROUP, baseIndex: 0, lastIndex: 20, term: 1 }]);
-    expect(last).to.equal(inspection.bytes);
+    expect(bytesRead).to.equal(inspection.bytes);
   });
 
   it("sees a consistent state of a log that is appended to during the inspection", async () => {
     // The counts vary how full the last segment is, and whether the next one is already prepared.
     for (let count = 10; count < 24; count += 1) {
-      const [, log, mount] = await filled(count);
+      const { log, mount } = await filled(count);
       await settle();
       let index = count;
       const onRead = async (): Promise<void> => {
@@ -90,16 +95,10 @@ describe("inspectLog", () => {
   });
 
   it("succeeds if segments are deleted between listing and opening, or while they are read", async () => {
-    const [, log, mount] = await filled(40);
-    let opened = 0;
-    const onOpen = async (): Promise<void> => {
-      // This deletes the first segment, which is already open, and the second, which is about to be opened.
-      if ((opened += 1) === 2) await log.compact(GROUP, base(20, 1));
-    };
-    let reads = 0;
-    const onRead = async (): Promise<void> => {
-      if ((reads += 1) === 3) await log.compact(GROUP, base(35, 1));
-    };
+    const { log, mount } = await filled(40);
+    // This deletes the first segment, which is already open, and the second, which is about to be opened.
+    const onOpen = onCall(2, () => log.compact(GROUP, base(20, 1)));
+    const onRead = onCall(3, () => log.compact(GROUP, base(35, 1)));
     const inspection = await inspectLog({ dir: DIR, fileSystem: withHooks(mount, { onOpen, onRead }) });
     expect(log.stats().groups[0]).to.include({ baseIndex: 35 });
     expect(inspection.groups[0]).to.deep.include({ baseIndex: 20, lastIndex: 40 });
@@ -107,7 +106,7 @@ describe("inspectLog", () => {
   });
 
   it("reports an incomplete batch as torn only if the writer does not complete it", async () => {
-    const [disk, log] = await filled(2);
+    const { disk, log } = await filled(2);
     await commit(log, batch(entries(3, 6, 1, 300)));
     await commit(log, batch(entries(6, 9, 1, 300)));
     const path = disk.files()[0] ?? "";
@@ -121,10 +120,7 @@ describe("inspectLog", () => {
     expect(torn).to.deep.include({ entries: 2 });
     expect(torn.tornTail).to.include({ file: path, offset: halfOfFirst.lastIndexOf("RWAB") });
     // This time the writer completes the first batch during the inspection.
-    let reads = 0;
-    const onRead = async (): Promise<void> => {
-      if ((reads += 1) === 2) disk.inode(path).volatile = halfOfSecond;
-    };
+    const onRead = onCall(2, () => (disk.inode(path).volatile = halfOfSecond));
     const written = await inspectLog({ dir: DIR, fileSystem: withHooks(disk.mount(), { onRead }) });
     expect(written, "the first was being written, and so is the second").to.deep.include({
       entries: 5,
@@ -133,7 +129,7 @@ describe("inspectLog", () => {
   });
 
   it("writes nothing, takes no lock, and throws WalCorruptError for a damaged log (W3)", async () => {
-    const [disk, log] = await filled(20);
+    const { disk, log } = await filled(20);
     await settle();
     const before = disk.operations.length;
     await inspectLog({ dir: DIR, fileSystem: disk.mount() });

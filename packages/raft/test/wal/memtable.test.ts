@@ -9,6 +9,7 @@ import { random } from "./support.js";
 
 const SEEDS = seeds(byTier(40, 200), 1);
 const BYTES_MAX = 2_000;
+const FIRST_INDEX = 10;
 
 /** Returns consecutive frames with random bodies. Several share each buffer, as the frames of one message do. */
 function framesFrom(first: number, count: number, ofTerm: number, below: (max: number) => number): Frame[] {
@@ -38,58 +39,93 @@ function framesFrom(first: number, count: number, ofTerm: number, below: (max: n
 const nameOf = ({ bytes, index, term: ofTerm }: Frame): string =>
   `${ofTerm}/${index}/${bytes.toString("hex")}`;
 
+const bytesOf = (frames: readonly Frame[]): number => frames.reduce((sum, { size }) => sum + size, 0);
+
+/** Makes random changes to a memtable and to its model, which is a plain array. */
+class Run {
+  readonly #below: (max: number) => number;
+  readonly #memtable = new GroupMemtable(BYTES_MAX, FIRST_INDEX);
+  #model: Frame[] = [];
+  #nextIndex = FIRST_INDEX;
+  readonly #returned: { readonly frame: Frame; readonly nameWhenReturned: string }[] = [];
+
+  constructor(seed: number) {
+    this.#below = random(seed);
+  }
+
+  step(ofTerm: number): void {
+    const choice = this.#below(10);
+    if (choice < 6) this.#add(ofTerm);
+    else if (choice < 8) this.#evict();
+    else this.#dropBefore();
+    expect(this.#memtable.nextIndex).to.equal(this.#nextIndex);
+    expect(this.#memtable.bytes).to.equal(bytesOf(this.#model));
+    this.#compareRange();
+  }
+
+  expectReturnedFramesUnchanged(): void {
+    for (const { frame, nameWhenReturned } of this.#returned)
+      expect(nameOf(frame), "a frame that get returned").to.equal(nameWhenReturned);
+  }
+
+  #add(ofTerm: number): void {
+    const overwrites = this.#below(4) === 0;
+    const first = overwrites ? Math.max(1, this.#nextIndex - this.#below(30)) : this.#nextIndex;
+    const frames = framesFrom(first, 1 + this.#below(20), ofTerm, this.#below);
+    this.#model = [...this.#model.filter(({ index }) => index < first), ...frames];
+    this.#nextIndex = first + frames.length;
+    this.#memtable.add(frames);
+  }
+
+  /** The memtable chooses how much to evict, so the model follows it. */
+  #evict(): void {
+    const firstUnstable = this.#nextIndex - this.#below(15);
+    this.#memtable.evict(logIndex(Math.max(1, firstUnstable)));
+    const { firstIndex, bytes } = this.#memtable;
+    const evicted = this.#model.filter(({ index }) => index < firstIndex);
+    for (const { index } of evicted) expect(index, "an evicted entry is stable").to.be.below(firstUnstable);
+    if (firstUnstable === this.#nextIndex) expect(bytes).to.be.at.most(BYTES_MAX);
+    this.#model = this.#model.slice(evicted.length);
+  }
+
+  #dropBefore(): void {
+    const before = this.#memtable.firstIndex + this.#below(20);
+    this.#memtable.dropBefore(logIndex(before));
+    this.#model = this.#model.filter(({ index }) => index >= before);
+    this.#nextIndex = Math.max(this.#nextIndex, before);
+  }
+
+  /** Reads a random range in full, and then with a byte limit, which must give a non-empty prefix. */
+  #compareRange(): void {
+    const from = logIndex(this.#memtable.firstIndex + this.#below(10));
+    const to = logIndex(from + 1 + this.#below(10));
+    const whole = this.#memtable.get(from, to, Infinity);
+    const prefix = this.#memtable.get(from, to, 150) ?? [];
+    for (const frame of prefix) this.#returned.push({ frame, nameWhenReturned: nameOf(frame) });
+    if (to > this.#nextIndex) {
+      expect(whole).to.equal(null);
+      return;
+    }
+    const expected = this.#model.filter(({ index }) => index >= from && index < to).map(nameOf);
+    expect(whole?.map(nameOf)).to.deep.equal(expected);
+    expect(prefix.length).to.be.above(0);
+    expect(prefix.map(nameOf)).to.deep.equal(expected.slice(0, prefix.length));
+  }
+}
+
 describe("GroupMemtable", () => {
   it("matches an array model under random add, evict and dropBefore, and never alters a returned frame", () => {
     for (const seed of SEEDS) {
-      const below = random(seed);
-      const memtable = new GroupMemtable(BYTES_MAX, 10);
-      let model: Frame[] = [];
-      let next = 10;
-      const handedOut: { readonly frame: Frame; readonly name: string }[] = [];
-      for (let step = 1; step <= 60; step += 1) {
-        const choice = below(10);
-        if (choice < 6) {
-          const first = below(4) === 0 ? Math.max(1, next - below(30)) : next;
-          const frames = framesFrom(first, 1 + below(20), step, below);
-          const replacesAll = first < memtable.firstIndex;
-          model = replacesAll ? frames : [...model.filter(({ index }) => index < first), ...frames];
-          next = first + frames.length;
-          memtable.add(frames);
-        } else if (choice < 8) {
-          const stable = next - below(15);
-          memtable.evict(logIndex(Math.max(1, stable)));
-          const kept = model.filter(({ index }) => index >= memtable.firstIndex);
-          expect(
-            model.slice(0, model.length - kept.length).every(({ index }) => index < stable),
-            `RAFTKV_SEED=${seed}: nothing goes that is not stable`,
-          ).to.equal(true);
-          if (stable === next) expect(memtable.bytes).to.be.lessThanOrEqual(BYTES_MAX);
-          model = kept;
-        } else {
-          const before = memtable.firstIndex + below(20);
-          memtable.dropBefore(logIndex(before));
-          model = model.filter(({ index }) => index >= before);
-          next = Math.max(next, before);
-        }
-        const why = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/memtable.test.js, step ${step}`;
-        expect(memtable.nextIndex, why).to.equal(next);
-        expect(memtable.bytes, why).to.equal(model.reduce((sum, { size }) => sum + size, 0));
-        // Read a random range, first in full and then with a byte limit, which must give a non-empty prefix.
-        const from = memtable.firstIndex + below(10);
-        const to = from + 1 + below(10);
-        const expected =
-          to > next ? null : model.filter(({ index }) => index >= from && index < to).map(nameOf);
-        expect(memtable.get(logIndex(from), logIndex(to), Infinity)?.map(nameOf) ?? null, why).to.deep.equal(
-          expected,
-        );
-        const limited = memtable.get(logIndex(from), logIndex(to), 150);
-        for (const frame of limited ?? []) handedOut.push({ frame, name: nameOf(frame) });
-        const cut = limited?.map(nameOf) ?? null;
-        if (expected !== null)
-          expect(cut, why).to.deep.equal(expected.slice(0, cut?.length)).and.not.to.deep.equal([]);
+      const run = new Run(seed);
+      let step = 1;
+      try {
+        // Each step adds in a term of its own, so an overwritten frame differs from its replacement.
+        for (; step <= 60; step += 1) run.step(step);
+        run.expectReturnedFramesUnchanged();
+      } catch (error) {
+        const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/memtable.test.js`;
+        throw new Error(`seed ${seed} failed at step ${step}; again: ${replay}`, { cause: error });
       }
-      for (const { frame, name } of handedOut)
-        expect(nameOf(frame), `RAFTKV_SEED=${seed}: what was handed out stays as it was`).to.equal(name);
     }
   });
 
@@ -101,7 +137,6 @@ describe("GroupMemtable", () => {
     memtable.add(framesFrom(4, 1, 1, below));
     const found = memtable.get(logIndex(1), logIndex(4), Infinity) ?? [];
     expect(found.map(nameOf)).to.deep.equal(added.map(nameOf));
-    for (const { source } of found)
-      expect(source.length).to.equal(added.reduce((sum, { size }) => sum + size, 0));
+    for (const { source } of found) expect(source.length).to.equal(bytesOf(added));
   });
 });

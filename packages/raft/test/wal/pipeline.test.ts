@@ -20,26 +20,26 @@ interface PendingAppend {
  */
 class Run {
   readonly #random: (below: number) => number;
-  readonly #disk = new SimulatedDisk();
-  readonly #failAt: number;
+  readonly #disk: SimulatedDisk;
+  readonly #failAfterAppends: number;
   readonly #pending: PendingAppend[] = [];
-  #log: LogWriter;
+  readonly #log: LogWriter;
   #lastIndex = 0;
   #submitted = 0;
-  /** The positions that were acknowledged, in the order of their callbacks. */
-  readonly #acked: number[] = [];
-  readonly #failed: number[] = [];
+  /** The sequence numbers of the acknowledged and of the failed appends, in the order of their outcomes. */
+  readonly #ackedSeqs: number[] = [];
+  readonly #failedSeqs: number[] = [];
   #ackedIndex = 0;
   #durableIndex = 0;
-  #reads = 0;
-  #readTail = 0;
+  #runningReads = 0;
   /** The number of syncs that acknowledged several appends at once. */
-  jumps = 0;
+  groupCommits = 0;
+  /** The number of sync failures that were injected: 0 or 1. */
   failures = 0;
 
   private constructor(seed: number, log: LogWriter, disk: SimulatedDisk) {
     this.#random = random(seed);
-    this.#failAt = seed % 3 === 0 ? 1 + this.#random(APPENDS) : Infinity;
+    this.#failAfterAppends = seed % 3 === 0 ? 1 + this.#random(APPENDS) : Infinity;
     this.#log = log;
     this.#disk = disk;
   }
@@ -58,21 +58,26 @@ class Run {
 
   async steps(): Promise<void> {
     const reading: Promise<void>[] = [];
-    while (this.#acked.length + this.#failed.length < APPENDS) {
+    while (this.#ackedSeqs.length + this.#failedSeqs.length < APPENDS) {
       const choice = this.#random(10);
       if (choice < 5) this.#append();
-      else if (choice < 7) await this.#sync();
-      else if (choice === 7 && this.#reads < 4) reading.push(this.#read());
+      else if (choice < 7) await this.#completeSync();
+      else if (choice === 7 && this.#runningReads < 4) reading.push(this.#read());
       else await new Promise((resolve) => setImmediate(resolve));
     }
     this.#disk.holdSyncs = false;
     await Promise.all(reading);
-    expect(this.#acked, "in order, each once").to.deep.equal(sequence(1, this.#acked.length));
-    expect(this.#failed, "in order behind them").to.deep.equal(
-      sequence(this.#acked.length + 1, this.#failed.length),
-    );
-    expect(this.#failed.length > 0).to.equal(this.failures > 0);
-    await this.#reopen();
+    this.#expectOutcomesInOrder();
+    await this.#expectAckedAfterPowerLoss();
+  }
+
+  /** Each append has one outcome. All are acknowledged up to the failure, and none after it. */
+  #expectOutcomesInOrder(): void {
+    const acked = this.#ackedSeqs;
+    const failed = this.#failedSeqs;
+    expect(acked, "acknowledged appends").to.deep.equal(sequence(1, acked.length));
+    expect(failed, "failed appends").to.deep.equal(sequence(acked.length + 1, failed.length));
+    expect(failed.length > 0).to.equal(this.failures > 0);
   }
 
   #append(): void {
@@ -84,9 +89,8 @@ class Run {
     try {
       seq = this.#log.append(batch(entries(first, first + count, 1, this.#random(400))));
     } catch (error) {
-      expect(error, "only a failed log refuses").to.be.instanceOf(WalPoisonedError);
-      expect(this.failures).to.equal(1);
-      this.#failed.push(this.#submitted);
+      this.#expectPoisoned(error);
+      this.#failedSeqs.push(this.#submitted);
       return;
     }
     expect(seq, "positions count up by one").to.equal(this.#submitted);
@@ -95,40 +99,46 @@ class Run {
     this.#log.durability.wait(seq, (error) => this.#onOutcome(seq, error));
   }
 
+  /** The log may refuse an append or a read only after the injected failure. */
+  #expectPoisoned(error: unknown): void {
+    expect(error).to.be.instanceOf(WalPoisonedError);
+    expect(this.failures).to.equal(1);
+  }
+
   #onOutcome(seq: number, error: Error | null): void {
-    const flight = this.#pending.shift();
-    expect(flight?.seq, "the oldest in flight is told first").to.equal(seq);
+    const oldest = this.#pending.shift();
+    expect(oldest?.seq, "the oldest in flight is told first").to.equal(seq);
     if (error !== null) {
-      this.#failed.push(seq);
+      this.#failedSeqs.push(seq);
       return;
     }
-    this.#acked.push(seq);
+    this.#ackedSeqs.push(seq);
     expect(this.#log.durability.durableSeq).to.be.at.least(seq);
-    this.#ackedIndex = flight?.lastIndex ?? 0;
+    this.#ackedIndex = oldest?.lastIndex ?? 0;
     const durable = this.#log.stats().groups[0]?.durableIndex ?? 0;
     expect(durable, "no ack before it is durable").to.be.at.least(this.#ackedIndex);
     expect(durable, "the durable tail never goes back").to.be.at.least(this.#durableIndex);
     this.#durableIndex = durable;
   }
 
-  /** Lets the pending sync return. Once `#failAt` appends were submitted, it also makes the next sync fail. */
-  async #sync(): Promise<void> {
+  /** Lets the held sync return, and injects the failure when it is due. */
+  async #completeSync(): Promise<void> {
     if (this.#disk.heldSyncs === 0) return;
-    const before = this.#acked.length;
-    if (this.#submitted >= this.#failAt && this.failures === 0) {
+    const before = this.#ackedSeqs.length;
+    if (this.#submitted >= this.#failAfterAppends && this.failures === 0) {
       this.failures += 1;
       // The sync that is already held still succeeds, and the next one fails.
       this.#disk.fault = (operation) => (operation === "datasync" ? systemError("EIO", "the disk") : null);
     }
     this.#disk.held.shift()?.();
     await Promise.resolve();
-    if (this.#acked.length - before > 1) this.jumps += 1;
+    if (this.#ackedSeqs.length - before > 1) this.groupCommits += 1;
   }
 
   /** Reads a random range while appends continue, and checks that the indexes are consecutive. */
   async #read(): Promise<void> {
     if (this.#lastIndex === 0) return;
-    this.#reads += 1;
+    this.#runningReads += 1;
     const from = 1 + this.#random(this.#lastIndex);
     const to = from + 1 + this.#random(this.#lastIndex + 1 - from);
     const range = { from: logIndex(from), to: logIndex(to) };
@@ -136,18 +146,15 @@ class Run {
       const frames = await this.#log.read(GROUP, range, { maxBytes: 1 + this.#random(2000) });
       expect(frames.length).to.be.within(1, to - from);
       for (const [at, frame] of frames.entries()) expect(frame.index).to.equal(from + at);
-      this.#readTail = Math.max(this.#readTail, frames.at(-1)?.index ?? 0);
-      expect(this.#readTail, "nothing is read that was not appended").to.be.at.most(this.#lastIndex);
+      expect(frames.at(-1)?.index, "nothing is read that was not appended").to.be.at.most(this.#lastIndex);
     } catch (error) {
-      expect(error, "a failed log answers no reads").to.be.instanceOf(WalPoisonedError);
-      expect(this.failures).to.equal(1);
+      this.#expectPoisoned(error);
     } finally {
-      this.#reads -= 1;
+      this.#runningReads -= 1;
     }
   }
 
-  /** After a power loss that leaves only what was synced, everything that was acknowledged is there. */
-  async #reopen(): Promise<void> {
+  async #expectAckedAfterPowerLoss(): Promise<void> {
     await settle();
     this.#disk.powerLoss(LOSE_ALL);
     const log = await openLog({ fileSystem: this.#disk.mount(), segmentBytes: 8192 });
@@ -164,13 +171,13 @@ function sequence(from: number, count: number): number[] {
 
 describe("LogWriter with 32 pending appends and randomly delayed syncs (W1, C8)", () => {
   it(`acknowledges in order and only durable appends, even if a sync fails (${SEEDS.length} runs)`, async () => {
-    let jumps = 0;
+    let groupCommits = 0;
     let failures = 0;
     for (const seed of SEEDS) {
       try {
         const run = await Run.create(seed);
         await run.steps();
-        jumps += run.jumps;
+        groupCommits += run.groupCommits;
         failures += run.failures;
       } catch (error) {
         const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/pipeline.test.js`;
@@ -179,9 +186,9 @@ describe("LogWriter with 32 pending appends and randomly delayed syncs (W1, C8)"
     }
     if (givenSeed() !== null) return;
     process.stdout.write(
-      `      ${SEEDS.length * APPENDS} appends: ${jumps} jumps over several, ${failures} failures\n`,
+      `      ${SEEDS.length * APPENDS} appends: ${groupCommits} group commits, ${failures} failures\n`,
     );
-    expect(jumps, "jumps that released several").to.be.above(SEEDS.length);
+    expect(groupCommits, "syncs that acknowledged several appends").to.be.above(SEEDS.length);
     expect(failures).to.be.above(SEEDS.length / 4);
   });
 });

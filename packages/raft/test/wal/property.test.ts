@@ -1,14 +1,20 @@
 import { expect } from "chai";
-import { groupId, LogWriter, logIndex } from "raft-ts";
-import type { GroupId, LogBatch } from "raft-ts";
+import { groupId, LogWriter } from "raft-ts";
+import type { GroupId, LogBase, LogBatch } from "raft-ts";
 import { byTier, seeds } from "@raftkv/kit";
 import { Model } from "./model.js";
+import type { ModelGroup } from "./model.js";
 import { SimulatedDisk } from "./simulated-disk.js";
 import type { CrashPlan, Mount } from "./simulated-disk.js";
 import { base, batch, DIR, durable, entries, hardState, random, readAll, sizesOf } from "./support.js";
 
 const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(8, 30)), 1);
 const STEPS = 120;
+
+/** Returns the term of an entry or of the base, which is the last compacted entry. */
+function termAt(group: ModelGroup | undefined, index: number): number | undefined {
+  return index === group?.base.index ? group.base.term : group?.entries.get(index)?.term;
+}
 
 /** One seeded run of random appends, reads, compactions and crashes. The log is compared with an in-memory model. */
 class Run {
@@ -21,11 +27,12 @@ class Run {
     readonly enableMemtable: boolean;
   };
   #mount: Mount = this.#disk.mount();
+  /** Null after a crash or a close, until the next step opens the log again. */
   #log: LogWriter | null = null;
-  #acknowledged = 0;
+  #acknowledgedSeq = 0;
   #term = 1;
   crashes = 0;
-  compacted = 0;
+  deletedSegments = 0;
 
   constructor(seed: number) {
     this.#random = random(seed);
@@ -34,7 +41,8 @@ class Run {
       memtableBytes: this.#random(3) * 2000,
       enableMemtable: this.#random(4) > 0,
     };
-    if (this.#random(3) === 0) this.#disk.writeLimit = (bytes) => Math.ceil(bytes / (1 + this.#random(3)));
+    const hasShortWrites = this.#oneIn(3);
+    if (hasShortWrites) this.#disk.writeLimit = (bytes) => Math.ceil(bytes / (1 + this.#random(3)));
   }
 
   async steps(): Promise<void> {
@@ -52,82 +60,95 @@ class Run {
     const choice = this.#random(20);
     if (choice < 11) this.#append(log);
     else if (choice < 14) await durable(log, log.stats().nextSeq - 1);
-    else if (choice < 16) await this.#compare(log, this.#group());
+    else if (choice < 16) await this.#compareEntries(log, this.#drawGroup());
     else if (choice === 16) this.#crashAfter(this.#random(12));
     else if (choice === 17) this.#crash();
-    else if (choice === 18 && this.#random(2) === 0) this.#compact(log);
-    else if (choice === 18) {
+    else if (choice === 19) await new Promise((resolve) => setImmediate(resolve));
+    else if (this.#oneIn(2)) this.#compact(log);
+    else {
       await log.close();
       this.#log = null;
-    } else await new Promise((resolve) => setImmediate(resolve));
+    }
   }
 
-  #group(): GroupId {
+  #oneIn(count: number): boolean {
+    return this.#random(count) === 0;
+  }
+
+  #drawGroup(): GroupId {
     return groupId(1 + this.#random(2));
   }
 
   /** Appends a random batch to the log and to the model. */
   #append(log: LogWriter): void {
-    const group = this.#group();
-    const known = this.#model.groups().get(group);
-    const [baseIndex, lastIndex] = [known?.base.index ?? 0, known?.lastIndex ?? 0];
-    if (this.#random(10) === 0) this.#term += 1;
-    const change: Partial<LogBatch> = { group };
-    if (this.#random(4) === 0)
-      Object.assign(change, { hardState: hardState(this.#term, this.#random(2) === 0 ? null : "b") });
-    let first = lastIndex + 1;
-    // Sometimes overwrite a suffix of the log.
-    if (this.#random(12) === 0 && lastIndex > baseIndex)
-      first = baseIndex + 1 + this.#random(lastIndex - baseIndex);
-    // Sometimes set a new base (the last compacted entry). A base that matches no entry replaces the whole log.
-    if (this.#random(15) === 0) {
-      const index = baseIndex + this.#random(lastIndex - baseIndex + 3);
-      const held = index === baseIndex ? known?.base.term : known?.entries.get(index)?.term;
-      const matches = held !== undefined && this.#random(4) > 0;
-      Object.assign(change, { base: base(index, matches ? held : this.#term + 1) });
-      first = matches ? lastIndex + 1 : index + 1;
-      if (!matches) this.#term += 1;
-    }
-    const count =
-      change.hardState === undefined && change.base === undefined ? 1 + this.#random(6) : this.#random(4);
-    const bodyBytes = this.#random(8) === 0 ? 1500 : this.#random(300);
-    const appended = batch(entries(first, first + count, this.#term, bodyBytes, group), change);
-    if (count === 0 && appended.base === null && appended.hardState === null) return;
+    const appended = this.#drawBatch(this.#drawGroup());
     const seq = log.append(appended);
     this.#model.append(seq, appended);
     log.durability.wait(seq, (error) => {
-      if (error === null) this.#acknowledged = Math.max(this.#acknowledged, seq);
+      if (error === null) this.#acknowledgedSeq = Math.max(this.#acknowledgedSeq, seq);
     });
+  }
+
+  /** Draws a batch that is never empty. Some have a hard state or a base, and some overwrite a suffix of the log. */
+  #drawBatch(group: GroupId): LogBatch {
+    const known = this.#model.groups().get(group);
+    const baseIndex = known?.base.index ?? 0;
+    const lastIndex = known?.lastIndex ?? 0;
+    if (this.#oneIn(10)) this.#term += 1;
+    const state = this.#oneIn(4) ? hardState(this.#term, this.#oneIn(2) ? null : "b") : null;
+
+    const overwrites = this.#oneIn(12) && lastIndex > baseIndex;
+    let first = overwrites ? baseIndex + 1 + this.#random(lastIndex - baseIndex) : lastIndex + 1;
+
+    let newBase: LogBase | null = null;
+    if (this.#oneIn(15)) {
+      const index = baseIndex + this.#random(lastIndex - baseIndex + 3);
+      const heldTerm = termAt(known, index);
+      if (heldTerm !== undefined && !this.#oneIn(4)) {
+        newBase = base(index, heldTerm);
+        first = lastIndex + 1;
+      } else {
+        // A base that matches no entry replaces the whole log.
+        this.#term += 1;
+        newBase = base(index, this.#term);
+        first = index + 1;
+      }
+    }
+
+    const count = state === null && newBase === null ? 1 + this.#random(6) : this.#random(4);
+    const bodyBytes = this.#oneIn(8) ? 1500 : this.#random(300);
+    const frames = entries(first, first + count, this.#term, bodyBytes, group);
+    return batch(frames, { group, hardState: state, base: newBase });
   }
 
   /** Starts a compaction up to a random entry, which may not be durable yet, and does not wait for it (W5). */
   #compact(log: LogWriter): void {
-    const group = this.#group();
+    const group = this.#drawGroup();
     const known = this.#model.groups().get(group);
     const held = [...(known?.entries.values() ?? [])];
     const entry = held[this.#random(Math.max(1, held.length))];
     if (entry === undefined) return;
-    const change = { base: base(entry.index, entry.term) };
+    const newBase = base(entry.index, entry.term);
     const seq = log.stats().nextSeq;
-    this.#model.append(seq, batch([], { group, ...change }));
+    this.#model.append(seq, batch([], { group, base: newBase }));
     // After a crash this promise never settles. Any other failure becomes an unhandled rejection.
     void (async () => {
-      const { segments } = await log.compact(group, change.base);
-      this.compacted += segments;
+      const { segments } = await log.compact(group, newBase);
+      this.deletedSegments += segments;
     })();
   }
 
   /** Chooses at random which unsynced changes survive a power loss. */
-  #plan(): CrashPlan {
-    const likely = this.#random(4);
-    const keep = (): boolean => this.#random(4) >= likely;
+  #drawCrashPlan(): CrashPlan {
+    const lostInFour = this.#random(4);
+    const keep = (): boolean => this.#random(4) >= lostInFour;
     return { sector: keep, size: keep, name: keep };
   }
 
   #crash(): void {
     this.crashes += 1;
-    if (this.#random(3) === 0) this.#disk.killProcess();
-    else this.#disk.powerLoss(this.#plan());
+    if (this.#oneIn(3)) this.#disk.killProcess();
+    else this.#disk.powerLoss(this.#drawCrashPlan());
     this.#log = null;
   }
 
@@ -146,22 +167,23 @@ class Run {
     return Promise.race([work, this.#mount.dead.then(() => null)]);
   }
 
+  /** Recovers the log and compares it with the model. Returns null if a crash comes in between. */
   async #open(): Promise<LogWriter | null> {
     this.#mount = this.#disk.mount();
-    if (this.#random(5) === 0) this.#crashAfter(this.#random(25));
+    if (this.#oneIn(5)) this.#crashAfter(this.#random(25));
     const log = await this.#orCrash(
       LogWriter.open({ dir: DIR, sealAfterMs: 60_000, fileSystem: this.#mount, ...this.#options }),
     );
     this.#log = log;
     if (log === null) return null;
     const recovered = log.durability.durableSeq;
-    expect(recovered, "nothing that was acknowledged is lost").to.be.at.least(this.#acknowledged);
+    expect(recovered, "nothing that was acknowledged is lost").to.be.at.least(this.#acknowledgedSeq);
     expect(recovered, "nothing is there that was not appended").to.be.at.most(this.#model.lastSeq);
     this.#model.rewind(recovered);
-    this.#acknowledged = recovered;
+    this.#acknowledgedSeq = recovered;
     for (const group of [groupId(1), groupId(2)]) {
       await this.#compareRecovered(log, group);
-      await this.#orCrash(this.#compare(log, group));
+      await this.#orCrash(this.#compareEntries(log, group));
     }
     return this.#log;
   }
@@ -173,10 +195,9 @@ class Run {
       expect(recovered).to.equal(null);
       return;
     }
-    const { hardState: state, base: recoveredBase, lastIndex } = recovered ?? {};
-    expect(state).to.deep.equal(expected.hardState);
-    expect(recoveredBase).to.deep.equal(expected.base);
-    expect(lastIndex).to.equal(expected.lastIndex);
+    expect(recovered?.hardState).to.deep.equal(expected.hardState);
+    expect(recovered?.base).to.deep.equal(expected.base);
+    expect(recovered?.lastIndex).to.equal(expected.lastIndex);
     const shapes = log.shapes(group);
     expect(shapes).to.include({ from: expected.base.index + 1, to: expected.lastIndex + 1 });
     expect(sizesOf(shapes)).to.deep.equal([...expected.entries.values()].map((frame) => frame.bytes.length));
@@ -184,14 +205,14 @@ class Run {
     expect(terms).to.deep.equal([...expected.entries.values()].map((frame) => frame.term));
   }
 
-  async #compare(log: LogWriter, group: GroupId): Promise<void> {
+  async #compareEntries(log: LogWriter, group: GroupId): Promise<void> {
     const expected = [...(this.#model.groups().get(group)?.entries.values() ?? [])];
     const found = await readAll(log, group, 1 + this.#random(4000));
     expect(found.length).to.equal(expected.length);
     for (const [at, frame] of found.entries()) {
       expect(frame.index).to.equal(expected[at]?.index);
       if (!frame.bytes.equals(expected[at]?.bytes ?? Buffer.alloc(0)))
-        throw new Error(`entry ${logIndex(frame.index)} differs`);
+        throw new Error(`entry ${frame.index} differs`);
     }
   }
 }
@@ -199,7 +220,7 @@ class Run {
 describe("LogWriter against a model, with random crashes (W1 to W11)", () => {
   it(`recovers what was acknowledged, whole batches only, in ${SEEDS.length} runs`, async () => {
     let crashes = 0;
-    let compacted = 0;
+    let deletedSegments = 0;
     for (const seed of SEEDS) {
       const run = new Run(seed);
       try {
@@ -209,9 +230,9 @@ describe("LogWriter against a model, with random crashes (W1 to W11)", () => {
         throw new Error(`seed ${seed} failed; again: ${replay}`, { cause: error });
       }
       crashes += run.crashes;
-      compacted += run.compacted;
+      deletedSegments += run.deletedSegments;
     }
     expect(crashes).to.be.above(SEEDS.length);
-    expect(compacted, "segments that were deleted").to.be.above(SEEDS.length);
+    expect(deletedSegments, "segments that were deleted").to.be.above(SEEDS.length);
   });
 });

@@ -14,6 +14,7 @@ import {
   WalFormatError,
   WalOptionError,
 } from "raft-ts";
+import type { Frame } from "raft-ts";
 import { failure } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk } from "./simulated-disk.js";
 import {
@@ -34,6 +35,40 @@ import {
 } from "./support.js";
 
 const OTHER = groupId(2);
+
+const SEGMENT_HEADER_BYTES = 512;
+const BATCH_HEADER_BYTES = 48;
+const RECORD_HEADER_BYTES = 16;
+const FRAME_HEADER_BYTES = 32;
+/** In a new log, the first batch is empty. */
+const SECOND_BATCH_AT = SEGMENT_HEADER_BYTES + BATCH_HEADER_BYTES;
+
+/** The offsets of the fields that the tests patch, in the header of a segment, a batch and a record. */
+const SEGMENT = { checksum: 8, format: 12, number: 16 };
+const BATCH = { checksum: 4, length: 8, epoch: 24, position: 40 };
+const RECORD = { kind: 0, format: 1 };
+
+function fixSegmentChecksum(segment: Buffer): void {
+  segment.writeUInt32LE(crc32(segment.subarray(SEGMENT.format, SEGMENT_HEADER_BYTES)), SEGMENT.checksum);
+}
+
+/** `bytes` is a batch without its padding. Its checksum is seeded with that of its segment's header. */
+function fixBatchChecksum(bytes: Buffer, segment: Buffer): void {
+  const seed = segment.readUInt32LE(SEGMENT.checksum);
+  bytes.writeUInt32LE(crc32(bytes.subarray(BATCH.length), seed), BATCH.checksum);
+}
+
+/** Returns a configuration entry whose body is "c" and its index. */
+function configurationEntry(index: number, inTerm: number): Frame {
+  const header = { group: GROUP, term: term(inTerm), index: logIndex(index), kind: "configuration" } as const;
+  return encodeFrame(header, Buffer.from(`c${index}`));
+}
+
+async function expectCorrupt(disk: SimulatedDisk, message: RegExp): Promise<void> {
+  const error = await failure(openLog({ fileSystem: disk.mount() }));
+  expect(error).to.be.instanceOf(WalCorruptError);
+  expect(error.message).to.match(message);
+}
 
 describe("LogWriter.open", () => {
   it("finds no groups in an empty directory, and starts positions at 1 (W7)", async () => {
@@ -127,21 +162,10 @@ describe("LogWriter.open", () => {
   it("provides the entries' terms, sizes and configurations through shapes(), only once", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
-    const configuration = encodeFrame(
-      { group: GROUP, term: term(2), index: logIndex(4), kind: "configuration" },
-      Buffer.from("c4"),
-    );
     await commit(log, batch(entries(1, 4, 1, 10)));
-    await commit(log, batch([configuration, entry(5, 2, 20)]));
-    await commit(
-      log,
-      batch([
-        encodeFrame(
-          { group: GROUP, term: term(2), index: logIndex(6), kind: "configuration" },
-          Buffer.from("c6"),
-        ),
-      ]),
-    );
+    await commit(log, batch([configurationEntry(4, 2), entry(5, 2, 20)]));
+    await commit(log, batch([configurationEntry(6, 2)]));
+    // The second configuration is overwritten, and entries 1 and 2 are compacted.
     await commit(log, batch([entry(6, 3, 30)]));
     await commit(log, batch([], { base: base(2, 1) }));
     await log.close();
@@ -153,10 +177,13 @@ describe("LogWriter.open", () => {
       { term: 2, from: 4, to: 6 },
       { term: 3, from: 6, to: 7 },
     ]);
-    expect(sizesOf(shapes)).to.deep.equal([42, 34, 52, 62]);
-    expect(
-      shapes?.configurations.map((frame) => [frame.index, frame.bytes.toString("latin1", 32)]),
-    ).to.deep.equal([[4, "c4"]]);
+    const bodyBytes = [10, "c4".length, 20, 30];
+    expect(sizesOf(shapes)).to.deep.equal(bodyBytes.map((bytes) => FRAME_HEADER_BYTES + bytes));
+    const configurations = shapes?.configurations.map(({ bytes, index }) => ({
+      index,
+      body: bytes.toString("latin1", FRAME_HEADER_BYTES),
+    }));
+    expect(configurations).to.deep.equal([{ index: 4, body: "c4" }]);
     expect(again.shapes(GROUP)).to.equal(null);
     await again.close();
   });
@@ -164,12 +191,7 @@ describe("LogWriter.open", () => {
   it("recovers the configuration entries that were neither compacted nor overwritten (R21)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
-    const configurations = [1, 2, 3, 4, 5, 6].map((index) =>
-      encodeFrame(
-        { group: GROUP, term: term(1), index: logIndex(index), kind: "configuration" },
-        Buffer.from(`c${index}`),
-      ),
-    );
+    const configurations = [1, 2, 3, 4, 5, 6].map((index) => configurationEntry(index, 1));
     await commit(log, batch(configurations));
     await commit(log, batch([entry(5, 2)]));
     await commit(log, batch([], { base: base(2, 1) }));
@@ -196,25 +218,26 @@ describe("LogWriter.open", () => {
 
 describe("LogWriter.append", () => {
   it("keeps the entries above a new base that matches the log, and drops them otherwise (R23)", async () => {
-    for (const [newBase, kept] of [
-      [base(5, 1), 10],
-      [base(5, 2), 5],
-      [base(10, 1), 10],
-      [base(14, 1), 14],
-    ] as const) {
+    // The log has entries 1 to 10 of term 1. `last` is its last index once it has the new base.
+    for (const { newBase, last } of [
+      { newBase: base(5, 1), last: 10 },
+      { newBase: base(5, 2), last: 5 },
+      { newBase: base(10, 1), last: 10 },
+      { newBase: base(14, 1), last: 14 },
+    ]) {
       const disk = new SimulatedDisk();
       const log = await openLog({ fileSystem: disk.mount() });
       await commit(log, batch(entries(1, 11)));
       await commit(log, batch([], { base: newBase }));
-      expect(log.stats().groups[0]?.nextIndex).to.equal(kept + 1);
-      await commit(log, batch(entries(kept + 1, kept + 3, 2)));
-      const expected = [...entries(newBase.index + 1, kept + 1, 1), ...entries(kept + 1, kept + 3, 2)];
+      expect(log.stats().groups[0]?.nextIndex).to.equal(last + 1);
+      await commit(log, batch(entries(last + 1, last + 3, 2)));
+      const expected = [...entries(newBase.index + 1, last + 1, 1), ...entries(last + 1, last + 3, 2)];
       expect(names(await readAll(log))).to.deep.equal(names(expected));
       await log.close();
       const again = await openLog({ fileSystem: disk.mount() });
-      expect(again.recovered(GROUP)).to.include({ lastIndex: kept + 2 });
+      expect(again.recovered(GROUP)).to.include({ lastIndex: last + 2 });
       expect(names(await readAll(again))).to.deep.equal(names(expected));
-      expect(again.shapes(GROUP)).to.include({ from: newBase.index + 1, to: kept + 3 });
+      expect(again.shapes(GROUP)).to.include({ from: newBase.index + 1, to: last + 3 });
       await again.close();
     }
   });
@@ -289,9 +312,7 @@ describe("recovery of segments", () => {
       await log.close();
     }
     disk.remove(`${DIR}/0000000000000002.wal`);
-    const error = await failure(openLog({ fileSystem: disk.mount() }));
-    expect(error).to.be.instanceOf(WalCorruptError);
-    expect(error.message).to.match(/expected batch 4, found batch 7/);
+    await expectCorrupt(disk, /expected batch 4, found batch 7/);
   });
 
   it("a segment with an older epoch than its predecessor gives WalEpochError (W6)", async () => {
@@ -306,9 +327,9 @@ describe("recovery of segments", () => {
     disk.put(`${DIR}/0000000000000003.wal`, bytes);
     const renamed = await failure(openLog({ fileSystem: disk.mount() }));
     expect(renamed, "a copy under another name").to.be.instanceOf(WalCorruptError);
-    // Correct the segment number and the header's checksum, so that only the epoch is wrong.
-    bytes.writeUInt32LE(3, 16);
-    bytes.writeUInt32LE(crc32(bytes.subarray(12, 512)), 8);
+    // With the right number and checksum, only the epoch is wrong.
+    bytes.writeUInt32LE(3, SEGMENT.number);
+    fixSegmentChecksum(bytes);
     disk.put(`${DIR}/0000000000000003.wal`, bytes);
     const error = await failure(openLog({ fileSystem: disk.mount() }));
     expect(error).to.be.instanceOf(WalEpochError);
@@ -320,9 +341,8 @@ describe("recovery of segments", () => {
     await (await openLog({ fileSystem: disk.mount() })).close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
-    // Set the format to 3, and recompute the header's checksum.
-    bytes.writeUInt32LE(3, 12);
-    bytes.writeUInt32LE(crc32(bytes.subarray(12, 512)), 8);
+    bytes.writeUInt32LE(3, SEGMENT.format);
+    fixSegmentChecksum(bytes);
     disk.put(path, bytes);
     const error = await failure(openLog({ fileSystem: disk.mount() }));
     expect(error).to.be.instanceOf(WalFormatError);
@@ -338,31 +358,29 @@ describe("recovery of segments", () => {
     later.bytes.writeUInt32LE(crc32(later.bytes.subarray(8)), 4);
     await commit(log, batch([later]));
     disk.killProcess();
-    const error = await failure(openLog({ fileSystem: disk.mount() }));
-    expect(error).to.be.instanceOf(WalCorruptError);
-    expect(error.message).to.match(/frame format 2, this version reads 1.*a later version wrote it/);
-
-    const other = new SimulatedDisk();
-    await commit(await openLog({ fileSystem: other.mount() }), batch([], { hardState: hardState(3, "b") }));
-    other.killProcess();
-    const path = other.files()[0] ?? "";
-    const bytes = other.contents(path);
-    // The second batch starts at byte 560. Its bytes 49 and 48 are the format and the kind of its record.
-    const last = bytes.subarray(560, 560 + bytes.readUInt32LE(568));
-    for (const [at, message] of [
-      [49, /record format 1, found 7/],
-      [48, /a record kind of 1, 2, 3, found 7/],
-    ] as const) {
-      const was = last[at] ?? 0;
-      last[at] = 7;
-      last.writeUInt32LE(crc32(last.subarray(8, 48 + 16 + 10), bytes.readUInt32LE(8)), 4);
-      other.put(path, bytes);
-      const refusal = await failure(openLog({ fileSystem: other.mount() }));
-      expect(refusal).to.be.instanceOf(WalCorruptError);
-      expect(refusal.message).to.match(message);
-      last[at] = was;
-    }
+    await expectCorrupt(disk, /frame format 2, this version reads 1.*a later version wrote it/);
   });
+
+  for (const { field, message } of [
+    { field: "format", message: /record format 1, found 7/ },
+    { field: "kind", message: /a record kind of 1, 2, 3, found 7/ },
+  ] as const) {
+    it(`an intact last batch with a record of an unknown ${field} is refused too (W3)`, async () => {
+      const disk = new SimulatedDisk();
+      const log = await openLog({ fileSystem: disk.mount() });
+      await commit(log, batch([], { hardState: hardState(3, "b") }));
+      disk.killProcess();
+      const path = disk.files()[0] ?? "";
+      const bytes = disk.contents(path);
+      const hardStateBytes = 10;
+      const batchBytes = BATCH_HEADER_BYTES + RECORD_HEADER_BYTES + hardStateBytes;
+      const last = bytes.subarray(SECOND_BATCH_AT, SECOND_BATCH_AT + batchBytes);
+      last[BATCH_HEADER_BYTES + RECORD[field]] = 7;
+      fixBatchChecksum(last, bytes);
+      disk.put(path, bytes);
+      await expectCorrupt(disk, message);
+    });
+  }
 
   it("batches copied from another log's segment are ignored, although number and offset fit (W2)", async () => {
     const [one, two] = [new SimulatedDisk(), new SimulatedDisk()];
@@ -373,7 +391,7 @@ describe("recovery of segments", () => {
     }
     const path = one.files()[0] ?? "";
     const bytes = one.contents(path);
-    two.contents(path).copy(bytes, 512, 512);
+    two.contents(path).copy(bytes, SEGMENT_HEADER_BYTES, SEGMENT_HEADER_BYTES);
     one.put(path, bytes);
     const log = await openLog({ fileSystem: one.mount() });
     expect(log.recovered(GROUP), "bytes left over from elsewhere are no records").to.equal(null);
@@ -387,14 +405,11 @@ describe("recovery of segments", () => {
     await log.close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
-    // Set the first batch's epoch to 7, and recompute its checksum.
-    const opening = bytes.subarray(512, 560);
-    opening.writeUInt32LE(7, 24);
-    opening.writeUInt32LE(crc32(opening.subarray(8), bytes.readUInt32LE(8)), 4);
+    const first = bytes.subarray(SEGMENT_HEADER_BYTES, SECOND_BATCH_AT);
+    first.writeUInt32LE(7, BATCH.epoch);
+    fixBatchChecksum(first, bytes);
     disk.put(path, bytes);
-    const error = await failure(openLog({ fileSystem: disk.mount() }));
-    expect(error).to.be.instanceOf(WalCorruptError);
-    expect(error.message).to.match(/a batch of epoch 1, found one of epoch 7/);
+    await expectCorrupt(disk, /a batch of epoch 1, found one of epoch 7/);
   });
 
   it("a batch with a lower position than the previous batch is corrupt (W8)", async () => {
@@ -404,14 +419,11 @@ describe("recovery of segments", () => {
     await log.close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
-    // Set the position of the final, empty batch to 0, and recompute its checksum.
-    const seal = bytes.subarray(bytes.length - 48);
-    seal.writeUInt32LE(0, 40);
-    seal.writeUInt32LE(crc32(seal.subarray(8), bytes.readUInt32LE(8)), 4);
+    const emptyLastBatch = bytes.subarray(bytes.length - BATCH_HEADER_BYTES);
+    emptyLastBatch.writeUInt32LE(0, BATCH.position);
+    fixBatchChecksum(emptyLastBatch, bytes);
     disk.put(path, bytes);
-    const error = await failure(openLog({ fileSystem: disk.mount() }));
-    expect(error).to.be.instanceOf(WalCorruptError);
-    expect(error.message).to.match(/a position of at least 1, found 0/);
+    await expectCorrupt(disk, /a position of at least 1, found 0/);
   });
 
   it("a copy of a batch inside an entry's body is not mistaken for a batch (W2)", async () => {
@@ -421,9 +433,9 @@ describe("recovery of segments", () => {
     const path = disk.files()[0] ?? "";
     const embedded = encodeFrame(
       { group: GROUP, term: term(1), index: logIndex(2), kind: "command" },
-      disk.contents(path).subarray(560, 1024),
+      disk.contents(path).subarray(SECOND_BATCH_AT, 1024),
     );
-    expect(embedded.bytes.toString("latin1", 32, 36)).to.equal("RWAB");
+    expect(embedded.bytes.toString("latin1", FRAME_HEADER_BYTES), "a batch's magic").to.match(/^RWAB/);
     const at = log.stats().bytes;
     await commit(log, batch([embedded]));
     disk.killProcess();
@@ -479,7 +491,8 @@ describe("recovery of segments", () => {
     await commit(log, batch([entry(3)]));
     disk.powerLoss(LOSE_ALL);
     const again = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
-    expect((await readAll(again)).map((frame) => frame.bytes.length)).to.deep.equal([20_032, 30_032, 72]);
+    const bodyBytes = (await readAll(again)).map((frame) => frame.bytes.length - FRAME_HEADER_BYTES);
+    expect(bodyBytes).to.deep.equal([20_000, 30_000, 40]);
     await again.close();
   });
 });
