@@ -6,12 +6,51 @@ import { byTier, itLong } from "@raftkv/kit";
 import { isPack } from "../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../dist/record/change-ref.js";
 import { isNote } from "../dist/disk/pack-notes.js";
+import { isChange, revisionOfChange } from "../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectEqual } from "./support/equal.js";
 import { expectContents } from "./support/expect-contents.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "./support/log.js";
 import { Random, withSeeds } from "./support/random.js";
 import { RecordingDisk, dumpRecords } from "./support/recording-disk.js";
+import type { RecordedBatch } from "./support/recording-disk.js";
+
+/**
+ * Returns the revisions of each of a batch's records of changes, in order. A pack is one record with several revisions.
+ * A note only summarizes packs, so it is left out.
+ */
+function revisionsIn({ operations }: RecordedBatch): { first: number; last: number }[] {
+  return operations.flatMap(({ key, value }) => {
+    if (!isChange(key) || (value !== null && isNote(key, value))) return [];
+    const first = revisionOfChange(key);
+    const count = value !== null && isPack(key, value) ? PACK_REVISIONS : 1;
+    return [{ first, last: first + count - 1 }];
+  });
+}
+
+/** Starts a process that applies the seed's log, and kills it after that many batches, unless it ends first. */
+async function applyUntilKilled(
+  directory: string,
+  { seed, round, reports }: { seed: number; round: number; reports: number },
+): Promise<void> {
+  const script = new URL("support/victim.js", import.meta.url);
+  const child = fork(script, [directory, `${seed}`, `${round}`], { stdio: "inherit" });
+  let received = 0;
+  await new Promise<void>((resolve, reject) => {
+    child.on("message", () => {
+      received += 1;
+      if (received === reports) resolve();
+    });
+    child.on("exit", (code) => {
+      if (code === 0) resolve();
+      else reject(new Error(`the victim exited with ${code}`));
+    });
+  });
+  child.removeAllListeners("exit");
+  const exit = child.exitCode === null ? once(child, "exit") : null;
+  child.kill("SIGKILL");
+  await exit;
+}
 
 describe("Store's contents", () => {
   afterEach(removeDirectories);
@@ -28,11 +67,8 @@ describe("Store's contents", () => {
       };
       let store = await openWithGroup(directory, options);
       while (store.applied.index < operations.length) {
-        await applyTo(
-          store,
-          operations,
-          Math.min(operations.length, store.applied.index + 1 + random.below(40)),
-        );
+        const count = 1 + random.below(40);
+        await applyTo(store, operations, Math.min(operations.length, store.applied.index + count));
         await expectContents(store, model, random);
         if (random.chance(0.1)) await store.checkpoint(durableNow);
         if (random.chance(0.1)) {
@@ -89,29 +125,31 @@ describe("Store's contents", () => {
     const store = await openWithGroup(await makeDirectory(), {}, disk);
     await applyInSplits(store, operations, 400, random);
     await store.close();
+
     let writing = 0;
-    let revision = 0;
-    for (const event of disk.events) {
-      if (event.kind === "written") writing -= 1;
-      if (event.kind !== "write") continue;
-      writing += 1;
-      expect(writing, "batches on their way at once").to.equal(1);
-      // A revision's changes are never split over two batches. The key of a change is 0x48 and then its revision. A
-      // pack is one record with several revisions, and a note only summarizes packs.
-      const whole = revision;
-      for (const { key, value } of event.batch.operations) {
-        if (key[0] !== 0x48 || (value !== null && isNote(key, value))) continue;
-        const next = Number(key.readBigUInt64BE(1));
-        expect(next).to.be.within(whole + 1, revision + 1);
-        revision = value !== null && isPack(key, value) ? next + PACK_REVISIONS - 1 : next;
+    for (const { kind } of disk.events) {
+      if (kind === "write") writing += 1;
+      if (kind === "written") writing -= 1;
+      expect(writing, "batches on their way at once").to.be.within(0, 1);
+    }
+
+    const batches = disk.events.flatMap((event) => (event.kind === "write" ? [event.batch] : []));
+    let lastRevision = 0;
+    for (const batch of batches) {
+      const endOfPreviousBatch = lastRevision;
+      for (const { first, last } of revisionsIn(batch)) {
+        expect(first, "no revision is split over two batches").to.be.above(endOfPreviousBatch);
+        expect(first, "no revision is skipped").to.be.at.most(lastRevision + 1);
+        lastRevision = last;
       }
     }
-    expect(revision).to.equal(store.revision);
+    expect(lastRevision).to.equal(store.revision);
   });
 
   itLong("stay within the memory limits for cached values and for unwritten changes", async () => {
     const options = { cacheBytes: 2_000_000, unwrittenBytesMax: 500_000, memtableBytesMax: 300_000 };
     const store = await openWithGroup(await makeDirectory(), options);
+    const cachedBytesMax = options.cacheBytes + 3 * options.memtableBytesMax;
     const value = Buffer.alloc(1_000);
     let [unwrittenMost, cachedMost] = [0, 0];
     for (let i = 0; i < 20_000; i++) {
@@ -123,11 +161,11 @@ describe("Store's contents", () => {
       cachedMost = Math.max(cachedMost, store.cachedBytes);
     }
     expect(unwrittenMost).to.be.below(options.unwrittenBytesMax + 2_000);
-    expect(cachedMost).to.be.below(options.cacheBytes + 3 * options.memtableBytesMax);
+    expect(cachedMost).to.be.below(cachedBytesMax);
     for (let i = 0; i < 20_000; i += 37) {
       const found = store.get(Buffer.from(`key-${i}`));
       expect([found?.modRevision, found?.value.length]).to.deep.equal([i + 1, 1_000]);
-      expect(store.cachedBytes).to.be.below(options.cacheBytes + 3 * options.memtableBytesMax);
+      expect(store.cachedBytes).to.be.below(cachedBytesMax);
     }
     await store.close();
   });
@@ -141,22 +179,7 @@ describe("Store's contents", () => {
     let undone = 0;
     // A kill may come when there is nothing to undo, so the rounds go on until one has undone something.
     for (let round = 0; round < byTier(2, 6) || (undone === 0 && round < 60); round++) {
-      const child = fork(new URL("support/victim.js", import.meta.url), [directory, `${seed}`, `${round}`], {
-        stdio: "inherit",
-      });
-      let reports = 1 + random.below(40);
-      await new Promise<void>((resolve, reject) => {
-        child.on("message", () => {
-          if (--reports === 0) resolve();
-        });
-        child.on("exit", (code) =>
-          code === 0 ? resolve() : reject(new Error(`the victim exited with ${code}`)),
-        );
-      });
-      child.removeAllListeners("exit");
-      const exit = child.exitCode === null ? once(child, "exit") : null;
-      child.kill("SIGKILL");
-      await exit;
+      await applyUntilKilled(directory, { seed, round, reports: 1 + random.below(40) });
       const store = await openWithGroup(directory);
       undone += store.undoneChanges;
       const revision = model.revisionAt[store.applied.index] ?? -1;

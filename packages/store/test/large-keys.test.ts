@@ -21,6 +21,25 @@ function put(store: Store, keys: readonly Buffer[]): Promise<unknown> {
   return store.applyMutations(keys.map((key) => ({ kind: "put", key, value: Buffer.alloc(10) })));
 }
 
+/** Returns the real disk, except that `afterRead` runs after each read of a scan of changes, and may fail that read. */
+function diskWithScanHook(afterRead: () => void): StoreDisk {
+  const openDatabase: StoreDisk["openDatabase"] = async (location, options) => {
+    const database = await REAL_DISK.openDatabase(location, options);
+    const scanChanges = database.scanChanges!.bind(database);
+    const hooked: typeof scanChanges = async (range) => {
+      const real = await scanChanges(range);
+      const nextv: typeof real.nextv = async (count) => {
+        const records = await real.nextv(count);
+        afterRead();
+        return records;
+      };
+      return { nextv, close: () => real.close() };
+    };
+    return Object.assign(database, { scanChanges: hooked });
+  };
+  return { ...REAL_DISK, openDatabase };
+}
+
 describe("Store with keys of 60,000 bytes", () => {
   afterEach(removeDirectories);
 
@@ -52,45 +71,26 @@ describe("Store with keys of 60,000 bytes", () => {
   });
 
   it("S10: a snapshot stream keeps failing after a read error, instead of skipping records", async () => {
-    let failAt = Number.POSITIVE_INFINITY;
-    let reads = 0;
-    const disk: StoreDisk = {
-      ...REAL_DISK,
-      openDatabase: async (location, options) => {
-        const database = await REAL_DISK.openDatabase(location, options);
-        const scanChanges: typeof database.scanChanges = async (range) => {
-          const real = await database.scanChanges!(range);
-          const nextv: typeof real.nextv = async (count) => {
-            const records = await real.nextv(count);
-            reads += 1;
-            if (reads === failAt) throw new Error("a bad sector");
-            return records;
-          };
-          return { nextv, close: () => real.close() };
-        };
-        return new Proxy(database, {
-          get: (target, name) => {
-            if (name === "scanChanges") return scanChanges;
-            const value: unknown = Reflect.get(target, name);
-            return typeof value === "function" ? (value.bind(target) as unknown) : value;
-          },
-        });
-      },
-    };
+    const reads = { count: 0, failAt: Number.POSITIVE_INFINITY };
+    const disk = diskWithScanHook(() => {
+      reads.count += 1;
+      if (reads.count === reads.failAt) throw new Error("a bad sector");
+    });
     const store = await Store.open(join(await makeDirectory(), "1"), {}, disk);
     await put(store, longKeys());
     const reader = await store.openSnapshot();
-    failAt = reads + 4;
-    let [number, error]: [number, unknown] = [0, null];
-    while (error === null) {
-      const got = await reader.chunk(number).catch((reason: unknown) => reason);
-      if (got instanceof Error) error = got;
-      else expect(got).to.not.equal(null);
+    reads.failAt = reads.count + 4;
+
+    const chunkOrError = (number: number) => reader.chunk(number).catch((reason: unknown) => reason);
+    let number = 0;
+    let result = await chunkOrError(number);
+    while (!(result instanceof Error)) {
+      expect(result, "the stream does not end before the error").to.not.equal(null);
       number += 1;
+      result = await chunkOrError(number);
     }
-    expect(error).to.have.property("message", "a bad sector");
-    for (let i = 0; i < 3; i++)
-      expect(await reader.chunk(number - 1).catch((reason: unknown) => reason)).to.equal(error);
+    expect(result).to.have.property("message", "a bad sector");
+    for (let retry = 0; retry < 3; retry++) expect(await chunkOrError(number)).to.equal(result);
     await reader.close();
     await store.close();
   });

@@ -18,11 +18,7 @@ import {
 } from "../support/log.js";
 import { Random } from "../support/random.js";
 
-/**
- * The disk operations of one checkpoint, as `FailingDisk` names them. The store's directory is called `1`.
- * `disk.reset(n, late)` restarts the list of steps, and makes step `n` fail: after its effect if `late`, and otherwise
- * without one.
- */
+/** The disk operations of one checkpoint, as `FailingDisk` names them. The store's directory is called `1`. */
 const STEPS = [
   "flush",
   "batch sync: true",
@@ -32,36 +28,45 @@ const STEPS = [
   "rename checkpoint.tmp checkpoint",
   "sync 1",
 ];
+const RENAME_STEP = STEPS.indexOf("rename checkpoint.tmp checkpoint");
 
-/** A promise that is settled from outside. */
-function gate(): { promise: Promise<void>; open: () => void; fail: (error: Error) => void } {
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const forgetSteps = (disk: FailingDisk): void => disk.reset(Number.POSITIVE_INFINITY, false);
+const failFromNextStep = (disk: FailingDisk): void => disk.reset(0, false);
+
+/** A promise that is resolved from outside. */
+function gate(): { promise: Promise<void>; open: () => void } {
   let open = (): void => undefined;
-  let fail = (_error: Error): void => undefined;
-  const promise = new Promise<void>((resolve, reject) => {
+  const promise = new Promise<void>((resolve) => {
     open = resolve;
-    fail = reject;
   });
-  return { promise, open, fail };
+  return { promise, open };
 }
 
 describe("Store.checkpoint", () => {
   const random = new Random(1);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);
+
+  /** Opens a new store that has applied 50 of the 200 entries and has a checkpoint there. */
+  async function openAtEntry50() {
+    const path = join(await makeDirectory(), "1");
+    const failing = new FailingDisk();
+    const reported: StoreFailedError[] = [];
+    const opened = await openWithGroup(path, { onFailure: (error) => reported.push(error) }, failing);
+    await applyInSplits(opened, operations, 50, random);
+    await opened.checkpoint(durableNow);
+    await whenCollected(opened);
+    return { directory: path, disk: failing, failures: reported, store: opened };
+  }
+
   let directory: string;
   let disk: FailingDisk;
   let store: Store;
   let failures: StoreFailedError[];
 
-  // Each test starts with a store that has applied 50 of the 200 entries and has a checkpoint there.
   beforeEach(async () => {
-    directory = join(await makeDirectory(), "1");
-    disk = new FailingDisk();
-    failures = [];
-    store = await openWithGroup(directory, { onFailure: (error) => failures.push(error) }, disk);
-    await applyInSplits(store, operations, 50, random);
-    await store.checkpoint(durableNow);
-    await whenCollected(store);
+    ({ directory, disk, failures, store } = await openAtEntry50());
   });
   afterEach(async () => {
     await store.close();
@@ -74,42 +79,41 @@ describe("Store.checkpoint", () => {
     expect((await opened.hash()).hash).to.equal(model.hash(model.revisionAt[index] ?? -1));
   };
 
+  /** Closes the store without a checkpoint, and expects the next open to roll back to this entry. */
+  const expectRestartAt = async (index: number): Promise<void> => {
+    await store.close();
+    store = await openWithGroup(directory);
+    await expectAt(store, index);
+  };
+
   it("S2: makes the changes durable, then the latest versions, and replaces the file last", async () => {
     await applyTo(store, operations, 100);
     await whenWritten(store);
-    disk.reset(Number.POSITIVE_INFINITY, false);
+    forgetSteps(disk);
     await store.checkpoint(durableNow);
     expect(disk.steps).to.deep.equal(STEPS);
     expect(store.checkpointed).to.include({ index: 100, term: 1, revision: model.revisionAt[100] });
   });
 
   it("S2: fails the store if any step fails, and leaves either the old or the new checkpoint", async () => {
-    for (const late of [false, true]) {
-      for (let failAt = 0; failAt < STEPS.length; failAt++) {
-        const what = `${STEPS[failAt]}${late ? ", failing after its effect" : ""}`;
-        const path = join(await makeDirectory(), "1");
-        const reported: StoreFailedError[] = [];
-        const failing = new FailingDisk();
-        const victim = await openWithGroup(path, { onFailure: (error) => reported.push(error) }, failing);
-        await applyInSplits(victim, operations, 50, random);
-        await victim.checkpoint(durableNow);
-        await whenCollected(victim);
-        await applyTo(victim, operations, 100);
-        await whenWritten(victim);
-        failing.reset(failAt, late);
-        const error = await victim.checkpoint(durableNow).catch((reason: unknown) => reason);
-        expect(error, what).to.be.instanceOf(StoreFailedError).with.property("code", "STORE_FAILED");
-        expect(reported, what).to.deep.equal([error]);
-        expect(() => victim.get(Buffer.from("a")), what).to.throw(StoreFailedError);
-        expect(() => victim.beginBatch(), what).to.throw(StoreFailedError);
-        await victim.close();
+    for (const isAfterEffect of [false, true]) {
+      for (const [failAt, step] of STEPS.entries()) {
+        const what = `${step} fails ${isAfterEffect ? "after" : "without"} its effect`;
+        const victim = await openAtEntry50();
+        await applyTo(victim.store, operations, 100);
+        await whenWritten(victim.store);
 
-        // The new checkpoint, at entry 100, is in place only if the rename took effect.
-        const opened = await openWithGroup(path);
-        await expectAt(
-          opened,
-          failAt === STEPS.length - 1 || (failAt === STEPS.length - 2 && late) ? 100 : 50,
-        );
+        victim.disk.reset(failAt, isAfterEffect);
+        const error = await victim.store.checkpoint(durableNow).catch((reason: unknown) => reason);
+        expect(error, what).to.be.instanceOf(StoreFailedError).with.property("code", "STORE_FAILED");
+        expect(victim.failures, what).to.deep.equal([error]);
+        expect(() => victim.store.get(Buffer.from("a")), what).to.throw(StoreFailedError);
+        expect(() => victim.store.beginBatch(), what).to.throw(StoreFailedError);
+        await victim.store.close();
+
+        const isRenamed = failAt > RENAME_STEP || (failAt === RENAME_STEP && isAfterEffect);
+        const opened = await openWithGroup(victim.directory);
+        await expectAt(opened, isRenamed ? 100 : 50);
         await applyInSplits(opened, operations, 200, random);
         await expectAt(opened, 200);
         await opened.close();
@@ -125,16 +129,14 @@ describe("Store.checkpoint", () => {
       asked.push(index);
       return durable.promise;
     });
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextTurn();
     await applyInSplits(store, operations, 150, random);
     await until("the log is asked", () => asked.length > 0);
     expect(store.checkpointed?.index).to.equal(50);
     durable.open();
     expect((await made).index).to.equal(100);
     expect(asked).to.deep.equal([100]);
-    await store.close();
-    store = await openWithGroup(directory);
-    await expectAt(store, 100);
+    await expectRestartAt(100);
   });
 
   it("S2: keeps the previous checkpoint and the store running if the log cannot become durable", async () => {
@@ -145,15 +147,13 @@ describe("Store.checkpoint", () => {
     );
     expect(store.checkpointed?.index).to.equal(50);
     await applyInSplits(store, operations, 120, random);
-    await store.close();
-    store = await openWithGroup(directory);
-    await expectAt(store, 50);
+    await expectRestartAt(50);
+
+    // A later checkpoint works as usual.
     await applyInSplits(store, operations, 120, random);
     expect((await store.checkpoint(durableNow)).index).to.equal(120);
     await applyInSplits(store, operations, 150, random);
-    await store.close();
-    store = await openWithGroup(directory);
-    await expectAt(store, 120);
+    await expectRestartAt(120);
     expect(failures).to.deep.equal([]);
   });
 
@@ -161,12 +161,12 @@ describe("Store.checkpoint", () => {
     await applyTo(store, operations, 60);
     const first = gate();
     const both = [store.checkpoint(() => first.promise)];
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextTurn();
     await applyTo(store, operations, 70);
     both.push(store.checkpoint(durableNow));
     first.open();
     expect((await Promise.all(both)).map((made) => made.index)).to.deep.equal([60, 70]);
-    disk.reset(Number.POSITIVE_INFINITY, false);
+    forgetSteps(disk);
     expect((await store.checkpoint(durableNow)).index).to.equal(70);
     expect(disk.steps).to.deep.equal([]);
   });
@@ -177,6 +177,8 @@ describe("Store.checkpoint", () => {
     store = await openWithGroup(directory);
     expect(store.undoneChanges).to.equal(0);
     await expectAt(store, 130);
+
+    // In contrast, a close without a checkpoint leaves entries 131 to 160 to undo.
     await applyInSplits(store, operations, 160, random);
     await store.close();
     store = await openWithGroup(directory);
@@ -210,7 +212,7 @@ describe("Store.checkpoint", () => {
   it("W11: open syncs the checkpoint's directory first, and LevelDB's before any write", async () => {
     await applyInSplits(store, operations, 60, random);
     await store.close();
-    disk.reset(Number.POSITIVE_INFINITY, false);
+    forgetSteps(disk);
     store = await openWithGroup(directory, {}, disk);
     expect(disk.steps).to.deep.equal(["sync 1", "open store-1", "sync store-1", "batch sync: false"]);
   });
@@ -222,7 +224,7 @@ describe("Store.checkpoint", () => {
     await applyTo(store, operations, 1);
     const durable = gate();
     const made = store.checkpoint(() => durable.promise);
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextTurn();
     await applyTo(store, operations, 2);
     expect(store.state("index")).to.equal(null);
     durable.open();
@@ -236,7 +238,7 @@ describe("Store.checkpoint", () => {
 
   it("S9: a failed background write fails the store, and calls onFailure once", async () => {
     await whenWritten(store);
-    disk.reset(0, false);
+    failFromNextStep(disk);
     await applyTo(store, operations, 51);
     await until("the failure is told", () => failures.length > 0);
     expect(failures[0]?.message).to.include("batch sync: false failed");
@@ -245,20 +247,19 @@ describe("Store.checkpoint", () => {
       expect(await call.catch((reason: unknown) => reason)).to.equal(failures[0]);
     }
     expect(failures).to.have.length(1);
-    await store.close();
-    store = await openWithGroup(directory);
-    await expectAt(store, 50);
+    await expectRestartAt(50);
   });
 
   it("S9: rejects if a concurrent write fails, and the store can still be closed", async () => {
     const failing = new FailingDisk();
-    const asked = gate();
-    const flushed = gate();
+    // The checkpoint is held in a sync of a directory while the write fails.
+    const syncBegun = gate();
+    const syncMayEnd = gate();
     let isHeld = false;
     const syncDirectory = async (path: string): Promise<void> => {
       if (isHeld) {
-        asked.open();
-        await flushed.promise;
+        syncBegun.open();
+        await syncMayEnd.promise;
       }
       await nodeFileSystem.syncDirectory(path);
     };
@@ -270,11 +271,11 @@ describe("Store.checkpoint", () => {
     await applyTo(own, operations, 1);
     isHeld = true;
     const made = own.checkpoint(durableNow).catch((reason: unknown) => reason);
-    await asked.promise;
-    failing.reset(0, false);
+    await syncBegun.promise;
+    failFromNextStep(failing);
     await applyTo(own, operations, 2);
     await until("the failure is told", () => reported.length > 0);
-    flushed.open();
+    syncMayEnd.open();
     expect(await made).to.equal(reported[0]);
     await own.close();
   });
@@ -282,7 +283,7 @@ describe("Store.checkpoint", () => {
   it("S9: a failed write in sync mode rejects every batch that waits for it", async () => {
     const failing = new FailingDisk();
     const synced = await openWithGroup(await makeDirectory(), { mode: "sync" }, failing);
-    failing.reset(0, false);
+    failFromNextStep(failing);
     const puts = ["1", "2", "3"].map(
       (text) => ({ kind: "put", key: Buffer.from(text), value: Buffer.from(text) }) as const,
     );

@@ -3,10 +3,17 @@
 
 import { expect } from "chai";
 import { Garbage } from "../../dist/collection/garbage.js";
+import type { MergeRange } from "../../dist/collection/garbage.js";
 
 /** A block is four tables, so here it has 800 bytes, or eight changes: revisions 1 to 8, 9 to 16, and so on. */
 const TABLE_BYTES = 200;
 const CHANGE_BYTES = 100;
+const HALF_BLOCK = 4;
+
+interface Revisions {
+  readonly from: number;
+  readonly to: number;
+}
 
 /** Returns a `Garbage` that has scanned the revisions 1 to `revisions`, with one change each. */
 function scanned(revisions: number): Garbage {
@@ -20,10 +27,24 @@ function remove(garbage: Garbage, from: number, to: number): void {
   for (let revision = from; revision < to; revision++) garbage.removed(revision);
 }
 
-function allDue(garbage: Garbage): unknown[] {
-  const found = [];
+function takeAllDue(garbage: Garbage): MergeRange[] {
+  const found: MergeRange[] = [];
   for (let due = garbage.takeDue(); due !== null; due = garbage.takeDue()) found.push(due);
   return found;
+}
+
+function overlap(a: Revisions, b: Revisions): number {
+  return Math.max(0, Math.min(a.to, b.to) - Math.max(a.from, b.from));
+}
+
+/** The total is approximate: under half a block is not merged, and a block at either end may be half live. */
+function expectAbout64Due(garbage: Garbage, { from, to }: Revisions): void {
+  const due = takeAllDue(garbage);
+  const changes = due.reduce((sum, { bytes }) => sum + bytes, 0) / CHANGE_BYTES;
+  expect(changes).to.be.closeTo(64, HALF_BLOCK);
+  expect(due[0]?.from).to.be.at.most(from);
+  expect(due.at(-1)?.to).to.be.at.least(to - HALF_BLOCK);
+  for (const { bytes } of due) expect(bytes, "three blocks").to.be.at.most(3 * 8 * CHANGE_BYTES);
 }
 
 describe("Garbage", () => {
@@ -57,7 +78,7 @@ describe("Garbage", () => {
     const garbage = scanned(8 * 12);
     remove(garbage, 1, 17);
     remove(garbage, 33, 8 * 11 + 1);
-    expect(allDue(garbage)).to.deep.equal([
+    expect(takeAllDue(garbage)).to.deep.equal([
       { from: 1, to: 17, bytes: 1_600, deadBytes: 1_600, records: 16 },
       { from: 33, to: 49, bytes: 1_600, deadBytes: 1_600, records: 16 },
       { from: 49, to: 65, bytes: 1_600, deadBytes: 1_600, records: 16 },
@@ -97,35 +118,25 @@ describe("Garbage", () => {
 
   it("survey estimates, from sizes and samples, the garbage from before the store was opened", async () => {
     const garbage = new Garbage({ tableBytes: TABLE_BYTES });
-    const changesIn = (from: number, to: number, begin: number, end: number): number =>
-      Math.max(0, Math.min(to, end) - Math.max(from, begin));
-    // Only 128 of the revisions 1 to 1,000 still use disk space, and the first 64 of those are already deleted.
-    const sizeOf = (from: number, to: number): number => CHANGE_BYTES * changesIn(from, to, 501, 629);
+    // Of the revisions 1 to 1,000, only 128 still use disk space, and the first 64 of those are already deleted.
+    const onDisk = { from: 501, to: 629 };
+    const live = { from: 565, to: 629 };
+    const sizeOf = (from: number, to: number): number => CHANGE_BYTES * overlap({ from, to }, onDisk);
     await garbage.survey(1_001, {
       sizeOf: async (from, to) => sizeOf(from, to),
       sample: async (from, to) => {
-        const changes = changesIn(from, to, 565, 629);
+        const changes = overlap({ from, to }, live);
         return { changes, bytes: CHANGE_BYTES * changes, diskBytes: sizeOf(from, to) };
       },
     });
-    const expectDue = (begin: number, end: number): void => {
-      const due = allDue(garbage) as { from: number; to: number; bytes: number }[];
-      // The total is approximate: under half a block is not merged, and a block at either end may be half live.
-      expect(due.reduce((sum, { bytes }) => sum + bytes, 0)).to.be.within(
-        60 * CHANGE_BYTES,
-        68 * CHANGE_BYTES,
-      );
-      expect(due[0]?.from).to.be.at.most(begin);
-      expect(due.at(-1)?.to).to.be.at.least(end - 4);
-      for (const { bytes } of due) expect(bytes).to.be.at.most(3 * 8 * CHANGE_BYTES);
-    };
-    expectDue(501, 565);
-    remove(garbage, 565, 629);
+    expectAbout64Due(garbage, { from: onDisk.from, to: live.from });
+
+    remove(garbage, live.from, live.to);
     // `probe` counts a block as dead, except for the live changes that it is then given. Here it is given none.
     for (let block = garbage.unprobed(); block !== null; block = garbage.unprobed())
       garbage.probe(block.from);
     for (let revision = 1_001; revision <= 1_009; revision++) garbage.passed(revision, CHANGE_BYTES);
-    expectDue(569, 629);
+    expectAbout64Due(garbage, { from: live.from + HALF_BLOCK, to: live.to });
   });
 
   it("recordsPerRevision is the average number of changes in the scanned revisions", () => {
@@ -150,7 +161,7 @@ describe("Garbage", () => {
     const merged = new Set<number>();
     for (let i = 0; i < count; i++) {
       garbage.removed(1 + ((i * 367) % count));
-      for (const due of allDue(garbage) as { from: number; to: number }[]) {
+      for (const due of takeAllDue(garbage)) {
         expect(due.from).to.be.below(due.to);
         for (let revision = due.from; revision < due.to; revision++) merged.add(revision);
       }

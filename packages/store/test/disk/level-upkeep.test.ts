@@ -1,10 +1,12 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { itLong, until } from "@raftkv/kit";
+import type { Store } from "@raftkv/store";
 import { expect } from "chai";
 import { nextTurn } from "../../dist/bytes/turns.js";
 import type { LevelTable } from "../../dist/leveldb/level-manifest.js";
 import { openDatabase } from "../../dist/disk/database.js";
+import type { Database } from "../../dist/disk/database.js";
 import { LevelTables } from "../../dist/leveldb/level-tables.js";
 import type { KeySpan } from "../../dist/leveldb/level-tables.js";
 import { planTableMerges } from "../../dist/disk/small-tables.js";
@@ -13,12 +15,50 @@ import { changeKey } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { applyTo, durableNow, modelOf, openWithGroup } from "../support/log.js";
 import type { Operation } from "../support/model.js";
+import type { Random } from "../support/random.js";
 import { withSeeds } from "../support/random.js";
 import { RecordingDisk } from "../support/recording-disk.js";
 
 const MIB = 1024 * 1024;
 const filesIn = (location: string, kind: RegExp): string[] =>
   readdirSync(location).filter((name) => kind.test(name));
+
+/** `upkeep.step` asks for the disk's free bytes. */
+const plentyOfRoom = (): Promise<number> => Promise.resolve(Infinity);
+const keyAt = (revision: number): Buffer => changeKey(revision, Buffer.from("k"));
+
+/** The value of each of 100 revisions, as text. */
+type Model = Map<number, string>;
+
+/** Writes one batch of 20 random puts and deletions to the database and to the model. */
+async function writeRandomBatch(database: Database, model: Model, random: Random): Promise<void> {
+  const batch = database.batch();
+  for (let at = 0; at < 20; at++) {
+    const text = Array.from({ length: 1 + random.below(9) }, () => random.fraction()).join();
+    const compressible = text.repeat(9);
+    const revision = random.below(100);
+    if (random.chance(0.2)) {
+      batch.del(keyAt(revision));
+      model.delete(revision);
+    } else {
+      batch.put(keyAt(revision), Buffer.from(compressible));
+      model.set(revision, compressible);
+    }
+  }
+  await batch.write({ sync: false });
+}
+
+/** Runs one step of upkeep, and compares a random get with the model in each turn of the event loop until it ends. */
+async function expectGetsDuringStep(database: Database, model: Model, random: Random): Promise<void> {
+  const step = { isDone: false };
+  const stepped = database.upkeep?.step(plentyOfRoom).finally(() => (step.isDone = true));
+  while (!step.isDone) {
+    const revision = random.below(100);
+    expect(database.getSync(keyAt(revision))?.toString()).to.equal(model.get(revision));
+    await nextTurn();
+  }
+  await stepped;
+}
 
 describe("LevelUpkeep", () => {
   afterEach(removeDirectories);
@@ -31,17 +71,24 @@ describe("LevelUpkeep", () => {
       key: Buffer.from(`k${at}`),
       value: Buffer.alloc(100, at),
     }));
+    const checkpointEveryFive = async (store: Store, to: number): Promise<void> => {
+      for (let index = store.applied.index + 5; index <= to; index += 5) {
+        await applyTo(store, puts, index);
+        await store.checkpoint(durableNow);
+      }
+    };
     // This disk has no upkeep, as earlier releases had none.
-    let store = await openWithGroup(directory, {}, new RecordingDisk());
-    for (let index = 5; index <= puts.length; index += 5) {
-      await applyTo(store, puts, index);
+    const earlier = await openWithGroup(directory, {}, new RecordingDisk());
+    await checkpointEveryFive(earlier, 400);
+    await earlier.close();
+    expect(tables()).to.be.above(60);
+
+    const store = await openWithGroup(directory);
+    await checkpointEveryFive(store, 800);
+    await until("the tables are merged", async () => {
       await store.checkpoint(durableNow);
-      if (index !== puts.length / 2) continue;
-      await store.close();
-      expect(tables()).to.be.above(60);
-      store = await openWithGroup(directory);
-    }
-    await until("the tables are merged", async () => (await store.checkpoint(durableNow), tables() < 48));
+      return tables() < 48;
+    });
     await store.verify();
     expect((await store.hash()).hash).to.equal(modelOf(puts).hash(puts.length));
     await store.close();
@@ -50,14 +97,14 @@ describe("LevelUpkeep", () => {
   it("S20: merges tables of one key each, of which none overlaps another", async () => {
     const location = join(await makeDirectory(), "db");
     const database = await openDatabase(location, { ...storeOptions({}), create: true });
-    const keys = Array.from({ length: 20 }, (_, at) => changeKey(at + 1, Buffer.from("k")));
+    const keys = Array.from({ length: 20 }, (_, at) => keyAt(at + 1));
     for (const key of keys) {
       const batch = database.batch();
       batch.put(key, Buffer.from("v"));
       await batch.write({ sync: false });
       await database.flushChanges();
     }
-    while (database.upkeep?.isDue === true) await database.upkeep.step(async () => Infinity);
+    while (database.upkeep?.isDue === true) await database.upkeep.step(plentyOfRoom);
     // LevelDB deletes the merged tables at its next flush.
     await database.flushChanges();
     const found = (await database.getMany(keys)).join("");
@@ -85,35 +132,18 @@ describe("LevelUpkeep", () => {
       withSeeds(2, async (random) => {
         const location = join(await makeDirectory(), "db");
         const database = await openDatabase(location, { ...storeOptions({ compression }), create: true });
-        const model = new Map<number, Buffer | undefined>();
-        const keyOf = (revision: number): Buffer => changeKey(revision, Buffer.from("k"));
+        const model: Model = new Map();
         for (let round = 0; round < 8; round++) {
-          for (let count = random.below(4); count >= 0; count--) {
+          const batches = 1 + random.below(4);
+          for (let i = 0; i < batches; i++) {
             await database.flushChanges();
-            const batch = database.batch();
-            for (let at = 0; at < 20; at++) {
-              const text = Array.from({ length: 1 + random.below(9) }, () => random.fraction()).join();
-              const [revision, value] = [
-                random.below(100),
-                random.chance(0.2) ? undefined : Buffer.from(text.repeat(9)),
-              ];
-              if (value === undefined) batch.del(keyOf(revision));
-              else batch.put(keyOf(revision), value);
-              model.set(revision, value);
-            }
-            await batch.write({ sync: false });
+            await writeRandomBatch(database, model, random);
           }
           // A large text log makes the next step reopen LevelDB, which replaces the manifest.
           writeFileSync(join(location, "LOG"), Buffer.alloc(MIB));
           const [manifest = ""] = filesIn(location, /^MANIFEST/);
-          const step = { isDone: false };
-          const stepped = database.upkeep?.step(async () => Infinity).finally(() => (step.isDone = true));
-          for (; !step.isDone; await nextTurn()) {
-            const revision = random.below(100);
-            expect(database.getSync(keyOf(revision))?.toString()).to.equal(model.get(revision)?.toString());
-          }
-          await stepped;
-          expect([manifest].filter((name) => existsSync(join(location, name)))).to.deep.equal([]);
+          await expectGetsDuringStep(database, model, random);
+          expect(existsSync(join(location, manifest)), manifest).to.equal(false);
         }
         await database.close();
       }));

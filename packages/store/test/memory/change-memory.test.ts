@@ -10,7 +10,7 @@ import { isWholeToV8 } from "../support/whole-number.js";
 const CHANGES = 20_000;
 
 /** Returns the number of changes that `act` visits. */
-function lookedAt({ changes }: TestMemtable, act: () => void): number {
+function countVisits({ changes }: TestMemtable, act: () => void): number {
   let count = 0;
   const locate = changes.locate.bind(changes);
   changes.locate = (address, ref) => {
@@ -22,10 +22,36 @@ function lookedAt({ changes }: TestMemtable, act: () => void): number {
   return count;
 }
 
+/** Returns a memtable with 20,000 changes of 5,000 keys. */
 function filled(): TestMemtable {
   const memtable = new TestMemtable();
   for (let i = 1; i <= CHANGES; i++) memtable.put(`k${i % 5_000}`, i, Buffer.alloc(i % 700));
   return memtable;
+}
+
+interface Cursor {
+  head(): ChangeRef | null;
+  pass(): void;
+}
+
+/** Opens a cursor on 2,000 keys. It must still find them after a flush, and after four times as many later puts. */
+function expectIntactAfterFlush(openCursor: (memtable: TestMemtable) => Cursor): void {
+  const values = new ValueSlabs(1_000_000);
+  const memtable = new TestMemtable(values);
+  for (let i = 1; i <= 2_000; i++) memtable.put(`k${10_000 + i}`, i, Buffer.alloc(300, i));
+  const cursor = openCursor(memtable);
+
+  // A flush drops the changes, which offers their memory to the next memtable.
+  memtable.changes.drop();
+  const later = new TestMemtable(values);
+  for (let i = 1; i <= 8_000; i++) later.put("later", 2_000 + i, Buffer.alloc(300, 255));
+
+  for (let i = 1; i <= 2_000; i++) {
+    const ref = cursor.head();
+    expect(ref?.bytes.toString("latin1", ref.keyFrom, ref.headerFrom)).to.equal(`k${10_000 + i}`);
+    expect(ref?.bytes.subarray(ref.valueFrom, ref.to).equals(Buffer.alloc(300, i))).to.equal(true);
+    cursor.pass();
+  }
 }
 
 describe("ChangeMemory", () => {
@@ -57,7 +83,7 @@ describe("ChangeMemory", () => {
 
   it("locate computes offsets that V8 stores as small integers, not as doubles", () => {
     const { changes, slots } = filled();
-    expect(isWholeToV8(Number("7.5") - 0.5)).to.equal(false);
+    expect(isWholeToV8(Number("7.5") - 0.5), "a 7 that is stored as a double").to.equal(false);
     const places: boolean[] = [];
     // Check the argument, not a field. Once any `ChangeRef` has stored a double, as after reading damaged data, V8
     // keeps that field as a double in all instances.
@@ -74,15 +100,16 @@ describe("ChangeMemory", () => {
     const memtable = filled();
     const { changes } = memtable;
     const key = Buffer.from(`k${9_000 % 5_000}`);
-    expect(lookedAt(memtable, () => changes.find(key, 9_000))).to.be.below(30);
-    expect(lookedAt(memtable, () => [...changes.since(CHANGES - 2)])).to.be.below(30);
+    expect(countVisits(memtable, () => changes.find(key, 9_000))).to.be.below(30);
+    expect(countVisits(memtable, () => [...changes.since(CHANGES - 2)])).to.be.below(30);
   });
 
   it("C5, S10: an immutable view of sorted slots visits few changes, and ignores later puts", () => {
     const memtable = filled();
+    // A lookup sorts the slots.
     memtable.slots.find(Buffer.from("k1"));
     const views: ImmutableMemtableView[] = [];
-    expect(lookedAt(memtable, () => views.push(new ImmutableMemtableView(memtable)))).to.be.below(30);
+    expect(countVisits(memtable, () => views.push(new ImmutableMemtableView(memtable)))).to.be.below(30);
     memtable.put("k1", CHANGES + 1);
     memtable.put("later", CHANGES + 2);
     const versions = [...(views[0] as ImmutableMemtableView).versions()];
@@ -90,28 +117,17 @@ describe("ChangeMemory", () => {
     expect(Math.max(...versions.map(({ modRevision }) => modRevision))).to.equal(CHANGES);
   });
 
-  for (const [who, begin] of [
-    [
-      "scan",
-      (memtable: TestMemtable) =>
-        new MemtableScan([memtable], { start: Buffer.alloc(0), end: null }, "ascending"),
-    ],
-    ["snapshot", (memtable: TestMemtable) => new ImmutableMemtableView(memtable)],
-  ] as const) {
-    it(`S10: does not reuse memory that a ${who} still reads, even after a flush`, () => {
-      const values = new ValueSlabs(1_000_000);
-      const memtable = new TestMemtable(values);
-      for (let i = 1; i <= 2_000; i++) memtable.put(`k${10_000 + i}`, i, Buffer.alloc(300, i));
-      const reader = begin(memtable);
-      memtable.changes.drop();
-      const later = new TestMemtable(values);
-      for (let i = 1; i <= 8_000; i++) later.put("later", 2_000 + i, Buffer.alloc(300, 255));
-      for (let i = 1; i <= 2_000; i++) {
-        const ref = reader instanceof ImmutableMemtableView ? reader.ref : reader.head();
-        expect(ref?.bytes.toString("latin1", ref.keyFrom, ref.headerFrom)).to.equal(`k${10_000 + i}`);
-        expect(ref?.bytes.subarray(ref.valueFrom, ref.to).equals(Buffer.alloc(300, i))).to.equal(true);
-        reader.pass();
-      }
+  it("S10: does not reuse memory that a scan still reads, even after a flush", () => {
+    expectIntactAfterFlush((memtable) => {
+      const scan = new MemtableScan([memtable], { start: Buffer.alloc(0), end: null }, "ascending");
+      return { head: () => scan.head(), pass: () => scan.pass() };
     });
-  }
+  });
+
+  it("S10: does not reuse memory that a snapshot still reads, even after a flush", () => {
+    expectIntactAfterFlush((memtable) => {
+      const view = new ImmutableMemtableView(memtable);
+      return { head: () => view.ref, pass: () => view.pass() };
+    });
+  });
 });

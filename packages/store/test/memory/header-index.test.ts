@@ -1,7 +1,6 @@
 // `HeaderIndex` caches the header of each key's latest version. Each of its partitions is a `HeaderCache`, which is a
 // ring buffer with a hash table. A key may be evicted, but `lostRevision` must then be at least the key's revision.
-// `set` stores the key of the last `find`, which is why the tests call `find` or `isThere` and ignore the result. The
-// fields `sub`, `rank`, `roots` and `bases` matter here only as bytes that must survive and that vary a header's size.
+// The fields `sub`, `rank`, `roots` and `bases` matter here only as bytes that must survive and vary a header's size.
 
 import { expect } from "chai";
 import { byTier, itLong } from "@raftkv/kit";
@@ -79,10 +78,10 @@ function entryOf(version: Version): Entry {
   return entry;
 }
 
-/** Stores the header in the index, without a cached value. */
-function insert(index: HeaderIndex, header: Header, newest = header.modRevision): void {
+/** Stores the header in the index, without a cached value. `set` stores the key of the last `find`. */
+function insert(index: HeaderIndex, header: Header): void {
   find(index, header.key);
-  index.set(entryOf(versionOf(header)), newest);
+  index.set(entryOf(versionOf(header)), header.modRevision);
 }
 
 function lookUp(index: HeaderIndex, key: string): Version | null {
@@ -106,22 +105,40 @@ function usualHeader(i: number): Header {
 }
 
 function headerOf({ source, stampFrom: _stampFrom, valueStart, valueEnd, ...header }: Version): Header {
-  const elsewhere = valueStart === -1 && source.length > 0;
-  const none = header.version === 0 && valueStart === valueEnd;
-  if (!elsewhere && !none) expect.fail("a header has no value in memory");
+  const isValueOnDisk = valueStart === -1 && source.length > 0;
+  const isDeletion = header.version === 0 && valueStart === valueEnd;
+  if (!isValueOnDisk && !isDeletion) expect.fail("a header has no value in memory");
   return header;
+}
+
+/** A key of this length is too long for the index. */
+const TOO_LONG = 1_100;
+
+function drawKey(random: Random, suffix: number): string {
+  const character = String.fromCharCode(random.below(256));
+  const length = random.chance(0.02) ? TOO_LONG : random.below(30);
+  return `${character.repeat(length)}${suffix}`;
+}
+
+/** One partition of 16 KiB, for the tests that choose each key's hash. */
+class Partition {
+  readonly cache = new HeaderCache(16 * 1024, "a test");
+
+  has(key: string, hash: number): boolean {
+    return this.cache.find(Buffer.from(key, "latin1"), 0, key.length, hash);
+  }
+
+  insert(key: string, { hash, modRevision }: { hash: number; modRevision: number }): void {
+    this.has(key, hash);
+    this.cache.set(entryOf(versionOf({ ...usualHeader(0), key, modRevision })), hash, modRevision);
+  }
 }
 
 describe("HeaderIndex and HeaderCache", () => {
   it("S3: a lookup gives the key's last stored header or nothing, however often the ring wraps", async () => {
     await withSeeds(byTier(1, 6), (random) => {
       const index = new HeaderIndex(random.pick([0, 200, 1_000, 4_000, 17_000, 60_000, 1_000_000]), "a test");
-      const keys = Array.from(
-        { length: 1 + random.below(400) },
-        (_, i) =>
-          String.fromCharCode(random.below(256)).repeat(random.chance(0.02) ? 1_100 : random.below(30)) +
-          `${i}`,
-      );
+      const keys = Array.from({ length: 1 + random.below(400) }, (_, i) => drawKey(random, i));
       const newestOf = new Map<string, Header>();
       for (let i = 0; i < 2_000; i++) {
         const key = random.pick(keys);
@@ -141,10 +158,10 @@ describe("HeaderIndex and HeaderCache", () => {
     await withSeeds(byTier(1, 6), (random) => {
       const index = new HeaderIndex(random.pick([0, 1_000, 4_000, 17_000, 60_000]), "a test");
       const newestOf = new Map<string, number>();
-      const long = random.chance(0.5) ? 0.02 : 0;
+      const tooLongChance = random.chance(0.5) ? 0.02 : 0;
       let missed = 0;
       for (let i = 1; i <= 3_000; i++) {
-        const key = random.chance(long) ? "k".repeat(1_100) : random.below(300).toString(36);
+        const key = random.chance(tooLongChance) ? "k".repeat(TOO_LONG) : random.below(300).toString(36);
         insert(index, { ...usualHeader(0), key, modRevision: i });
         newestOf.set(key, i);
         const asked = random.chance(0.5) ? key : random.pick([...newestOf.keys()]);
@@ -152,32 +169,36 @@ describe("HeaderIndex and HeaderCache", () => {
         missed += 1;
         expect(newestOf.get(asked)).to.be.at.most(index.lostRevision);
       }
-      expect(missed).to.be.at.least(index.bytes < 10_000 ? 100 : 0);
+      const isTooSmallForAllKeys = index.bytes < 10_000;
+      if (isTooSmallForAllKeys) expect(missed).to.be.at.least(100);
     });
   });
 
   it("S3: a full hash bucket evicts its oldest key and raises lostRevision", () => {
-    const cache = new HeaderCache(16 * 1024, "a test");
+    const partition = new Partition();
     const hash = 7;
-    const isThere = (key: string): boolean => cache.find(Buffer.from(key), 0, key.length, hash);
+    // The keys "1", "2" and so on go into one bucket, until "1" is evicted.
     let count = 0;
     do {
       count += 1;
-      const key = `${count}`;
-      expect(isThere(key)).to.equal(false);
-      cache.set(entryOf(versionOf({ ...usualHeader(0), key, modRevision: count })), hash, count);
-    } while (isThere("1"));
+      expect(partition.has(`${count}`, hash)).to.equal(false);
+      partition.insert(`${count}`, { hash, modRevision: count });
+    } while (partition.has("1", hash));
     expect(count).to.be.above(8);
-    expect(cache.lostRevision).to.equal(1);
-    for (let i = 2; i <= count; i++) expect(isThere(`${i}`), `${i}`).to.equal(true);
+    expect(partition.cache.lostRevision).to.equal(1);
+    for (let i = 2; i <= count; i++) expect(partition.has(`${i}`, hash), `${i}`).to.equal(true);
   });
 
   it("S3: overwriting the ring's first entry raises lostRevision, for any key length", () => {
     for (let length = 3; length <= 160; length++) {
       const index = new HeaderIndex(16 * 1024, "a test");
-      const first = "1".padStart(length, "k");
-      for (let i = 1; i === 1 || find(index, first); i++)
-        insert(index, { ...usualHeader(0), key: `${i}`.padStart(length, "k"), modRevision: 2 ** 20 + i });
+      const keyOf = (i: number): string => `${i}`.padStart(length, "k");
+      const firstKey = keyOf(1);
+      let count = 0;
+      do {
+        count += 1;
+        insert(index, { ...usualHeader(0), key: keyOf(count), modRevision: 2 ** 20 + count });
+      } while (find(index, firstKey));
       expect(index.lostRevision, `keys of ${length} bytes`).to.be.above(2 ** 20);
     }
   });
@@ -186,22 +207,17 @@ describe("HeaderIndex and HeaderCache", () => {
   // overwritten entry, at any word offset.
   for (const key of ["", "\x01", "\x02\x00"]) {
     it(`S3: an overwritten key of ${key.length} bytes is not found in later keys that mimic it`, () => {
-      const cache = new HeaderCache(16 * 1024, "a test");
-      const isThere = (name: string, hash: number): boolean =>
-        cache.find(Buffer.from(name, "latin1"), 0, name.length, hash);
-      const keep = (name: string, modRevision: number): void => {
-        const hash = modRevision * 1024;
-        isThere(name, hash);
-        cache.set(entryOf(versionOf({ ...usualHeader(0), key: name, modRevision })), hash, modRevision);
-      };
+      const partition = new Partition();
+      const nth = (n: number) => ({ hash: n * 1024, modRevision: n });
       // The first entry moves the second to where the ring's next lap has the middle of a key.
-      keep("first".padEnd(100), 1);
-      keep(key, 2);
-      expect(isThere(key, 2 * 1024)).to.equal(true);
-      const alike = String.fromCharCode(key.length, 0).repeat(500);
-      const count = Math.ceil(cache.ring.length / alike.length);
-      for (let i = 0; i < count; i++) keep(`${alike}${i}`, 3 + i);
-      expect(isThere(key, 2 * 1024)).to.equal(false);
+      partition.insert("first".padEnd(100), nth(1));
+      partition.insert(key, nth(2));
+      expect(partition.has(key, nth(2).hash)).to.equal(true);
+
+      const mimic = String.fromCharCode(key.length, 0).repeat(500);
+      const keysPerLap = Math.ceil(partition.cache.ring.length / mimic.length);
+      for (let i = 0; i < keysPerLap; i++) partition.insert(`${mimic}${i}`, nth(3 + i));
+      expect(partition.has(key, nth(2).hash)).to.equal(false);
     });
   }
 
@@ -238,10 +254,10 @@ describe("HeaderIndex and HeaderCache", () => {
 
   itLong("the index grows as keys are added, and keeps nearly all of them while below its limit", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
-    const begun = index.bytes;
-    expect(begun).to.be.at.most(2 ** 20);
+    const initialBytes = index.bytes;
+    expect(initialBytes).to.be.at.most(2 ** 20);
     for (let i = 0; i < 200_000; i++) insert(index, usualHeader(i));
-    expect(index.bytes).to.be.above(1.2 * begun);
+    expect(index.bytes).to.be.above(1.2 * initialBytes);
     expect(index.bytes / 200_000).to.be.below(150);
     let kept = 0;
     for (let i = 0; i < 200_000; i++) {
@@ -276,12 +292,13 @@ describe("HeaderIndex and HeaderCache", () => {
   itLong("the index stays bounded when the same keys are overwritten with headers of varying size", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const numbers = Array.from({ length: 20 }, () => 2 ** 30);
-    const roots = (count: number): number[] => numbers.slice(0, 2 * count);
-    for (let round = 0; round < 20; round++)
+    const rootCount = (round: number, i: number): number => 2 * ((round * 7 + i) % 10);
+    const lastRound = 19;
+    for (let round = 0; round <= lastRound; round++)
       for (let i = 0; i < 20_000; i++)
-        insert(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
+        insert(index, { ...usualHeader(i), roots: numbers.slice(0, rootCount(round, i)) });
     expect(index.bytes).to.be.below(1.4 * 2 ** 23);
     for (let i = 0; i < 20_000; i += 100)
-      expect(lookUp(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
+      expect(lookUp(index, usualHeader(i).key)?.roots).to.have.length(rootCount(lastRound, i));
   });
 });

@@ -3,20 +3,23 @@ import type { ChangeRef } from "../../dist/record/change-ref.js";
 import type { Order } from "../../dist/memory/latest-scan.js";
 import { MemtableScan } from "../../dist/memory/memtable-scan.js";
 import { TestMemtable } from "../support/memtable.js";
+import type { Random } from "../support/random.js";
 import { withSeeds } from "../support/random.js";
 
 const FIRST_KEY = Buffer.alloc(0);
+/** The revision that stands for a version in the sorted tables. */
+const IN_TABLES = 0;
 
-/** A memtable that counts the calls to `changes.locate` in `taken`. */
+/** A memtable that counts the calls to `changes.locate` in `lookups`. */
 class CountingMemtable extends TestMemtable {
-  taken = 0;
+  lookups = 0;
 
   constructor() {
     super();
     const { changes } = this;
     const locate = changes.locate.bind(changes);
     changes.locate = (address, ref) => {
-      this.taken += 1;
+      this.lookups += 1;
       locate(address, ref);
     };
   }
@@ -26,52 +29,85 @@ function nameAt({ bytes, keyFrom, headerFrom }: ChangeRef): string {
   return bytes.toString("latin1", keyFrom, headerFrom);
 }
 
+function inOrder(names: Iterable<string>, order: Order): string[] {
+  const sorted = [...new Set(names)].sort();
+  return order === "ascending" ? sorted : sorted.reverse();
+}
+
+/** Two memtables with random keys, and the keys of imaginary sorted tables, with which a real range merges a scan. */
+class RandomStore {
+  readonly active = new TestMemtable();
+  readonly immutable = new TestMemtable();
+  readonly tableNames: readonly string[];
+  revision = 0;
+  readonly #random: Random;
+
+  constructor(random: Random) {
+    this.#random = random;
+    this.putRandomKeys(this.immutable, random.below(random.pick([3, 300])));
+    this.putRandomKeys(this.active, random.below(random.pick([3, 300])));
+    this.tableNames = Array.from({ length: 50 }, () => this.drawName());
+  }
+
+  drawName(): string {
+    return `k${this.#random.below(400)}`;
+  }
+
+  putRandomKeys(memtable: TestMemtable, count: number): void {
+    for (let i = 0; i < count; i++) {
+      this.revision += 1;
+      memtable.put(this.drawName(), this.revision);
+    }
+  }
+
+  latestRevisions(): Map<string, number> {
+    const latest = new Map<string, number>(this.tableNames.map((name) => [name, IN_TABLES]));
+    for (const { byName } of [this.immutable, this.active])
+      for (const [name, { modRevision }] of byName) latest.set(name, modRevision);
+    return latest;
+  }
+}
+
+/** Merges the scan with the tables' keys, one key at a time. If both have a key, the scan's version wins. */
+function* merged(
+  scan: MemtableScan,
+  tableNames: readonly string[],
+  order: Order,
+): Generator<{ name: string; revision: number }> {
+  const tables = inOrder(tableNames, order);
+  for (;;) {
+    const ref = scan.head();
+    const heads = [...tables.slice(0, 1), ...(ref === null ? [] : [nameAt(ref)])];
+    const [name] = inOrder(heads, order);
+    if (name === undefined) return;
+    if (tables[0] === name) tables.shift();
+    const revision = ref !== null && nameAt(ref) === name ? ref.modRevision : IN_TABLES;
+    if (revision !== IN_TABLES) scan.pass();
+    yield { name, revision };
+  }
+}
+
 describe("MemtableScan", () => {
   it("S8: yields every initial key once and in order, never outdated, despite concurrent puts", async () => {
     await withSeeds(40, (random) => {
-      const nameOf = (): string => `k${random.below(400)}`;
       const order: Order = random.pick(["ascending", "descending"]);
-      const [active, immutable] = [new TestMemtable(), new TestMemtable()];
-      let revision = 0;
-      for (let i = random.below(random.pick([3, 300])); i > 0; i--) immutable.put(nameOf(), (revision += 1));
-      for (let i = random.below(random.pick([3, 300])); i > 0; i--) active.put(nameOf(), (revision += 1));
-      const flushed = Array.from({ length: 50 }, nameOf);
-      const [start = "", end = null] = random.chance(0.5) ? [] : [nameOf(), nameOf()].sort();
-      const isIn = (name: string): boolean => name >= start && (end === null || name < end);
-      const expected = new Map<string, number>(flushed.filter(isIn).map((name) => [name, 0]));
-      for (const { byName } of [immutable, active])
-        for (const [name, { modRevision }] of byName) if (isIn(name)) expected.set(name, modRevision);
-      const begun = revision;
-      // These keys stand for the sorted tables, with which a real range merges the scan. They count as revision 0.
-      const records = [...new Set(flushed.filter(isIn))].sort();
-      if (order === "descending") records.reverse();
+      const store = new RandomStore(random);
+      const [start = "", end = null] = random.chance(0.5) ? [] : [store.drawName(), store.drawName()].sort();
+      const isInRange = (name: string): boolean => name >= start && (end === null || name < end);
+      const initial = new Map([...store.latestRevisions()].filter(([name]) => isInRange(name)));
+      const initialRevision = store.revision;
 
-      const keys = {
-        start: Buffer.from(start, "latin1"),
-        end: end === null ? null : Buffer.from(end, "latin1"),
-      };
-      const scan = new MemtableScan([active, immutable], keys, order);
-      const came: string[] = [];
-      for (;;) {
-        const ref = scan.head();
-        const [record] = records;
-        const inMemory = ref === null ? undefined : nameAt(ref);
-        const name = [inMemory, record].filter((each) => each !== undefined).sort();
-        const next = order === "ascending" ? name[0] : name.at(-1);
-        if (next === undefined) break;
-        if (record === next) records.shift();
-        const found = inMemory === next && ref !== null ? ref.modRevision : 0;
-        if (found > 0) scan.pass();
-        const before = expected.get(next);
-        // The version must be the one that the key had when the scan began, or one that was put since.
-        expect(found, next).to.satisfy((at: number) => at === before || at > begun);
-        came.push(next);
-        for (let i = random.below(4); i > 0; i--) active.put(nameOf(), (revision += 1));
+      const range = { start: Buffer.from(start), end: end === null ? null : Buffer.from(end) };
+      const scan = new MemtableScan([store.active, store.immutable], range, order);
+      const yielded: string[] = [];
+      for (const { name, revision } of merged(scan, store.tableNames.filter(isInRange), order)) {
+        const isPutDuringScan = revision > initialRevision;
+        if (!isPutDuringScan) expect(revision, name).to.equal(initial.get(name));
+        yielded.push(name);
+        store.putRandomKeys(store.active, random.below(4));
       }
-      const sorted = [...new Set(came)].sort();
-      if (order === "descending") sorted.reverse();
-      expect(came).to.deep.equal(sorted);
-      expect(came).to.include.members([...expected.keys()]);
+      expect(yielded).to.deep.equal(inOrder(yielded, order));
+      expect(yielded).to.include.members([...initial.keys()]);
     });
   });
 
@@ -81,7 +117,7 @@ describe("MemtableScan", () => {
       for (const memtable of memtables) for (let i = 0; i < 20_000; i++) memtable.put(`k${i}`, i + 1);
       const scan = new MemtableScan(memtables, { start: FIRST_KEY, end: null }, order);
       for (let i = 0; i < 10; i++) scan.pass();
-      for (const { taken } of memtables) expect(taken).to.be.within(10, 30);
+      for (const { lookups } of memtables) expect(lookups).to.be.within(10, 30);
     }
   });
 });

@@ -44,37 +44,44 @@ describe("MutationBatch.putNew", () => {
   it("S3: writes keys that can be read, replaced and deleted, across flushes and restarts", async () => {
     const [a, b, c, d, plain] = [numbered(0), numbered(1), numbered(2), numbered(3), Buffer.from("plain")];
     const gone = (key: Buffer): KeyOperation => ({ kind: "delete", key });
-    const steps: (KeyOperation[] | "flush" | "restart")[] = [
-      [putOf(a, "a1"), putOf(b, "b1"), putOf(c, "c1"), putOf(plain, "p1")],
-      [putOf(a, "a2"), gone(b), putOf(plain, "p2")],
-      "flush",
-      [putOf(d, "d1"), gone(c), gone(a), putOf(a, "a3")],
-      "flush",
-      "restart",
-      // The deletions of `b` and `c` are now only in the sorted tables.
-      [putOf(b, "b2"), putOf(c, "c2"), putOf(numbered(4), "e1"), gone(numbered(4)), gone(d)],
-      "restart",
-      "flush",
-    ];
     await withSeeds(1, async (random) => {
       const directory = await makeDirectory();
       const log: KeyOperation[] = [];
       let store = await openWithGroup(directory);
+      const catchUpAndCompare = async (): Promise<void> => {
+        await catchUp(store, log);
+        const model = modelOf(log);
+        await expectContents(store, model, random);
+        for (let revision = 1; revision <= store.revision; revision++)
+          expect(store.get(b, { revision })).to.deep.equal(model.get(b, revision));
+      };
+      const write = async (...changes: KeyOperation[]): Promise<void> => {
+        log.push(...changes);
+        await catchUpAndCompare();
+      };
+      const flush = async (): Promise<void> => {
+        await store.checkpoint(durableNow);
+        await catchUpAndCompare();
+      };
+      const restart = async (): Promise<void> => {
+        await store.close();
+        store = await openWithGroup(directory);
+      };
       try {
-        for (const step of steps) {
-          if (step === "flush") await store.checkpoint(durableNow);
-          else if (step === "restart") {
-            await store.close();
-            store = await openWithGroup(directory);
-          } else log.push(...step);
-          // Skip the reads, which would fill the index. The step after the restart must find it empty.
-          if (step === "restart" && store.applied.index === log.length) continue;
-          await catchUp(store, log);
-          const model = modelOf(log);
-          await expectContents(store, model, random);
-          for (let revision = 1; revision <= store.revision; revision++)
-            expect(store.get(b, { revision })).to.deep.equal(model.get(b, revision));
-        }
+        await write(putOf(a, "a1"), putOf(b, "b1"), putOf(c, "c1"), putOf(plain, "p1"));
+        await write(putOf(a, "a2"), gone(b), putOf(plain, "p2"));
+        await flush();
+        await write(putOf(d, "d1"), gone(c), gone(a), putOf(a, "a3"));
+        await flush();
+
+        // No read follows this restart, so the index is empty and only the sorted tables have the deletions.
+        await restart();
+        await write(putOf(b, "b2"), putOf(c, "c2"), putOf(numbered(4), "e1"), gone(numbered(4)), gone(d));
+
+        // This restart undoes those five changes, so they are applied again.
+        await restart();
+        await catchUpAndCompare();
+        await flush();
       } finally {
         await store.close();
       }
