@@ -10,7 +10,7 @@ import {
   getReply,
   putReply,
 } from "@raftkv/protocol";
-import type { ErrorCode, Reply, WireReply } from "@raftkv/protocol";
+import type { Reply, WireErrorCode, WireReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 
@@ -63,9 +63,9 @@ describe("reply frames", () => {
   describe("carry every error code that a node can send", () => {
     const neverSent = ["CLOSED", "INVALID_VALUE", "TLS_FAILED", "MIXED_CLUSTERS", "STREAM_TRIMMED", "UNDO_CONFLICT"];
     // APPEND_CONDITION has details of its own.
-    const codes = (Object.keys(ERRORS) as ErrorCode[]).filter(
+    const codes = Object.keys(ERRORS).filter(
       (code) => !neverSent.includes(code) && code !== "APPEND_CONDITION",
-    );
+    ) as WireErrorCode[];
     const noFact = { floor: null, revision: null, lease: null, version: null };
 
     it("with the common details, and of the four facts only the one that belongs to the code", () => {
