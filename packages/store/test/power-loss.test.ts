@@ -3,7 +3,7 @@
 // a kill: the next opening rolls back to the last checkpoint, and counts that in `undoneChanges`.
 import { expect } from "chai";
 import { join } from "node:path";
-import type { Store } from "@raftkv/store";
+import type { Store, StoreOptions } from "@raftkv/store";
 import { byTier } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectEqual } from "./support/equal.js";
@@ -29,6 +29,86 @@ const LOG_LENGTH = 300;
 /** The number of consecutive power losses in the random test. */
 const LIVES = 4;
 
+function put(key: string, value: string): Operation {
+  return { kind: "put", key: Buffer.from(key), value: Buffer.from(value) };
+}
+
+function del(key: string): Operation {
+  return { kind: "delete", key: Buffer.from(key) };
+}
+
+/** Applies the remaining entries so that each reaches LevelDB in a batch of its own. */
+async function writeOneByOne(store: Store, operations: readonly Operation[]): Promise<void> {
+  while (store.applied.index < operations.length) {
+    await applyTo(store, operations, store.applied.index + 1);
+    await whenWritten(store);
+  }
+}
+
+/** Plays a power loss that keeps the last checkpoint, and of the last three batches only the third. */
+function withLastOfThree({ events }: RecordingDisk): Remains {
+  const batches = events.flatMap((event) => (event.kind === "write" ? [event.batch] : []));
+  const checkpoint = events.findLast((event) => event.kind === "renamed")?.bytes ?? null;
+  return { batches: [...batches.slice(0, -3), ...batches.slice(-1)], checkpoint };
+}
+
+/** Applies entries in random batches. Each checkpoint waits for `letFinish`, so that it spans several batches. */
+async function applyWithCheckpoints(
+  store: Store,
+  operations: readonly Operation[],
+  random: Random,
+): Promise<void> {
+  const end = Math.min(operations.length, store.applied.index + random.below(150));
+  let checkpoint: Promise<unknown> = Promise.resolve();
+  let letFinish = (): void => undefined;
+  while (store.applied.index < end) {
+    const to = Math.min(end, store.applied.index + 1 + random.below(12));
+    // The store's first stamped entry waits for a checkpoint in progress, so holding that back would deadlock.
+    if (needsStamps(store, operations, to)) letFinish();
+    await applyTo(store, operations, to);
+    if (random.chance(0.2)) {
+      letFinish();
+      await checkpoint;
+      const durable = new Promise<void>((resolve) => (letFinish = resolve));
+      checkpoint = store.checkpoint(() => durable);
+    }
+    if (random.chance(0.3)) letFinish();
+    if (random.chance(0.2)) await new Promise((resolve) => setImmediate(resolve));
+  }
+  letFinish();
+  await checkpoint;
+}
+
+/** Replays the rest of the log, collects all garbage, and asserts that exactly the expected records remain. */
+async function replayAndExpectModel(
+  root: string,
+  remains: Remains,
+  operations: readonly Operation[],
+  model: Model,
+  random: Random,
+): Promise<void> {
+  const last = join(root, "last", "1");
+  await layOut(remains, last);
+  const store = await openWithGroup(last);
+  await applyInSplits(store, operations, operations.length, random);
+  await expectContents(store, model, random);
+  await collectAndClose(store);
+  expectRecords(await dumpRecords(last), model);
+}
+
+function randomSizes(random: Random): Partial<StoreOptions> {
+  return {
+    cacheBytes: random.pick([0, 20_000, 10_000_000]),
+    headerBytesMax: random.pick([0, 5_000, 10_000_000]),
+    memtableBytesMax: random.pick([5_000, 10_000_000, 10_000_000]),
+    collectedPerStep: random.pick([20, 40_000, 40_000]),
+  };
+}
+
+function powerLossAtRandom(disk: RecordingDisk, directory: string, random: Random): Remains {
+  return disk.powerLoss(random.below(disk.events.length + 1), directory, random);
+}
+
 describe("Store after a power loss that drops any of LevelDB's unsynced batches (S1, S3)", () => {
   afterEach(removeDirectories);
 
@@ -44,19 +124,20 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
     const last = join(root, "last");
     await layOut(withLastOfThree(disk), last);
     const opened = await openWithGroup(last);
-    expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([index, 1]);
+    expect(opened.applied.index).to.equal(index);
+    expect(opened.undoneChanges).to.equal(1);
     expect(opened.get(Buffer.from("a"))).to.deep.include({ modRevision: 1, value: Buffer.from("1") });
     await opened.close();
   });
 
   // Three versions of "a" are written while a checkpoint is in progress, and only the last survives. That version alone
   // must be enough to restore the key's state at the checkpoint.
-  for (const [was, before] of [
-    ["changed since the checkpoint before", [put("a", "1"), put("a", "2")]],
-    ["unchanged since the checkpoint before", [put("a", "1"), put("b", "2")]],
-    ["deleted", [put("a", "1"), { kind: "delete", key: Buffer.from("a") }]],
-    ["never put", [put("b", "1"), put("b", "2")]],
-  ] as const) {
+  for (const { was, before } of [
+    { was: "changed since the checkpoint before", before: [put("a", "1"), put("a", "2")] },
+    { was: "unchanged since the checkpoint before", before: [put("a", "1"), put("b", "2")] },
+    { was: "deleted", before: [put("a", "1"), del("a")] },
+    { was: "never put", before: [put("b", "1"), put("b", "2")] },
+  ]) {
     it(`S1: rolls back a key that was ${was}, from a write during the checkpoint`, async () => {
       const operations = [...before, put("a", "3"), put("a", "4"), put("a", "5")];
       const root = await makeDirectory();
@@ -71,7 +152,8 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
       const last = join(root, "last");
       await layOut(withLastOfThree(disk), last);
       const opened = await openWithGroup(last);
-      expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([2, 1]);
+      expect(opened.applied.index).to.equal(2);
+      expect(opened.undoneChanges).to.equal(1);
       await collectAndClose(opened);
       expectRecords(await dumpRecords(last), modelOf(before));
     });
@@ -80,11 +162,7 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
   for (const discarded of [[10], [40, 25], [3, 60, 30]]) {
     it(`S3: revives no store killed before its first checkpoint, at entry ${discarded.join(" and ")}`, async () => {
       // Each entry uses a revision, so any remains of a discarded store would be newer than the checkpoint at 1.
-      const operations = Array.from({ length: 60 }, (_, i): Operation => ({
-        kind: "put",
-        key: Buffer.from(`key-${i % 7}`),
-        value: Buffer.from(`${i}`),
-      }));
+      const operations = Array.from({ length: 60 }, (_, i) => put(`key-${i % 7}`, `${i}`));
       const root = await makeDirectory();
       const directory = join(root, "before", "1");
       const disk = new RecordingDisk();
@@ -101,7 +179,8 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
       await layOut(disk.powerLoss(disk.events.length, directory, random), after);
       expectEqual(await dumpRecords(after), await dumpRecords(directory));
       const opened = await openWithGroup(after);
-      expect([opened.applied.index, opened.undoneChanges]).to.deep.equal([1, 0]);
+      expect(opened.applied.index).to.equal(1);
+      expect(opened.undoneChanges).to.equal(0);
       await applyTo(opened, operations, operations.length);
       await expectContents(opened, modelOf(operations), random);
       await opened.close();
@@ -110,13 +189,15 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
 
   it("S3: always opens at its checkpoint, and after the replay equals a store that never stopped", async () => {
     let undone = 0;
-    let returnedTo = 0;
+    let openingsAtCheckpoint = 0;
     const reached = () => ({
       "more than 40 changes undone": undone > 40,
-      "more than 8 openings at a checkpoint": returnedTo > 8,
+      "more than 8 openings at a checkpoint": openingsAtCheckpoint > 8,
     });
+    // More seeds are drawn until both counts are reached.
     await withSeedsUntil(byTier(2, 8), reached, async (random) => {
       const root = await makeDirectory();
+      // From a random point on, the entries carry stamps: their time and author.
       const operations = stamped(randomLog(random, LOG_LENGTH), random.below(150));
       const model = modelOf(operations);
       let remains: Remains = { batches: [], checkpoint: null };
@@ -124,24 +205,15 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
         const directory = join(root, `life-${life}`, "1");
         await layOut(remains, directory);
         const disk = new RecordingDisk(remains);
-        const store = await openWithGroup(
-          directory,
-          {
-            cacheBytes: random.pick([0, 20_000, 10_000_000]),
-            headerBytesMax: random.pick([0, 5_000, 10_000_000]),
-            memtableBytesMax: random.pick([5_000, 10_000_000, 10_000_000]),
-            collectedPerStep: random.pick([20, 40_000, 40_000]),
-          },
-          disk,
-        );
+        const store = await openWithGroup(directory, randomSizes(random), disk);
         undone += store.undoneChanges;
-        returnedTo += store.applied.index > 0 ? 1 : 0;
+        if (store.applied.index > 0) openingsAtCheckpoint += 1;
         await expectContents(store, model, random);
         await applyWithCheckpoints(store, operations, random);
         await store.close();
-        remains = disk.powerLoss(random.below(disk.events.length + 1), directory, random);
+        remains = powerLossAtRandom(disk, directory, random);
       }
-      await expectSameRecords(root, remains, operations, model, random);
+      await replayAndExpectModel(root, remains, operations, model, random);
     });
   });
 
@@ -149,20 +221,21 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
     await withSeeds(byTier(1, 5), async (random) => {
       const directory = join(await makeDirectory(), "1");
       const operations = randomLog(random, LOG_LENGTH);
-      let store = await openWithGroup(directory);
-      await applyTo(store, operations, 100);
-      const { revision } = await store.checkpoint(durableNow);
-      await whenCollected(store);
-      await store.close();
+      const first = await openWithGroup(directory);
+      await applyTo(first, operations, 100);
+      const { revision } = await first.checkpoint(durableNow);
+      await whenCollected(first);
+      await first.close();
       const atCheckpoint = await dumpRecords(directory);
-      store = await openWithGroup(directory);
-      await applyInSplits(store, operations, LOG_LENGTH, random);
-      await store.close();
-      store = await openWithGroup(directory);
-      expect(store.undoneChanges).to.equal(
-        modelOf(operations).changes.filter((change) => change.revision > revision).length,
-      );
-      await store.close();
+
+      const killed = await openWithGroup(directory);
+      await applyInSplits(killed, operations, LOG_LENGTH, random);
+      await killed.close();
+
+      const rolledBack = await openWithGroup(directory);
+      const laterChanges = modelOf(operations).changes.filter((change) => change.revision > revision);
+      expect(rolledBack.undoneChanges).to.equal(laterChanges.length);
+      await rolledBack.close();
       expectEqual(await dumpRecords(directory), atCheckpoint);
     });
   });
@@ -189,72 +262,9 @@ describe("Store after a power loss that drops any of LevelDB's unsynced batches 
         await expectContents(opened, model, random);
         await applyInSplits(opened, operations, 100 + random.below(30), random);
         await opened.close();
-        remains = recorded.powerLoss(random.below(recorded.events.length + 1), again, random);
+        remains = powerLossAtRandom(recorded, again, random);
       }
-      await expectSameRecords(root, remains, operations, model, random);
+      await replayAndExpectModel(root, remains, operations, model, random);
     });
   });
 });
-
-function put(key: string, value: string): Operation {
-  return { kind: "put", key: Buffer.from(key), value: Buffer.from(value) };
-}
-
-/** Applies the remaining entries so that each reaches LevelDB in a batch of its own. */
-async function writeOneByOne(store: Store, operations: readonly Operation[]): Promise<void> {
-  while (store.applied.index < operations.length) {
-    await applyTo(store, operations, store.applied.index + 1);
-    await whenWritten(store);
-  }
-}
-
-/** Plays a power loss that keeps the last checkpoint, and of the last three batches only the third. */
-function withLastOfThree({ events }: RecordingDisk): Remains {
-  const batches = events.flatMap((event) => (event.kind === "write" ? [event.batch] : []));
-  const checkpoint = events.findLast((event) => event.kind === "renamed")?.bytes ?? null;
-  return { batches: [...batches.slice(0, -3), ...batches.slice(-1)], checkpoint };
-}
-
-/** Applies entries in random batches, with checkpoints that begin and end among them. */
-async function applyWithCheckpoints(
-  store: Store,
-  operations: readonly Operation[],
-  random: Random,
-): Promise<void> {
-  const end = Math.min(operations.length, store.applied.index + random.below(150));
-  let checkpoint: Promise<unknown> = Promise.resolve();
-  let release = (): void => undefined;
-  while (store.applied.index < end) {
-    const to = Math.min(end, store.applied.index + 1 + random.below(12));
-    // The store's first stamped entry waits for a checkpoint in progress, so holding that back would deadlock.
-    if (needsStamps(store, operations, to)) release();
-    await applyTo(store, operations, to);
-    if (random.chance(0.2)) {
-      release();
-      await checkpoint;
-      const durable = new Promise<void>((resolve) => (release = resolve));
-      checkpoint = store.checkpoint(() => durable);
-    }
-    if (random.chance(0.3)) release();
-    if (random.chance(0.2)) await new Promise((resolve) => setImmediate(resolve));
-  }
-  release();
-  await checkpoint;
-}
-
-/** Replays the rest of the log, collects all garbage, and asserts that exactly the expected records remain. */
-async function expectSameRecords(
-  root: string,
-  remains: Remains,
-  operations: readonly Operation[],
-  model: Model,
-  random: Random,
-): Promise<void> {
-  const last = join(root, "last", "1");
-  await layOut(remains, last);
-  const store = await openWithGroup(last);
-  await applyInSplits(store, operations, operations.length, random);
-  await expectContents(store, model, random);
-  await collectAndClose(store);
-  expectRecords(await dumpRecords(last), model);
-}

@@ -35,14 +35,19 @@ function changesOfAll(random: Random): KeyOperation[] {
   });
 }
 
-/** Asserts that every kind of read still shows the state after entry `index`. */
-async function expectBefore(store: Store, model: Model, index: number): Promise<void> {
-  const [revision = 0, floor = 0] = [model.revisionAt[index], model.floorAt[index]];
+/** Asserts that every kind of read shows the model's state after entry `index`, and nothing later. */
+async function expectStateAfterEntry(store: Store, model: Model, index: number): Promise<void> {
+  const revision = model.revisionAt[index] ?? 0;
+  const floor = model.floorAt[index] ?? 0;
   const entries = model.range({ range: ALL, revision });
-  expect([store.applied.index, store.revision, store.keys]).to.deep.equal([index, revision, entries.length]);
-  const listed = await store.changes(revision, NO_LIMIT);
-  const latest = model.changes.filter((change) => change.revision === revision);
-  expect([copied(listed.changes), listed.nextRevision]).to.deep.equal([latest, revision + 1]);
+  expect(store.applied.index).to.equal(index);
+  expect(store.revision).to.equal(revision);
+  expect(store.keys).to.equal(entries.length);
+
+  const latest = await store.changes(revision, NO_LIMIT);
+  expect(copied(latest.changes)).to.deep.equal(model.changes.filter((change) => change.revision === revision));
+  expect(latest.nextRevision).to.equal(revision + 1);
+
   for (const key of KEYS) expect(store.get(key)).to.deep.equal(model.get(key, revision));
   expect((await store.range({ range: ALL })).entries).to.deep.equal(entries);
   expect((await store.hash()).hash).to.equal(model.hash(revision));
@@ -50,10 +55,25 @@ async function expectBefore(store: Store, model: Model, index: number): Promise<
     const { keys } = await store.keysOfLease(lease, { maxKeys: 100, maxBytes: 10_000 });
     expect(keys).to.deep.equal(entries.filter((entry) => entry.lease === lease).map(({ key }) => key));
   }
+
   const all = await store.changes(floor + 1, NO_LIMIT);
   expect(all.nextRevision).to.be.at.most(revision + 1);
   const expected = model.changes.filter(({ revision: at }) => at > floor && at < all.nextRevision);
   expect(copied(all.changes)).to.deep.equal(expected);
+}
+
+/** Applies the first half of the operations, waits until `pause.isOver`, and then applies the rest. */
+function* inTwoHalves(
+  batch: MutationBatch,
+  operations: readonly KeyOperation[],
+  pause: { readonly isOver: boolean },
+): Generator<void, void, void> {
+  for (const [i, operation] of operations.entries()) {
+    const isSecondHalf = 2 * i >= operations.length;
+    if (isSecondHalf) while (!pause.isOver) yield;
+    applyChange(batch, operation);
+    yield;
+  }
 }
 
 describe("Store.writeAhead", () => {
@@ -78,20 +98,24 @@ describe("Store.writeAhead", () => {
       await applyInSplits(store, log, 200, random);
       if (random.chance(0.3)) await store.checkpoint(durableNow);
       await applyTo(store, log, 201);
+
       const batch = store.beginBatch();
-      const reading = { isOver: false };
-      const writing = store.writeAhead(batch, inTwoHalves(batch, operations, reading));
-      const [made, opened] = [store.checkpoint(durableNow), store.openSnapshot()];
-      await expectBefore(store, model, 201).finally(() => (reading.isOver = true));
+      const pause = { isOver: false };
+      const writing = store.writeAhead(batch, inTwoHalves(batch, operations, pause));
+      const checkpointing = store.checkpoint(durableNow);
+      const openingSnapshot = store.openSnapshot();
+      await expectStateAfterEntry(store, model, 201).finally(() => (pause.isOver = true));
       await writing;
       expect(store.applied.index).to.equal(201);
+
       batch.beginEntry(202, 1);
       expect(store.get(KEYS[0] as Buffer)).to.deep.equal(model.get(KEYS[0] as Buffer));
       await store.applyMutationsRaft(batch);
-      expect(await made).to.include({ index: 202, revision: model.revision });
-      const reader = await opened;
+      expect(await checkpointing).to.include({ index: 202, revision: model.revision });
+      const reader = await openingSnapshot;
       expect(reader.position).to.include({ index: 202, revision: model.revision });
       await reader.close();
+
       await expectContents(store, model, random);
       await store.close();
       store = await openWithGroup(directory, options);
@@ -113,21 +137,10 @@ describe("Store.writeAhead", () => {
     const { changes, nextRevision } = await store.changes(1, { maxChanges: 1, maxBytes: 1 });
     expect(changes.map(({ key }) => Buffer.from(key).toString())).to.deep.equal(keys.map(String));
     expect(nextRevision).to.equal(2);
+
+    // An ordinary entry 2 is reported. The no-op only stands in for entry 1, which is already applied.
     await applyTo(store, [{ kind: "noop" }, operations[0] as KeyOperation], 2);
     expect(reported).to.deep.equal([2]);
     await store.close();
   });
 });
-
-/** Applies the first half of the operations, waits until `reading.isOver`, and then applies the rest. */
-function* inTwoHalves(
-  batch: MutationBatch,
-  operations: readonly KeyOperation[],
-  reading: { readonly isOver: boolean },
-): Generator<void, void, void> {
-  for (const [i, operation] of operations.entries()) {
-    if (2 * i >= operations.length) while (!reading.isOver) yield;
-    applyChange(batch, operation);
-    yield;
-  }
-}

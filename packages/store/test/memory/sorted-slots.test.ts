@@ -1,5 +1,9 @@
+// `SortedSlots` is the memtable's sorted index. Each key has a slot, which holds the address of its latest change.
+// `TestMemtable` also notes each put in the Map `byName`, which is the reference here.
+
 import { expect } from "chai";
 import { byTier } from "@raftkv/kit";
+import { expectEqual } from "../support/equal.js";
 import { TestMemtable } from "../support/memtable.js";
 import { withSeeds } from "../support/random.js";
 import type { Random } from "../support/random.js";
@@ -7,7 +11,7 @@ import type { Random } from "../support/random.js";
 const bytesOf = (name: string): Buffer => Buffer.from(name, "latin1");
 
 /** Returns a generator of keys, which may share long prefixes or be prefixes of each other. */
-function namesOf(random: Random): () => string {
+function nameGenerator(random: Random): () => string {
   const letters = random.pick([[0, 1, 97, 255], [0], [97, 98]]);
   const prefix = "p".repeat(random.pick([0, 3, 300]));
   const lettersMax = random.pick([4, 12, 40]);
@@ -18,41 +22,66 @@ function namesOf(random: Random): () => string {
   };
 }
 
+interface Listed {
+  readonly name: string;
+  readonly modRevision: number;
+}
+
+/** The keys [start, end), or all from `start` on if `end` is null. */
+interface Range {
+  readonly start: Buffer;
+  readonly end: Buffer | null;
+}
+
+function changeAt({ changes }: TestMemtable, address: number): Listed {
+  const { key, modRevision } = changes.version(address);
+  return { name: key, modRevision };
+}
+
+function listAscending(memtable: TestMemtable, { start, end }: Range): Listed[] {
+  return [...memtable.slots.in(start, end)].map((address) => changeAt(memtable, address));
+}
+
+function listDescending(memtable: TestMemtable, { start, end }: Range): Listed[] {
+  const cursor = memtable.slots.descending(start, end);
+  const listed: Listed[] = [];
+  for (let slot = cursor.next(); slot >= 0; slot = cursor.next())
+    listed.push(changeAt(memtable, memtable.slots.address(slot)));
+  return listed;
+}
+
+function isIn(key: Buffer, { start, end }: Range): boolean {
+  return key.compare(start) >= 0 && (end === null || key.compare(end) < 0);
+}
+
 describe("SortedSlots", () => {
   it("S7: lists each key's latest change in byte order, for any range and in both directions", async () => {
     await withSeeds(byTier(5, 20), (random) => {
       const memtable = new TestMemtable();
-      const { byName, changes, slots } = memtable;
-      const nameOf = namesOf(random);
-      const read = (addresses: Iterable<number>): [string, number][] =>
-        [...addresses].map((address) => {
-          const { key, modRevision } = changes.version(address);
-          return [key, modRevision];
-        });
-      for (let i = 1; i <= 1_500; i++) {
-        memtable.put(nameOf(), i);
-        if (!random.chance(0.01)) continue;
-        const asked = random.chance(0.5) ? nameOf() : random.pick([...byName.keys()]);
-        expect(slots.find(bytesOf(asked)), asked).to.equal(byName.get(asked)?.slot ?? null);
+      const { byName, slots } = memtable;
+      const randomName = nameGenerator(random);
+      for (let revision = 1; revision <= 1_500; revision++) {
+        memtable.put(randomName(), revision);
+        if (random.chance(0.01)) {
+          const asked = random.chance(0.5) ? randomName() : random.pick([...byName.keys()]);
+          expect(slots.find(bytesOf(asked)), asked).to.equal(byName.get(asked)?.slot ?? null);
+        }
       }
+
+      const all = [...byName]
+        .map(([name, { modRevision }]) => ({ name, modRevision }))
+        .sort((a, b) => bytesOf(a.name).compare(bytesOf(b.name)));
       expect(slots.size).to.equal(byName.size);
-      const sorted = [...byName]
-        .map(([name, { modRevision }]): [string, number] => [name, modRevision])
-        .sort(([a], [b]) => bytesOf(a).compare(bytesOf(b)));
-      expect(read(slots.in(bytesOf(""), null))).to.deep.equal(sorted);
+      expectEqual(listAscending(memtable, { start: bytesOf(""), end: null }), all);
+
       for (let i = 0; i < 20; i++) {
-        const [start, end] = [nameOf(), random.chance(0.2) ? null : nameOf()];
-        const expected = sorted.filter(
-          ([name]) =>
-            bytesOf(name).compare(bytesOf(start)) >= 0 &&
-            (end === null || bytesOf(name).compare(bytesOf(end)) < 0),
-        );
-        const range = [bytesOf(start), end === null ? null : bytesOf(end)] as const;
-        expect(read(slots.in(...range)), JSON.stringify([start, end])).to.deep.equal(expected);
-        const cursor = slots.descending(...range);
-        const back: number[] = [];
-        for (let slot = cursor.next(); slot >= 0; slot = cursor.next()) back.push(slots.address(slot));
-        expect(read(back).reverse(), JSON.stringify([start, end])).to.deep.equal(expected);
+        const start = randomName();
+        const end = random.chance(0.2) ? null : randomName();
+        const range = { start: bytesOf(start), end: end === null ? null : bytesOf(end) };
+        const expected = all.filter(({ name }) => isIn(bytesOf(name), range));
+        const what = JSON.stringify({ start, end });
+        expectEqual(listAscending(memtable, range), expected, what);
+        expectEqual(listDescending(memtable, range), expected.toReversed(), what);
       }
     });
   });

@@ -3,81 +3,104 @@
 import { expect } from "chai";
 import { byTier } from "@raftkv/kit";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
+import type { SlabPosition } from "../../dist/memory/value-slabs.js";
 import { withSeeds } from "../support/random.js";
+import type { Random } from "../support/random.js";
 
-/** Writes a value as a put does, after a header of 10 bytes. Returns its location. */
-function write(slabs: ValueSlabs, value: Buffer): { slab: number; start: number } {
-  const { slab, used } = slabs.reserve(10 + value.length);
-  const start = used + 10;
+const HEADER_BYTES = 10;
+const VALUE_BYTES_MAX = 100_000;
+/** A slab that is made for one large value is rounded up by at most an eighth. */
+const ROUNDING_MAX = 9 / 8;
+
+/** Caches a value as a put does, after a header. */
+function cacheWritten(slabs: ValueSlabs, value: Buffer): SlabPosition {
+  const { slab, used } = slabs.reserve(HEADER_BYTES + value.length);
+  const start = used + HEADER_BYTES;
   value.copy(slab.bytes, start);
   return { slab: slabs.take(slab, start + value.length), start };
+}
+
+function cacheRead(slabs: ValueSlabs, value: Buffer): SlabPosition {
+  return slabs.copy(value, 0, value.length);
+}
+
+function randomLength(random: Random): number {
+  return random.below(random.chance(0.01) ? VALUE_BYTES_MAX : random.pick([2, 300, 9_000]));
 }
 
 describe("ValueSlabs", () => {
   it("S3: returns a value unchanged or not at all, and never overwrites a view that it gave out", async () => {
     await withSeeds(byTier(5, 20), (random) => {
-      const bytesMax = random.pick([0, 100_000, 300_000, 2_000_000]);
+      const roomyBytes = 2_000_000;
+      const bytesMax = random.pick([0, 100_000, 300_000, roomyBytes]);
       const slabs = new ValueSlabs(bytesMax);
-      const put: { value: Buffer; slab: number; start: number }[] = [];
-      const seen: { value: Buffer; view: Buffer }[] = [];
+      const cached: (SlabPosition & { value: Buffer })[] = [];
+      const givenOut: { value: Buffer; view: Buffer }[] = [];
       for (let i = 0; i < 2_000; i++) {
-        const bytes = random.chance(0.01)
-          ? random.below(100_000)
-          : random.below(random.pick([2, 300, 9_000]));
-        const value = Buffer.alloc(bytes, i);
-        put.push({ value, ...(random.chance(0.5) ? write(slabs, value) : slabs.copy(value, 0, bytes)) });
-        const { value: expected, slab, start } = random.pick(put.slice(-200));
+        const value = Buffer.alloc(randomLength(random), i);
+        const position = random.chance(0.5) ? cacheWritten(slabs, value) : cacheRead(slabs, value);
+        cached.push({ value, ...position });
+
+        // Half of the rounds read a recent value back, unless its slab has been evicted.
+        const recent = random.pick(cached.slice(-200));
         if (random.chance(0.5)) continue;
-        const view = slabs.get(slab)?.subarray(start, start + expected.length);
+        const view = slabs.get(recent.slab)?.subarray(recent.start, recent.start + recent.value.length);
         if (view === undefined) continue;
-        seen.push({ value: expected, view });
-        if (!view.equals(expected)) expect.fail(`the value of ${expected.length} bytes is another one`);
-        if (random.chance(0.9) && bytesMax === 2_000_000 && put.length > 5)
-          expect(slabs.get(put.at(-1)?.slab ?? 0), "the last one").to.not.equal(undefined);
+        if (!view.equals(recent.value)) expect.fail(`a value of ${view.length} bytes came back changed`);
+        givenOut.push({ value: recent.value, view });
+
+        const mustHaveNewest = random.chance(0.9) && bytesMax === roomyBytes && cached.length > 5;
+        if (mustHaveNewest) expect(slabs.get(position.slab), "the newest slab").to.not.equal(undefined);
       }
-      for (const { value, view } of seen)
-        if (!view.equals(value)) expect.fail("what was seen of a value is another one later");
-      // The limit may be exceeded by one slab: the largest value with its header, rounded up by at most an eighth.
-      expect(slabs.bytes).to.be.at.most(bytesMax + (100_010 * 9) / 8);
+      for (const { value, view } of givenOut) if (!view.equals(value)) expect.fail("a view was overwritten");
+      // The limit may be exceeded by one slab.
+      expect(slabs.bytes).to.be.at.most(bytesMax + (HEADER_BYTES + VALUE_BYTES_MAX) * ROUNDING_MAX);
     });
   });
 
   it("reuses evicted slabs, except for one that is still referenced", () => {
     const slabs = new ValueSlabs(1_000_000);
-    const memory = new Set<Buffer>();
+    const buffersUsed = new Set<Buffer>();
     const held = slabs.reserve(1_000).slab;
     slabs.hold(held);
     for (let i = 0; i < 100_000; i++) {
       const { slab, used } = slabs.reserve(1_000);
+      // The held slab takes the first values, until it is full.
       if (i > 100) expect(slab).to.not.equal(held);
-      memory.add(slab.bytes);
+      buffersUsed.add(slab.bytes);
       slabs.take(slab, used + 1_000);
     }
-    expect(memory.size).to.be.below(20);
+    expect(buffersUsed.size).to.be.below(20);
   });
 
   it("reuses the slabs of large values too, even when their size changes", () => {
     const slabs = new ValueSlabs(1_000_000);
     for (const bytes of [26_000, 100_000, 9_000]) {
-      const memory = new Set<Buffer>();
+      const buffersUsed = new Set<Buffer>();
       for (let i = 0; i < 2_000; i++) {
-        const { slab } = slabs.reserve(bytes + (i % 100));
-        expect(slab.bytes.length).to.be.within(bytes + (i % 100), ((bytes + 100) * 9) / 8);
-        memory.add(slab.bytes);
+        const wanted = bytes + (i % 100);
+        const { slab } = slabs.reserve(wanted);
+        expect(slab.bytes.length).to.be.within(wanted, (bytes + 100) * ROUNDING_MAX);
+        buffersUsed.add(slab.bytes);
         slabs.take(slab, bytes);
       }
-      expect(memory.size * bytes).to.be.below(1_500_000);
+      expect(buffersUsed.size * bytes).to.be.below(1_500_000);
     }
   });
 
-  it("isOld is true for the older half of the slabs, and never for the only slab", () => {
+  it("isOld is true for the older half of the slabs", () => {
     const slabs = new ValueSlabs(300_000);
-    const numbers = Array.from({ length: 4 }, () => slabs.copy(Buffer.alloc(70_000), 0, 70_000).slab);
+    const numbers = Array.from({ length: 4 }, () => cacheRead(slabs, Buffer.alloc(70_000)).slab);
     expect(numbers.map((number) => slabs.isOld(number))).to.deep.equal([true, true, false, false]);
-    // Readers copy values out of old slabs. If the only slab counted as old, every read would copy.
-    const single = new ValueSlabs(0);
-    for (let i = 0; i < 3; i++)
-      expect(single.isOld(single.copy(Buffer.alloc(70_000), 0, 70_000).slab)).to.equal(false);
+  });
+
+  // Readers copy values out of old slabs. If the only slab counted as old, every read would copy.
+  it("isOld is false for the only slab", () => {
+    const slabs = new ValueSlabs(0);
+    for (let i = 0; i < 3; i++) {
+      const { slab } = cacheRead(slabs, Buffer.alloc(70_000));
+      expect(slabs.isOld(slab)).to.equal(false);
+    }
   });
 
   it("C7: keeps written values in one slab, apart from the values read in between", () => {
@@ -85,9 +108,9 @@ describe("ValueSlabs", () => {
       const slabs = new ValueSlabs(bytesMax);
       const written = new Set<Buffer | undefined>();
       for (let i = 0; i < 300; i++) {
-        const { slab } = write(slabs, Buffer.alloc(100));
+        const { slab } = cacheWritten(slabs, Buffer.alloc(100));
         written.add(slabs.get(slab));
-        for (let read = 0; read < 40; read++) slabs.copy(Buffer.alloc(1_000), 0, 1_000);
+        for (let read = 0; read < 40; read++) cacheRead(slabs, Buffer.alloc(1_000));
       }
       expect(written.size).to.equal(1);
     }

@@ -11,8 +11,10 @@ describe("Store.usage", () => {
   let directory: string;
   let store: Store;
 
+  /** Applies that many log entries, whose changes `entry` makes. */
   async function apply(entries: number, entry: (batch: MutationBatch, at: number) => unknown): Promise<void> {
-    const [batch, { index }] = [store.beginBatch(), store.applied];
+    const batch = store.beginBatch();
+    const { index } = store.applied;
     for (let at = 0; at < entries; at++) {
       batch.beginEntry(index + at + 1, 1);
       entry(batch, at);
@@ -26,7 +28,7 @@ describe("Store.usage", () => {
     store = await openWithGroup(directory);
   }
 
-  const usage = (prefix = "", sampleBytes = Infinity, isWanted = () => true) =>
+  const usage = ({ prefix = "", sampleBytes = Infinity, isWanted = (): boolean => true } = {}) =>
     store.usage({ prefix: bytes(prefix), sampleBytes, isWanted });
 
   beforeEach(async () => {
@@ -42,17 +44,21 @@ describe("Store.usage", () => {
   // The bytes are those of keys and values, and a deletion counts as an old version. The folder "" has the keys
   // directly under the prefix. A folder whose name exceeds 256 bytes counts only in the total.
   it("counts live and old versions separately by folder, under the prefix only", async () => {
-    const keys = ["a/x/1", "a/x/1", "a/x/y/2", "a/\xff/1", "a/z", "b/x/1", `a/${"n".repeat(300)}/`];
+    const longFolder = `a/${"n".repeat(300)}/`;
+    const keys = ["a/x/1", "a/x/1", "a/x/y/2", "a/\xff/1", "a/z", "b/x/1", longFolder];
     await apply(keys.length, (batch, at) => batch.put(bytes(keys[at] ?? ""), VALUE));
     await apply(1, (batch) => batch.delete(bytes("a/\xff/1")));
-    expect(await usage("a/")).to.deep.equal({
+    const bytesOfPut = (key: string): number => key.length + VALUE.length;
+    const x = { liveBytes: bytesOfPut("a/x/1") + bytesOfPut("a/x/y/2"), oldBytes: bytesOfPut("a/x/1") };
+    const deletedBytes = bytesOfPut("a/\xff/1") + "a/\xff/1".length;
+    expect(await usage({ prefix: "a/" })).to.deep.equal({
       revision: 8,
       isEstimate: false,
-      total: { keys: 4, liveBytes: 718, oldVersions: 3, oldBytes: 215 },
+      total: { keys: 4, liveBytes: x.liveBytes + bytesOfPut("a/z") + bytesOfPut(longFolder), oldVersions: 3, oldBytes: x.oldBytes + deletedBytes },
       folders: [
-        { name: "x/", keys: 2, liveBytes: 212, oldVersions: 1, oldBytes: 105 },
-        { name: "\xff/", keys: 0, liveBytes: 0, oldVersions: 2, oldBytes: 110 },
-        { name: "", keys: 1, liveBytes: 103, oldVersions: 0, oldBytes: 0 },
+        { name: "x/", keys: 2, liveBytes: x.liveBytes, oldVersions: 1, oldBytes: x.oldBytes },
+        { name: "\xff/", keys: 0, liveBytes: 0, oldVersions: 2, oldBytes: deletedBytes },
+        { name: "", keys: 1, liveBytes: bytesOfPut("a/z"), oldVersions: 0, oldBytes: 0 },
       ],
     });
   });
@@ -77,7 +83,7 @@ describe("Store.usage", () => {
       });
       await reopen();
       await apply(100, (batch, at) => batch.put(bytes(`new/${at}`), large.subarray(0, 1_000)));
-      const [exact, sampled] = [await usage(), await usage("", 3 * 1024 * 1024)];
+      const [exact, sampled] = [await usage(), await usage({ sampleBytes: 3 * 1024 * 1024 })];
       expect([exact.isEstimate, sampled.isEstimate]).to.deep.equal([false, true]);
       for (const { liveBytes, name, oldBytes } of exact.folders) {
         const found = sampled.folders.find((folder) => folder.name === name);
@@ -94,11 +100,9 @@ describe("Store.usage", () => {
       batch.put(bytes(at % 1_000 < 20 ? `late${at % 1_000}/${at}` : `${at}/`), VALUE),
     );
     const { folders, isEstimate, total } = await usage();
-    expect([
-      total.keys,
-      folders.filter(({ name }) => name.startsWith("late")).length,
-      isEstimate,
-    ]).to.deep.equal([66_000, 20, true]);
+    expect(total.keys).to.equal(6_000 + 60_000);
+    expect(folders.filter(({ name }) => name.startsWith("late"))).to.have.length(20);
+    expect(isEstimate).to.equal(true);
     expect(folders.length).to.be.at.most(1_000);
   });
 
@@ -115,6 +119,6 @@ describe("Store.usage", () => {
   it("stops early when isWanted returns false (C7)", async () => {
     await apply(5_000, (batch, at) => batch.put(bytes(`a/${at}`), VALUE));
     let asked = 0;
-    expect((await usage("", Infinity, () => asked++ < 3)).total.keys).to.be.within(1, 1_000);
+    expect((await usage({ isWanted: () => asked++ < 3 })).total.keys).to.be.within(1, 1_000);
   });
 });

@@ -1,9 +1,7 @@
 import { expect } from "chai";
 import { CompactedError, FutureRevisionError, prefixRange } from "@raftkv/store";
 import type { Change, KeyRange, Store } from "@raftkv/store";
-import { byTier, itLong } from "@raftkv/kit";
-import { REAL_DISK } from "../../dist/options.js";
-import type { StoreDisk } from "../../dist/options.js";
+import { byTier, codeOf, itLong } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectEqual } from "../support/equal.js";
 import {
@@ -17,15 +15,48 @@ import {
   randomLog,
   whenWritten,
 } from "../support/log.js";
+import { LookupCountingDisk } from "../support/lookup-counting-disk.js";
+import type { Operation } from "../support/model.js";
 import { Random, withSeeds } from "../support/random.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const ALL: KeyRange = { start: Buffer.alloc(0), end: null };
-const codeOf = async (promise: Promise<unknown>): Promise<unknown> =>
-  promise.then(
-    () => null,
-    (error: unknown) => (error as { code?: unknown }).code,
-  );
+const textOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
+const put = (key: Buffer, value: Buffer, lease = 0): Operation => ({ kind: "put", key, value, lease });
+
+/** Applies `count` entries, each of which puts a key with itself as the value. */
+async function putKeys(store: Store, count: number, nameOf: (i: number) => string): Promise<void> {
+  const keys = Array.from({ length: count }, (_, i) => bytes(nameOf(i)));
+  const puts = keys.map((key) => put(key, key));
+  await applyTo(store, puts, count);
+}
+
+/** Writes three unrelated keys to disk one by one, which evicts all others from the smallest caches. */
+async function evictCachedKeys(store: Store): Promise<void> {
+  for (const other of ["x", "y", "z"]) {
+    const batch = store.beginBatch();
+    batch.beginEntry(store.applied.index + 1, 1);
+    batch.put(bytes(other), bytes(other));
+    await store.applyMutationsRaft(batch);
+    await whenWritten(store);
+  }
+}
+
+/** Runs `work`, and counts the calls of `Buffer.toString` until it returns. */
+function countingToString<Result>(work: () => Result): { result: Result; calls: number } {
+  const original = Reflect.get(Buffer.prototype, "toString") as (...args: unknown[]) => string;
+  let calls = 0;
+  Reflect.set(Buffer.prototype, "toString", function (this: Buffer, ...args: unknown[]): string {
+    calls += 1;
+    return original.apply(this, args);
+  });
+  try {
+    const result = work();
+    return { result, calls };
+  } finally {
+    Reflect.set(Buffer.prototype, "toString", original);
+  }
+}
 
 // `applyTo` and `applyInSplits` apply a log up to the given index, in one batch or in random ones. `modelOf` is the
 // reference store for that log. The "floor" is the oldest revision that compaction has left readable.
@@ -48,15 +79,17 @@ describe("Store's range reads, leases and change listener", () => {
       const reads = [revision, older].map((at) => store.range({ range: ALL, revision: at, order }));
       const loading = store.loadRange(ALL);
       const hashing = store.hash();
+
       await applyInSplits(store, operations, 600, random);
+
       const model = modelOf(operations);
       for (const [i, at] of [revision, older].entries()) {
         const entries = model.range({ range: ALL, revision: at, order });
         expect(await reads[i]).to.deep.equal({ revision: at, entries, more: false, count: entries.length });
       }
+      const withoutValue = (entry: object): object => ({ ...entry, value: null });
       const alive = model.range({ range: ALL, revision });
-      const facts = (await loading).map((loaded) => ({ ...loaded, value: null }));
-      expect(facts).to.deep.equal(alive.map((entry) => ({ ...entry, value: null })));
+      expect((await loading).map(withoutValue)).to.deep.equal(alive.map(withoutValue));
       expect((await hashing).hash).to.equal(model.hash(revision));
       await store.close();
     });
@@ -76,14 +109,14 @@ describe("Store's range reads, leases and change listener", () => {
       await applyInSplits(store, operations, 600, random);
       await store.checkpoint(durableNow);
       const all = await held.range({ range: ALL });
-      const found = KEYS.map((key) => [held.get(key), held.peek(key)]);
+      const found = KEYS.map((key) => ({ got: held.get(key), peeked: held.peek(key) }));
       held.release();
       const model = modelOf(operations);
       const entries = model.range({ range: ALL, revision });
       expect(all).to.deep.equal({ revision, entries, more: false, count: entries.length });
       const wanted = KEYS.map((key) => {
         const entry = model.get(key, revision);
-        return [entry, entry === null ? null : { ...entry, value: Buffer.alloc(0) }];
+        return { got: entry, peeked: entry === null ? null : { ...entry, value: Buffer.alloc(0) } };
       });
       expect(found).to.deep.equal(wanted);
       await store.close();
@@ -92,12 +125,13 @@ describe("Store's range reads, leases and change listener", () => {
 
   itLong("S8: a put during a range is not in its result, but later reads see it", async () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => bytes(`k${1_000 + i}`));
-    const valued = (text: string): Buffer => Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, text);
-    const [oldValue, newValue] = [valued("old"), valued("new")];
+    // Values of this size are stored apart from their keys, so the range fetches them in a later turn.
+    const oldValue = Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, "old");
+    const newValue = Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, "new");
     for (const cacheBytes of [0, 1_000_000]) {
       for (let turns = 0; turns < 12; turns += 1) {
         const store = await openWithGroup(await makeDirectory(), { cacheBytes, memtableBytesMax: 0 });
-        const puts = keys.map((key) => ({ kind: "put", key, value: oldValue, lease: 0 }) as const);
+        const puts = keys.map((key) => put(key, oldValue));
         await applyTo(store, puts, keys.length);
         await whenWritten(store);
         const reading = store.range({ range: ALL });
@@ -123,11 +157,7 @@ describe("Store's range reads, leases and change listener", () => {
   itLong("C7: a range with few matches does not keep its read buffers alive", async () => {
     const store = await openWithGroup(await makeDirectory(), { memtableBytesMax: 0 });
     // The keys are put in scattered order, so only a few keys of each table block match.
-    const puts = Array.from({ length: 50_000 }, (_, i) => {
-      const key = bytes(`key-${100_000 + ((i * 7_919) % 50_000)}`);
-      return { kind: "put", key, value: key, lease: 0 } as const;
-    });
-    await applyTo(store, puts, puts.length);
+    await putKeys(store, 50_000, (i) => `key-${100_000 + ((i * 7_919) % 50_000)}`);
     await whenWritten(store);
     const { entries } = await store.rangeList({ range: ALL, maxModRevision: 100 });
     expect(entries.length).to.equal(100);
@@ -138,70 +168,49 @@ describe("Store's range reads, leases and change listener", () => {
   });
 
   it("C5: keys preloaded for an entry need no lookup during it, and are released after it", async () => {
-    let lookups = 0;
-    const openDatabase: StoreDisk["openDatabase"] = async (...args) => {
-      const database = await REAL_DISK.openDatabase(...args);
-      const getSync = database.getSync.bind(database);
-      database.getSync = (key) => {
-        lookups += 1;
-        return getSync(key);
-      };
-      return database;
-    };
-    const disk = { ...REAL_DISK, openDatabase };
-    const store = await openWithGroup(
-      await makeDirectory(),
-      { cacheBytes: 0, headerBytesMax: 0, memtableBytesMax: 0 },
-      disk,
-    );
+    const disk = new LookupCountingDisk();
+    const smallestCaches = { cacheBytes: 0, headerBytesMax: 0, memtableBytesMax: 0 };
+    const store = await openWithGroup(await makeDirectory(), smallestCaches, disk);
+    const lease = 5;
     const keys = Array.from({ length: 600 }, (_, i) => bytes(`k${i}`));
-    const puts = keys.map((key, i) => ({
-      kind: "put" as const,
-      key,
-      value: key,
-      lease: i % 2 === 0 ? 0 : 5,
-    }));
-    const othersTakeTheCache = async (): Promise<void> => {
-      for (const other of ["x", "y", "z"]) {
-        const next = store.beginBatch();
-        next.beginEntry(store.applied.index + 1, 1);
-        next.put(bytes(other), bytes(other));
-        await store.applyMutationsRaft(next);
-        await whenWritten(store);
-      }
-    };
+    const leasedKeys = keys.filter((_, i) => i % 2 === 1);
+    const puts = keys.map((key, i) => put(key, key, i % 2 === 1 ? lease : 0));
     await applyTo(store, puts, keys.length);
     await whenWritten(store);
-    await othersTakeTheCache();
-    expect(await store.loadLease(5)).to.have.length(300);
-    expect((await store.rangeForEntry({ range: ALL, keysOnly: true })).entries).to.have.length(603);
+    await evictCachedKeys(store);
+
+    // Both calls preload their keys for the next entry. The range also finds the three keys of the eviction.
+    expect(await store.loadLease(lease)).to.have.length(300);
+    expect((await store.rangeForEntry({ range: ALL, keysOnly: true })).entries).to.have.length(600 + 3);
     const batch = store.beginBatch();
     batch.beginEntry(store.applied.index + 1, 1);
-    lookups = 0;
-    for (const key of keys.filter((_, i) => i % 2 === 1)) {
-      expect(batch.peek(key)).to.include({ lease: 5, version: 1 });
-      expect(batch.delete(key)).to.equal(true);
-      expect(batch.peek(key)).to.equal(null);
-    }
-    expect(lookups).to.equal(0);
+    const lookupsInEntry = disk.lookupsDuring(() => {
+      for (const key of leasedKeys) {
+        expect(batch.peek(key)).to.include({ lease, version: 1 });
+        expect(batch.delete(key)).to.equal(true);
+        expect(batch.peek(key)).to.equal(null);
+      }
+    });
+    expect(lookupsInEntry).to.equal(0);
     await store.applyMutationsRaft(batch);
     await whenWritten(store);
-    // The preloaded version is outdated now. Once other puts have evicted the key, a get must read the disk.
-    await othersTakeTheCache();
-    lookups = 0;
-    expect(store.get(bytes("k1"))).to.equal(null);
-    expect(lookups).to.equal(1);
+
+    // The preloaded version is outdated, so after an eviction a get must read the disk.
+    await evictCachedKeys(store);
+    const lookupsAfterEntry = disk.lookupsDuring(() => expect(store.get(bytes("k1"))).to.equal(null));
+    expect(lookupsAfterEntry).to.equal(1);
     await store.close();
   });
 
   it("S7: prefixRange handles trailing 0xff bytes and the empty prefix", () => {
-    const ends = ["a", "a\xff", "\xff\xff", ""].map((prefix) => prefixRange(bytes(prefix)).end);
-    expect(ends.map((end) => end && Buffer.from(end).toString("latin1"))).to.deep.equal([
-      "b",
-      "b",
-      null,
-      null,
-    ]);
+    const endOf = (prefix: string): string | null => {
+      const { end } = prefixRange(bytes(prefix));
+      return end === null ? null : textOf(end);
+    };
+    expect(endOf("a")).to.equal("b");
+    expect(endOf("a\xff")).to.equal("b");
+    expect(endOf("\xff\xff")).to.equal(null);
+    expect(endOf("")).to.equal(null);
   });
 
   it("S8: reads fail with COMPACTED below the floor, and with FUTURE_REVISION above the revision", async () => {
@@ -215,9 +224,9 @@ describe("Store's range reads, leases and change listener", () => {
       expect(await codeOf(store.hash(at))).to.equal("COMPACTED");
     }
     expect(await codeOf(store.changes(floor, { maxChanges: 1, maxBytes: 1 }))).to.equal("COMPACTED");
-    expect(await codeOf(store.changes(floor + 1, { maxChanges: 1, maxBytes: 1 }))).to.equal(null);
+    expect(await codeOf(store.changes(floor + 1, { maxChanges: 1, maxBytes: 1 }))).to.equal("none");
     for (const read of [store.range({ range: ALL, revision: floor }), store.hash(floor)]) {
-      expect(await codeOf(read)).to.equal(null);
+      expect(await codeOf(read)).to.equal("none");
     }
     expect(() => store.get(bytes("a"), { revision: revision + 1 })).to.throw(FutureRevisionError);
     expect(await codeOf(store.range({ range: ALL, revision: revision + 1 }))).to.equal("FUTURE_REVISION");
@@ -229,7 +238,7 @@ describe("Store's range reads, leases and change listener", () => {
     await applyTo(store, randomLog(new Random(4), 300), 300);
     const reading = codeOf(store.range({ range: ALL }));
     await store.close();
-    expect(await reading).to.be.oneOf([null, "CLOSED"]);
+    expect(await reading).to.be.oneOf(["none", "CLOSED"]);
     expect(await codeOf(store.range({ range: ALL }))).to.equal("CLOSED");
   });
 
@@ -251,18 +260,14 @@ describe("Store's range reads, leases and change listener", () => {
     setImmediate(count);
     const found = await store.range({ range: ALL, limit: 1, minModRevision: 2_000 });
     isReading = false;
-    expect(found.entries.map(({ key }) => Buffer.from(key).toString())).to.deep.equal(["k2000"]);
+    expect(found.entries.map(({ key }) => textOf(key))).to.deep.equal(["k2000"]);
     expect(turns).to.be.at.most(30);
     await store.close();
   });
 
   it("C7: a range stops when isWanted returns false, and gives cancelledAt but no count", async () => {
     const store = await openWithGroup(await makeDirectory());
-    const puts = Array.from({ length: 2_000 }, (_, i) => {
-      const key = bytes(`k${10_000 + i}`);
-      return { kind: "put", key, value: key, lease: 0 } as const;
-    });
-    await applyTo(store, puts, puts.length);
+    await putKeys(store, 2_000, (i) => `k${10_000 + i}`);
     let asked = 0;
     const isWanted = (): boolean => {
       asked += 1;
@@ -279,11 +284,7 @@ describe("Store's range reads, leases and change listener", () => {
 
   it("C5: consecutive small ranges yield to the event loop, even if all data is in memory", async () => {
     const store = await openWithGroup(await makeDirectory());
-    const puts = Array.from({ length: 200 }, (_, i) => {
-      const key = bytes(`k${1_000 + i}`);
-      return { kind: "put", key, value: key, lease: 0 } as const;
-    });
-    await applyTo(store, puts, puts.length);
+    await putKeys(store, 200, (i) => `k${1_000 + i}`);
     const turn = { isOver: false };
     setImmediate(() => (turn.isOver = true));
     for (let reads = 0; !turn.isOver; reads += 1) {
@@ -317,31 +318,14 @@ describe("Store's range reads, leases and change listener", () => {
 
   it("C5: loadLease does not make a string of every key in the write queue", async () => {
     const store = await openWithGroup(await makeDirectory());
-    const leases = new Map([
-      [10, 5],
-      [20, 5],
-      [30, 6],
-    ]);
-    const puts = Array.from({ length: 3_000 }, (_, i) => ({
-      kind: "put" as const,
-      key: bytes(`key-${i}`),
-      value: bytes("v"),
-      lease: leases.get(i) ?? 0,
-    }));
-    const detached = { kind: "put", key: bytes("key-20"), value: bytes("v") } as const;
-    await applyTo(store, [...puts, detached], puts.length + 1);
-    let names = 0;
-    const toString = Reflect.get(Buffer.prototype, "toString") as (...args: unknown[]) => string;
-    const counted = function (this: Buffer, ...args: unknown[]): string {
-      names += 1;
-      return toString.apply(this, args);
-    };
-    Reflect.set(Buffer.prototype, "toString", counted);
-    // `loadLease` searches the write queue synchronously, so the spy can be removed at once.
-    const loading = store.loadLease(5);
-    Reflect.set(Buffer.prototype, "toString", toString);
-    expect((await loading).map(({ key }) => Buffer.from(key).toString())).to.deep.equal(["key-10"]);
-    expect(names).to.be.below(30);
+    const leaseOfKey: Record<number, number> = { 10: 5, 20: 5, 30: 6 };
+    const puts = Array.from({ length: 3_000 }, (_, i) => put(bytes(`key-${i}`), bytes("v"), leaseOfKey[i] ?? 0));
+    const detachFromLease = put(bytes("key-20"), bytes("v"));
+    await applyTo(store, [...puts, detachFromLease], puts.length + 1);
+    // `loadLease` searches the write queue before it returns its promise.
+    const { result: loading, calls } = countingToString(() => store.loadLease(5));
+    expect((await loading).map(({ key }) => textOf(key))).to.deep.equal(["key-10"]);
+    expect(calls).to.be.below(30);
     await store.close();
   });
 
@@ -368,31 +352,36 @@ describe("Store's range reads, leases and change listener", () => {
     const directory = await makeDirectory();
     const random = new Random(22);
     const operations = randomLog(random, 300);
-    const hashes: unknown[] = [];
-    let store: Store = await openWithGroup(directory);
-    await applyInSplits(store, operations, 150, random);
-    await store.checkpoint(durableNow);
-    for (let life = 0; life < 2; life++) {
+    const hashAt200WhileApplying = async (store: Store) => {
       await applyInSplits(store, operations, 200, random);
       const hashing = store.hashState();
       await applyInSplits(store, operations, 210, random);
-      hashes.push(await hashing);
-      await store.close();
-      store = await openWithGroup(directory);
-    }
-    expect(hashes[1]).to.deep.equal(hashes[0]);
-    const { revision, contents } = hashes[0] as Awaited<ReturnType<Store["hashState"]>>;
-    expect(hashes[0]).to.include({ appliedIndex: 200 });
-    expect(contents).to.equal(modelOf(operations).hash(revision));
+      return hashing;
+    };
+
+    const original = await openWithGroup(directory);
+    await applyInSplits(original, operations, 150, random);
+    await original.checkpoint(durableNow);
+    const hashes = await hashAt200WhileApplying(original);
+    await original.close();
+    expect(hashes.appliedIndex).to.equal(200);
+    expect(hashes.contents).to.equal(modelOf(operations).hash(hashes.revision));
+
+    // A plain `close` takes no checkpoint, so each opening is back at entry 150.
+    const restarted = await openWithGroup(directory);
+    expect(await hashAt200WhileApplying(restarted)).to.deep.equal(hashes);
+    await restarted.close();
+
     // A no-op entry changes only the small state, which in these tests is the applied index.
+    const store = await openWithGroup(directory);
+    expect(operations[151], "the entry that the no-op replaces").to.not.equal(undefined);
     await applyTo(store, operations, 151);
-    const [before, after] = [await store.hashState(), operations[151]];
+    const beforeNoop = await store.hashState();
     await applyTo(store, [...operations.slice(0, 151), { kind: "noop" }], 152);
-    const noop = await store.hashState();
-    expect(after).to.not.equal(undefined);
-    expect(noop.contents).to.equal(before.contents);
-    expect(noop.state).to.not.equal(before.state);
-    expect(noop.hash).to.not.equal(before.hash);
+    const afterNoop = await store.hashState();
+    expect(afterNoop.contents).to.equal(beforeNoop.contents);
+    expect(afterNoop.state).to.not.equal(beforeNoop.state);
+    expect(afterNoop.hash).to.not.equal(beforeNoop.hash);
     await store.close();
   });
 });

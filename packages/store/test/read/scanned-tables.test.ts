@@ -4,7 +4,7 @@
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import type { RangeQuery, Store, StoreOptions } from "@raftkv/store";
+import type { MutationBatch, RangeQuery, Store, StoreOptions } from "@raftkv/store";
 import { itLong, until } from "@raftkv/kit";
 import { ScanWaste } from "../../dist/tables/scan-waste.js";
 import type { TableSize } from "../../dist/tables/table-writer.js";
@@ -17,12 +17,12 @@ const KEYS = 2_000;
 const ALL = { start: Buffer.alloc(0), end: null };
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${String(number).padStart(5, "0")}`);
-/** Every hundredth value is too large to be inlined. */
+/** A value has 100 to 149 bytes, except that every hundredth is too large to be inlined. */
 const valueOf = (number: number, round: number): Buffer =>
   Buffer.alloc(number % 100 === 0 ? 2_000 : 100 + (number % 50), `<${number}/${round}>`);
 
-/** A store, and what it should hold. */
-class Filled {
+/** A store that starts with all keys in one table, at their values of round 1, and what it should hold. */
+class FilledStore {
   store: Store;
   readonly directory: string;
   readonly values = new Map<number, Buffer>();
@@ -32,27 +32,38 @@ class Filled {
     this.store = store;
   }
 
-  static async open(): Promise<Filled> {
+  static async open(): Promise<FilledStore> {
     const directory = await makeDirectory();
-    const filled = new Filled(directory, await openWithGroup(directory));
-    await filled.write(1, () => true);
+    const filled = new FilledStore(directory, await openWithGroup(directory));
+    await filled.put(1, () => true);
     await filled.store.checkpoint(durableNow);
     return filled;
   }
 
-  /** Puts this round's value for each chosen key. Round 0 deletes the chosen keys instead. */
-  async write(round: number, isChosen: (number: number) => boolean): Promise<void> {
+  /** Puts this round's value for each chosen key. */
+  put(round: number, isChosen: (number: number) => boolean): Promise<void> {
+    return this.#applyToEach(isChosen, (batch, number) => {
+      batch.put(keyOf(number), valueOf(number, round));
+      this.values.set(number, valueOf(number, round));
+    });
+  }
+
+  delete(isChosen: (number: number) => boolean): Promise<void> {
+    return this.#applyToEach(isChosen, (batch, number) => {
+      batch.delete(keyOf(number));
+      this.values.delete(number);
+    });
+  }
+
+  async #applyToEach(
+    isChosen: (number: number) => boolean,
+    change: (batch: MutationBatch, number: number) => void,
+  ): Promise<void> {
     const batch = this.store.beginBatch();
     for (let number = 0; number < KEYS; number += 1) {
       if (!isChosen(number)) continue;
       batch.beginEntry(this.store.applied.index + 1, 1);
-      if (round === 0) {
-        batch.delete(keyOf(number));
-        this.values.delete(number);
-      } else {
-        batch.put(keyOf(number), valueOf(number, round));
-        this.values.set(number, valueOf(number, round));
-      }
+      change(batch, number);
     }
     await this.store.applyMutationsRaft(batch);
   }
@@ -91,9 +102,9 @@ class Filled {
 }
 
 describe("Ranges over the sorted tables", () => {
-  let filled: Filled;
+  let filled: FilledStore;
   beforeEach(async () => {
-    filled = await Filled.open();
+    filled = await FilledStore.open();
   });
   afterEach(async () => {
     await filled.store.close();
@@ -104,30 +115,30 @@ describe("Ranges over the sorted tables", () => {
     "S8: repeated ranges trigger a merge that inlines their small values and changes no read",
     async () => {
       const before = { revision: filled.store.revision, entries: filled.expected() };
-      await filled.write(2, (number) => number % 2 === 0);
-      await filled.write(0, (number) => number % 7 === 0);
+      await filled.put(2, (number) => number % 2 === 0);
+      await filled.delete((number) => number % 7 === 0);
       await filled.reopen();
       const { hash } = await filled.store.hash();
-      expectEqual(
-        await filled.found({ range: { start: keyOf(0), end: keyOf(1_500) } }),
-        filled.expected().filter(([key]) => key.compare(keyOf(1_500)) < 0),
-      );
+      const scanned = { range: { start: keyOf(0), end: keyOf(1_500) } };
+      const inScanned = filled.expected().filter(([key]) => key.compare(scanned.range.end) < 0);
+      expectEqual(await filled.found(scanned), inScanned);
       expect(await filled.tables(), "one range is no reason to merge").to.have.length(2);
 
-      const table = await filled.scanUntilInlined(
-        { range: { start: keyOf(0), end: keyOf(1_500) } },
-        valueOf(1_499, 1),
-      );
+      const table = await filled.scanUntilInlined(scanned, valueOf(1_499, 1));
       expect(table.includes(valueOf(2, 2)), "a newer value").to.equal(true);
       expect(table.includes(valueOf(100, 2)), "a large value").to.equal(false);
       expect(table.includes(valueOf(1_501, 1)), "a key that nobody scanned").to.equal(false);
+
+      // A value that is fetched from LevelDB would enter the cache.
       await filled.reopen();
       const { cachedBytes } = filled.store;
       await filled.found({ range: { start: keyOf(1), end: keyOf(100) } });
       expect(filled.store.cachedBytes, "no value is looked up").to.equal(cachedBytes);
+
+      // Every kind of read gives what it gave before the merge.
       await filled.store.verify();
       expect((await filled.store.hash()).hash).to.equal(hash);
-      await filled.write(3, (number) => number % 5 === 0);
+      await filled.put(3, (number) => number % 5 === 0);
       expectEqual(await filled.found(), filled.expected());
       expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
       expectEqual(await filled.found({ revision: before.revision }), before.entries);
@@ -136,18 +147,20 @@ describe("Ranges over the sorted tables", () => {
   );
 
   it("the merge inlines values only up to scanValueBytesMax", async () => {
+    // The value of key 20 has 120 bytes, and that of key 21 has 121.
     await filled.reopen({ scanValueBytesMax: 120 });
     const table = await filled.scanUntilInlined({}, valueOf(20, 1));
     expect(table.includes(valueOf(21, 1))).to.equal(false);
   });
 
   it("ScanWaste asks for the merge after scanStepsPerEntry wasted steps per entry", () => {
-    const waste = new ScanWaste(5);
-    const half = { entries: 50_000 } as TableSize;
-    waste.passed(499_999);
-    expect(waste.isWorthMerging([half, half])).to.equal(false);
+    const stepsPerEntry = 5;
+    const waste = new ScanWaste(stepsPerEntry);
+    const tables = [{ entries: 50_000 }, { entries: 50_000 }] as TableSize[];
+    waste.passed(stepsPerEntry * 100_000 - 1);
+    expect(waste.isWorthMerging(tables)).to.equal(false);
     waste.passed(1);
-    expect(waste.isWorthMerging([half, half])).to.equal(true);
+    expect(waste.isWorthMerging(tables)).to.equal(true);
   });
 
   it("C7: a keysOnly range does not keep the blocks with inlined values in memory", async () => {
@@ -164,7 +177,9 @@ describe("Ranges over the sorted tables", () => {
       maxBytes += key.length + value.length;
       expectEqual(await filled.found({ maxBytes }), expected.slice(0, at + 1), `${maxBytes} bytes`);
       const short = await filled.store.rangeList({ range: ALL, maxBytes: maxBytes - 1 });
-      expect([short.entries.length, short.more]).to.deep.equal([Math.max(1, at), true]);
+      // A range returns at least one entry, however small the limit.
+      expect(short.entries.length).to.equal(Math.max(1, at));
+      expect(short.more).to.equal(true);
     }
   });
 
@@ -172,7 +187,7 @@ describe("Ranges over the sorted tables", () => {
     await filled.reopen();
     const expected = filled.expected();
     const reading = filled.found();
-    await filled.write(2, (number) => number % 2 === 0);
+    await filled.put(2, (number) => number % 2 === 0);
     expectEqual(await reading, expected);
     await filled.store.checkpoint(durableNow);
     for (const [number, value] of filled.values) expectEqual(filled.store.get(keyOf(number))?.value, value);

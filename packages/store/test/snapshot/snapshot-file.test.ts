@@ -1,3 +1,5 @@
+// A snapshot file is a head that says where and when it was saved ("about"), followed by the chunks of a stream.
+
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,37 +12,56 @@ import {
   inspectSnapshot,
 } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
+import { CHUNK_HEADER_BYTES } from "../../dist/snapshot/snapshot-chunk.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { withFlippedBit } from "../support/flipped-bit.js";
 import { applyInSplits, openWithGroup, randomLog } from "../support/log.js";
 import type { Random } from "../support/random.js";
 import { withSeeds } from "../support/random.js";
 
 const ABOUT = { clusterId: "c1", node: "n1", version: "0.1.0", savedAt: "2026-01-02T03:04:05.678Z" };
+const DIGEST_BYTES = 32;
+/** These offsets hit each field of a chunk's header, and three bytes of its length. */
+const HEADER_OFFSETS = [0, 4, 8, 9, 10, 12, 13, 16];
 
 interface Saved {
   readonly path: string;
   readonly bytes: Buffer;
-  /** The offset of each chunk, followed by the length of the file. */
-  readonly starts: readonly number[];
+  /** Each chunk's bytes [start, end) in the file. */
+  readonly chunks: readonly { readonly start: number; readonly end: number }[];
 }
 
 async function save(store: Store, path: string): Promise<Saved> {
   const reader = await store.openSnapshot();
-  const parts = [encodeAbout(ABOUT)];
-  const starts: number[] = [];
-  let length = parts[0]?.length ?? 0;
-  for (let chunk = await reader.chunk(0); chunk !== null; chunk = await reader.chunk(starts.length)) {
-    starts.push(length);
+  const about = encodeAbout(ABOUT);
+  const parts = [about];
+  const chunks: { start: number; end: number }[] = [];
+  for (let chunk = await reader.chunk(0); chunk !== null; chunk = await reader.chunk(chunks.length)) {
+    const start = chunks.at(-1)?.end ?? about.length;
+    chunks.push({ start, end: start + chunk.length });
     parts.push(chunk);
-    length += chunk.length;
-    reader.release(starts.length);
+    reader.release(chunks.length);
   }
   await reader.close();
   writeFileSync(path, Buffer.concat(parts));
-  return { path, bytes: readFileSync(path), starts: [...starts, length] };
+  return { path, bytes: readFileSync(path), chunks };
 }
 
-/** Feeds `bytes` to the parser in chunks of random size, and returns the error that it throws. */
+async function saveSixtyLargeKeys(random: Random): Promise<Saved> {
+  const root = await makeDirectory();
+  const store = await openWithGroup(join(root, "source"));
+  const batch = store.beginBatch();
+  for (let index = 1; index <= 60; index += 1) {
+    batch.beginEntry(index, 1);
+    batch.put(Buffer.from(`key ${index}`), Buffer.alloc(1 + random.below(20_000), index));
+  }
+  await store.applyMutationsRaft(batch);
+  const saved = await save(store, join(root, "file"));
+  await store.close();
+  return saved;
+}
+
+/** Feeds `bytes` to the parser in pieces of random size, and returns the error that it throws. */
 function damageOf(bytes: Buffer, random: Random): SnapshotFileError {
   const parser = new SnapshotFileParser("the file");
   try {
@@ -57,6 +78,22 @@ function damageOf(bytes: Buffer, random: Random): SnapshotFileError {
   throw new Error("the damage was not noticed");
 }
 
+/** Expects the error to name the chunk that holds byte `at`, or no chunk if that byte is in the head. */
+function expectLocated(error: SnapshotFileError, at: number, { bytes, chunks }: Saved, what: string): void {
+  // Bytes beyond the last chunk count as the start of one more.
+  const starts = [...chunks.map(({ start }) => start), bytes.length];
+  const chunk = starts.findLastIndex((start) => start <= at);
+  const message = `${what}: ${error.message}`;
+  if (chunk < 0) {
+    expect(error.chunk, message).to.equal(null);
+  } else {
+    expect(error.chunk, message).to.equal(chunk);
+    expect(error.offset, message).to.equal(starts[chunk]);
+  }
+  expect(error.message).to.contain(`the file is damaged at byte ${error.offset}`);
+  expect(error.expected).to.not.equal(error.found);
+}
+
 describe("A snapshot file (S10)", () => {
   afterEach(removeDirectories);
 
@@ -70,14 +107,16 @@ describe("A snapshot file (S10)", () => {
       const trailer = new EtcdTrailer();
       trailer.add(bytes);
       const padded = Buffer.concat([bytes, trailer.bytes()]);
-      expect(padded.length % 512).to.equal(32);
-      expect(padded.subarray(-32)).to.deep.equal(
-        createHash("sha256").update(padded.subarray(0, -32)).digest(),
-      );
+      const digested = padded.subarray(0, -DIGEST_BYTES);
+      expect(padded.length % 512).to.equal(DIGEST_BYTES);
+      expect(padded.subarray(-DIGEST_BYTES)).to.deep.equal(createHash("sha256").update(digested).digest());
       writeFileSync(path, padded);
       expect((await inspectSnapshot(path)).index).to.equal(20);
-      const otherDigest = Buffer.concat([padded.subarray(0, -32), Buffer.alloc(32)]);
-      for (const bad of [padded.subarray(0, -1), otherDigest, Buffer.concat([padded, Buffer.alloc(1)])])
+
+      const tooShort = padded.subarray(0, -1);
+      const wrongDigest = Buffer.concat([digested, Buffer.alloc(DIGEST_BYTES)]);
+      const tooLong = Buffer.concat([padded, Buffer.alloc(1)]);
+      for (const bad of [tooShort, wrongDigest, tooLong])
         expect(damageOf(bad, random).found).to.equal("bytes after the last chunk");
     });
   });
@@ -108,64 +147,31 @@ describe("A snapshot file (S10)", () => {
 
   it("is rejected, with the location, for a bit flip, a truncation, or a lost, repeated or moved chunk", async () => {
     await withSeeds(2, async (random) => {
-      const root = await makeDirectory();
-      const store = await openWithGroup(join(root, "source"));
-      const batch = store.beginBatch();
-      for (let index = 1; index <= 60; index += 1) {
-        batch.beginEntry(index, 1);
-        batch.put(Buffer.from(`key ${index}`), Buffer.alloc(1 + random.below(20_000), index));
-      }
-      await store.applyMutationsRaft(batch);
-      const { path, bytes, starts } = await save(store, join(root, "file"));
-      await store.close();
-      expect(starts.length, "several chunks").to.be.greaterThan(5);
+      const saved = await saveSixtyLargeKeys(random);
+      const { path, bytes, chunks } = saved;
+      expect(chunks.length).to.be.at.least(5);
+      const starts = chunks.map(({ start }) => start);
+      const [firstStart = 0, ...laterStarts] = starts;
+      const randomOffsets = (count: number): number[] =>
+        Array.from({ length: count }, () => random.below(bytes.length));
+      const expectDamage = (damaged: Buffer, at: number, what: string): void =>
+        expectLocated(damageOf(damaged, random), at, saved, what);
 
-      const pieceOf = (at: number): { offset: number; chunk: number | null } => {
-        const chunk = starts.findLastIndex((start) => start <= at);
-        return chunk < 0 ? { offset: 0, chunk: null } : { offset: starts[chunk] ?? 0, chunk };
-      };
-      const expectDamage = (damaged: Buffer, at: number, what: string): void => {
-        const error = damageOf(damaged, random);
-        const piece = pieceOf(at);
-        expect(error.chunk, `${what}: ${error.message}`).to.equal(piece.chunk);
-        if (piece.chunk !== null) expect(error.offset, `${what}: ${error.message}`).to.equal(piece.offset);
-        expect(error.message).to.contain(`the file is damaged at byte ${error.offset}`);
-        expect(error.expected).to.not.equal(error.found);
-      };
+      const headAndFirstHeader = Array.from({ length: firstStart + CHUNK_HEADER_BYTES }, (_, at) => at);
+      const laterHeaders = laterStarts.flatMap((start) => HEADER_OFFSETS.map((offset) => start + offset));
+      for (const at of [...headAndFirstHeader, ...laterHeaders, ...randomOffsets(100), bytes.length - 1])
+        expectDamage(withFlippedBit(bytes, 8 * at + random.below(8)), at, `bit of byte ${at}`);
 
-      // Flip a bit in each byte of the file's head and first chunk header, in each field of the later chunk headers,
-      // and in random bytes.
-      const places = [
-        ...Array.from({ length: (starts[0] ?? 0) + 20 }, (_, at) => at),
-        ...starts.slice(1, -1).flatMap((start) => [0, 4, 8, 9, 10, 12, 13, 16].map((field) => start + field)),
-        ...Array.from({ length: 100 }, () => random.below(bytes.length)),
-        bytes.length - 1,
-      ];
-      for (const at of places) {
-        const damaged = Buffer.from(bytes);
-        damaged[at] = (damaged[at] ?? 0) ^ (1 << random.below(8));
-        expectDamage(damaged, at, `bit of byte ${at}`);
-      }
-      for (const length of [
-        0,
-        1,
-        30,
-        ...starts.slice(0, -1),
-        ...Array.from({ length: 30 }, () => random.below(bytes.length)),
-      ]) {
+      for (const length of [0, 1, 30, ...starts, ...randomOffsets(30)])
         expectDamage(bytes.subarray(0, length), length, `cut to ${length}`);
-      }
-      for (let chunk = 0; chunk + 1 < starts.length; chunk += 1) {
-        const [start = 0, end = 0] = starts.slice(chunk, chunk + 2);
-        const [before, itself, behind] = [
-          bytes.subarray(0, start),
-          bytes.subarray(start, end),
-          bytes.subarray(end),
-        ];
-        expectDamage(Buffer.concat([before, behind]), start, `without chunk ${chunk}`);
-        expectDamage(Buffer.concat([before, itself, itself, behind]), end, `chunk ${chunk} twice`);
-        if (behind.length > 0)
-          expectDamage(Buffer.concat([before, behind, itself]), start, `chunk ${chunk} last`);
+
+      for (const [number, { start, end }] of chunks.entries()) {
+        const before = bytes.subarray(0, start);
+        const chunk = bytes.subarray(start, end);
+        const after = bytes.subarray(end);
+        expectDamage(Buffer.concat([before, after]), start, `without chunk ${number}`);
+        expectDamage(Buffer.concat([before, chunk, chunk, after]), end, `chunk ${number} twice`);
+        if (after.length > 0) expectDamage(Buffer.concat([before, after, chunk]), start, `chunk ${number} last`);
       }
       expect((await inspectSnapshot(path)).keys, "undamaged").to.equal(60);
     });

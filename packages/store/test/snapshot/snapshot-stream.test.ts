@@ -1,12 +1,17 @@
+// A stream is a head chunk, chunks of records, and an end chunk with a checksum. `applyTo` and `applyInSplits` apply a
+// log up to the given index, in one batch or in random ones. `modelOf` is the reference store for that log.
+
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { SnapshotDamagedError, Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotReader, SnapshotWriter } from "@raftkv/store";
-import { byTier } from "@raftkv/kit";
-import { encodeChunk } from "../../dist/snapshot/snapshot-chunk.js";
+import { byTier, failure } from "@raftkv/kit";
+import { CHUNK_HEADER_BYTES, encodeChunk } from "../../dist/snapshot/snapshot-chunk.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
+import { withFlippedBit } from "../support/flipped-bit.js";
 import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog } from "../support/log.js";
 import type { Operation } from "../support/model.js";
 import { untilOldRemoved } from "../support/old-generations.js";
@@ -23,24 +28,46 @@ async function chunksOf(reader: SnapshotReader): Promise<Buffer[]> {
   return chunks;
 }
 
+async function snapshotOf(store: Store): Promise<Buffer[]> {
+  const reader = await store.openSnapshot();
+  const chunks = await chunksOf(reader);
+  await reader.close();
+  return chunks;
+}
+
+function encodeRecord(key: Buffer, value: Buffer): Buffer {
+  const lengths = Buffer.alloc(8);
+  lengths.writeUInt32LE(key.length, 0);
+  lengths.writeUInt32LE(value.length, 4);
+  return Buffer.concat([lengths, key, value]);
+}
+
+/** Changes, whose keys start with "H", are sent without the FOLLOWED flag in their first byte. */
+function valueAsSent(key: Buffer, stored: Buffer): Buffer {
+  const followed = 0x20;
+  const value = Buffer.from(stored);
+  if (key.toString("latin1", 0, 1) === "H") value[0] = (value[0] ?? 0) & ~followed;
+  return value;
+}
+
 /** Encodes dumped records in the plainest way, as docs/internals/storage-format.md describes the chunks of records. */
-function bodiesOf(records: ReadonlyMap<string, Buffer>): Buffer[] {
-  const bodies: Buffer[][] = [];
-  let bytes = Infinity;
+function documentedChunks(records: ReadonlyMap<string, Buffer>): Buffer[] {
+  const bodies: { records: Buffer[]; bytes: number }[] = [];
   for (const [hex, stored] of records) {
-    const [key, value, lengths] = [Buffer.from(hex, "hex"), Buffer.from(stored), Buffer.alloc(8)];
-    // Changes (keys that start with "H") are sent without their FOLLOWED flag.
-    if (key[0] === 0x48) value[0] = (value[0] ?? 0) & ~0x20;
-    lengths.writeUInt32LE(key.length, 0);
-    lengths.writeUInt32LE(value.length, 4);
-    if (bytes >= 128 * 1024 || bodies.at(-1)?.length === 4_096) {
-      bodies.push([]);
-      bytes = 0;
+    let body = bodies.at(-1);
+    if (body === undefined || body.bytes >= 128 * 1024 || body.records.length === 4_096) {
+      body = { records: [], bytes: 0 };
+      bodies.push(body);
     }
-    bodies.at(-1)?.push(Buffer.concat([lengths, key, value]));
-    bytes += key.length + value.length;
+    const key = Buffer.from(hex, "hex");
+    body.records.push(encodeRecord(key, valueAsSent(key, stored)));
+    body.bytes += key.length + stored.length;
   }
-  return bodies.map((body) => Buffer.concat(body));
+  return bodies.map((body, i) => encodeChunk("records", i + 1, Buffer.concat(body.records)));
+}
+
+function put(key: string, valueBytes: number): Operation {
+  return { kind: "put", key: Buffer.from(key), value: Buffer.alloc(valueBytes, key), lease: 0 };
 }
 
 async function receiveAndInstall(directory: string, chunks: readonly Buffer[]): Promise<void> {
@@ -56,43 +83,30 @@ describe("A snapshot stream (S10)", () => {
   it("has the documented bytes, whether a version is in the tables, in memory or in both", async () => {
     await withSeeds(byTier(2, 8), async (random) => {
       const directory = join(await makeDirectory(), "source");
-      const large = (key: string, bytes: number): Operation => ({
-        kind: "put",
-        key: Buffer.from(key),
-        value: Buffer.alloc(bytes, key),
-        lease: 0,
-      });
-      const many = Array.from({ length: 5_000 }, (_, i) => large(`many-${(i * 7) % 5_000}`, i % 3));
       const history = randomLog(random, 600);
+      const many = Array.from({ length: 5_000 }, (_, i) => put(`many-${(i * 7) % 5_000}`, i % 3));
       // Without late compactions, no record is collected between the snapshot and the dump.
       const recent = randomLog(random, 30).filter(({ kind }) => kind !== "compact");
-      const operations = [
-        ...history,
-        ...many,
-        large("large", 600_000),
-        ...recent,
-        large("many-7", 1),
-        large("z", 1),
-      ];
-      const source = await openWithGroup(directory);
-      await applyInSplits(source, operations, history.length, random);
-      await applyTo(source, operations, history.length + many.length);
-      await source.checkpoint(durableNow);
-      await whenCollected(source);
-      await source.close({ checkpoint: durableNow });
-      const store = await openWithGroup(directory);
-      await applyTo(store, operations, operations.length);
-      const reader = await store.openSnapshot();
-      const chunks = await chunksOf(reader);
-      await reader.close();
-      await store.close({ checkpoint: durableNow });
-      const expected = bodiesOf(await dumpRecords(directory)).map((body, i) =>
-        encodeChunk("records", i + 1, body),
-      );
+      const inTables = [...history, ...many];
+      const inMemory = [put("large", 600_000), ...recent, put("many-7", 1), put("z", 1)];
+      const operations = [...inTables, ...inMemory];
+
+      const first = await openWithGroup(directory);
+      await applyInSplits(first, operations, history.length, random);
+      await applyTo(first, operations, inTables.length);
+      await first.checkpoint(durableNow);
+      await whenCollected(first);
+      await first.close({ checkpoint: durableNow });
+
+      const reopened = await openWithGroup(directory);
+      await applyTo(reopened, operations, operations.length);
+      const recordChunks = (await snapshotOf(reopened)).slice(1, -1);
+      await reopened.close({ checkpoint: durableNow });
+
+      const expected = documentedChunks(await dumpRecords(directory));
       expect(expected.length).to.be.above(3);
-      expect(chunks.slice(1, -1).map((chunk) => chunk.toString("hex"))).to.deep.equal(
-        expected.map((chunk) => chunk.toString("hex")),
-      );
+      const inHex = (chunk: Buffer): string => chunk.toString("hex");
+      expect(recordChunks.map(inHex)).to.deep.equal(expected.map(inHex));
     });
   });
 
@@ -120,23 +134,26 @@ describe("A snapshot stream (S10)", () => {
       });
       await applyInSplits(source, operations, 100 + random.below(100), random);
       if (random.chance(0.5)) await source.checkpoint(durableNow);
+
+      // Read a snapshot while entries are being applied in the background.
       const streamed = new AbortController();
-      const applying = (async () => {
+      const applyUntilStreamed = async (): Promise<void> => {
         while (!streamed.signal.aborted && source.applied.index < operations.length) {
           await applyTo(source, operations, Math.min(operations.length, source.applied.index + 7));
-          if (random.chance(0.3)) await new Promise((resolve) => setImmediate(resolve));
+          if (random.chance(0.3)) await setImmediate();
         }
-      })();
+      };
+      const applying = applyUntilStreamed();
       const reader = await source.openSnapshot();
       const { index, term, revision } = reader.position;
       expect({ term, revision }).to.deep.equal({ term: 1, revision: model.revisionAt[index] });
-      await new Promise((resolve) => setImmediate(resolve));
+      await setImmediate();
       const chunks = await chunksOf(reader);
       streamed.abort();
       await applying;
       await reader.close();
 
-      // Install the snapshot over an older store, and then apply the rest of the log to both stores.
+      // Install the snapshot over an older store.
       const target = join(root, "target");
       const before = await openWithGroup(target);
       await applyInSplits(before, operations, 20, random);
@@ -146,6 +163,8 @@ describe("A snapshot stream (S10)", () => {
       expect(installed.applied).to.deep.equal({ index, term: 1 });
       expect(installed.undoneChanges).to.equal(0);
       expect((await installed.hash()).hash).to.equal(model.hash(revision));
+
+      // Apply the rest of the log to both stores.
       await applyInSplits(installed, operations, 600, random);
       await applyInSplits(source, operations, 600, random);
       expect((await installed.hash()).hash).to.equal((await source.hash()).hash);
@@ -168,14 +187,17 @@ describe("A snapshot stream (S10)", () => {
       const [first, twin] = await Promise.all([source.openSnapshot(), source.openSnapshot()]);
       await applyInSplits(source, operations, 100, random);
       const later = await source.openSnapshot();
-      for (const [at, reader] of [twin, later, first].entries()) {
-        await applyInSplits(source, operations, 130 + 10 * at, random);
+      for (const { reader, index, readAt } of [
+        { reader: twin, index: 50, readAt: 130 },
+        { reader: later, index: 100, readAt: 140 },
+        { reader: first, index: 50, readAt: 150 },
+      ]) {
+        await applyInSplits(source, operations, readAt, random);
         await source.checkpoint(durableNow);
-        const target = join(root, `target-${at}`);
+        const target = join(root, `target-${readAt}`);
         await receiveAndInstall(target, await chunksOf(reader));
         await reader.close();
         const installed = await openWithGroup(target);
-        const index = reader === later ? 100 : 50;
         expect(installed.applied.index).to.equal(index);
         expect((await installed.hash()).hash).to.equal(model.hash(model.revisionAt[index] ?? -1));
         await installed.close();
@@ -231,9 +253,7 @@ describe("A snapshot stream (S10)", () => {
     await applyTo(source, operations, operations.length);
     await source.checkpoint(durableNow);
     await whenCollected(source);
-    const reader = await source.openSnapshot();
-    const chunks = await chunksOf(reader);
-    await reader.close();
+    const chunks = await snapshotOf(source);
     await source.close();
     await receiveAndInstall(join(root, "target"), chunks);
     const disk = new RecordingDisk();
@@ -244,110 +264,114 @@ describe("A snapshot stream (S10)", () => {
   });
 
   describe("during a transfer", () => {
-    let root: string;
-    let source: Store;
-    let chunks: Buffer[];
-    let writer: SnapshotWriter;
+    const NOTHING = Buffer.alloc(0);
+    const ENTRIES = 400;
+    const cleanUps: (() => Promise<void>)[] = [];
+    afterEach(async () => {
+      for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
+    });
 
-    beforeEach(async () => {
-      root = await makeDirectory();
-      source = await openWithGroup(join(root, "source"));
+    async function newWriter(directory: string): Promise<SnapshotWriter> {
+      const writer = await receiveSnapshot(directory);
+      cleanUps.push(() => writer.abort());
+      return writer;
+    }
+
+    /** Returns an open store, the chunks of its snapshot, and a writer into `target` that has received nothing. */
+    async function setUp() {
+      const root = await makeDirectory();
+      const source = await openWithGroup(join(root, "source"));
+      cleanUps.push(() => source.close());
       const random = new Random(5);
-      const operations = Array.from({ length: 400 }, (_, i) => ({
+      const operations = Array.from({ length: ENTRIES }, (_, i) => ({
         kind: "put" as const,
         key: Buffer.from(`k${random.below(300)}`),
         value: Buffer.alloc(2_000, `${i}`),
       }));
-      await applyInSplits(source, operations, 400, random);
-      const reader = await source.openSnapshot();
-      chunks = await chunksOf(reader);
-      await reader.close();
+      await applyInSplits(source, operations, ENTRIES, random);
+      const chunks = await snapshotOf(source);
       expect(chunks.length).to.be.above(5);
-      writer = await receiveSnapshot(join(root, "target"));
-    });
-    afterEach(async () => {
-      await writer.abort();
-      await source.close();
-    });
+      const target = join(root, "target");
+      return { source, chunks, target, writer: await newWriter(target) };
+    }
 
-    async function refused(chunk: Buffer | undefined, words: RegExp): Promise<void> {
-      const error = await writer.add(chunk ?? Buffer.alloc(0)).catch((reason: unknown) => reason);
+    async function expectRefused(writer: SnapshotWriter, chunk: Buffer | undefined, words: RegExp): Promise<void> {
+      const error = await failure(writer.add(chunk ?? NOTHING));
       expect(error).to.be.instanceOf(SnapshotDamagedError).with.property("code", "SNAPSHOT_DAMAGED");
-      expect((error as Error).message).to.match(words);
+      expect(error.message).to.match(words);
     }
 
     it("the writer rejects a chunk that has a flipped bit or is truncated", async () => {
+      const { chunks, writer } = await setUp();
       const random = new Random(7);
       for (const chunk of chunks.slice(0, -1)) {
-        for (let i = 0; i < 20; i += 1) {
-          const damaged = Buffer.from(chunk);
-          const at = i < 20 / 2 ? i * 2 : random.below(chunk.length);
-          damaged[at] = (damaged[at] ?? 0) ^ (1 << random.below(8));
-          await refused(damaged, /^the snapshot is damaged: expected/);
-        }
-        await refused(chunk.subarray(0, -1), /expected a chunk of \d+ bytes, found \d+/);
+        const expectFlipRefused = (byte: number): Promise<void> => {
+          const damaged = withFlippedBit(chunk, 8 * byte + random.below(8));
+          return expectRefused(writer, damaged, /^the snapshot is damaged: expected/);
+        };
+        for (let byte = 0; byte < CHUNK_HEADER_BYTES; byte += 2) await expectFlipRefused(byte);
+        for (let i = 0; i < 10; i += 1) await expectFlipRefused(random.below(chunk.length));
+        await expectRefused(writer, chunk.subarray(0, -1), /expected a chunk of \d+ bytes, found \d+/);
         await writer.add(chunk);
       }
     });
 
     it("the writer rejects a repeated or early chunk, and still accepts the right one", async () => {
-      await refused(chunks[1], /expected chunk 0, found chunk 1/);
+      const { chunks, writer } = await setUp();
+      await expectRefused(writer, chunks[1], /expected chunk 0, found chunk 1/);
       for (const [number, chunk] of chunks.entries()) {
-        if (number > 0) await refused(chunks[number - 1], new RegExp(`expected chunk ${number}, found`));
-        if (number + 2 < chunks.length) await refused(chunks[number + 2], /expected chunk \d+, found/);
+        if (number > 0) await expectRefused(writer, chunks[number - 1], new RegExp(`expected chunk ${number}, found`));
+        if (number + 2 < chunks.length) await expectRefused(writer, chunks[number + 2], /expected chunk \d+, found/);
         await writer.add(chunk);
         expect(writer.next).to.equal(number + 1);
       }
       expect(writer.complete).to.equal(true);
     });
 
-    // The head comes from a snapshot one entry later. The no-ops only fill the places of the 400 applied entries.
     it("the final checksum reveals a chunk that came from another stream", async () => {
-      await applyTo(
-        source,
-        [
-          ...Array.from({ length: 400 }, () => ({ kind: "noop" as const })),
-          { kind: "delete" as const, key: Buffer.from("k1") },
-        ],
-        401,
-      );
-      const other = await chunksOf(await source.openSnapshot());
-      await writer.add(other[0] ?? Buffer.alloc(0));
+      const { source, chunks, writer } = await setUp();
+      const batch = source.beginBatch();
+      batch.beginEntry(ENTRIES + 1, 1);
+      batch.delete(Buffer.from("k1"));
+      await source.applyMutationsRaft(batch);
+      const [headOfLaterSnapshot = NOTHING] = await chunksOf(await source.openSnapshot());
+
+      await writer.add(headOfLaterSnapshot);
       for (const chunk of chunks.slice(1, -1)) await writer.add(chunk);
-      await refused(chunks.at(-1), /expected \d+ records, SHA-256 [0-9a-f]{64}, found \d+ records, SHA-256/);
+      await expectRefused(writer, chunks.at(-1), /expected \d+ records, SHA-256 [0-9a-f]{64}, found \d+ records, SHA-256/);
       expect(writer.complete).to.equal(false);
     });
 
     it("the writer rejects an invalid or misplaced head, and unknown, truncated or unordered records", async () => {
-      await refused(encodeChunk("records", 0, Buffer.alloc(0)), /expected the head first, and nowhere else/);
+      const { chunks, target, writer } = await setUp();
+      await expectRefused(writer, encodeChunk("records", 0, NOTHING), /expected the head first, and nowhere else/);
+      // The head is parsed only when the next chunk shows that it is complete.
       await writer.add(encodeChunk("head", 0, Buffer.from("nothing")));
-      await refused(encodeChunk("records", 1, Buffer.alloc(0)), /expected the head of a checkpoint/);
+      await expectRefused(writer, encodeChunk("records", 1, NOTHING), /expected the head of a checkpoint/);
       await writer.abort();
-      writer = await receiveSnapshot(join(root, "target"));
-      await writer.add(chunks[0] ?? Buffer.alloc(0));
-      await writer.add(encodeChunk("records", 1, Buffer.alloc(0)));
-      await refused(encodeChunk("head", 2, Buffer.alloc(0)), /expected the head first, and nowhere else/);
-      const record = (key: string): Buffer => {
-        const bytes = Buffer.alloc(8 + key.length);
-        bytes.writeUInt32LE(key.length, 0);
-        bytes.write(key, 8, "latin1");
-        return bytes;
-      };
-      await refused(encodeChunk("records", 2, record("B")), /expected a record's key, found 0x42/);
-      await refused(encodeChunk("records", 2, record("La").subarray(0, -1)), /expected a record inside/);
-      await refused(
-        encodeChunk("records", 2, Buffer.concat([record("Lb"), record("La")])),
-        /expected a key after 0x4c62, found 0x4c61/,
-      );
+
+      const second = await newWriter(target);
+      await second.add(chunks[0] ?? NOTHING);
+      await second.add(encodeChunk("records", 1, NOTHING));
+      await expectRefused(second, encodeChunk("head", 2, NOTHING), /expected the head first, and nowhere else/);
+
+      const record = (key: string): Buffer => encodeRecord(Buffer.from(key), NOTHING);
+      const ofUnknownKind = encodeChunk("records", 2, record("B"));
+      const truncated = encodeChunk("records", 2, record("La").subarray(0, -1));
+      const unordered = encodeChunk("records", 2, Buffer.concat([record("Lb"), record("La")]));
+      await expectRefused(second, ofUnknownKind, /expected a record's key, found 0x42/);
+      await expectRefused(second, truncated, /expected a record inside/);
+      await expectRefused(second, unordered, /expected a key after 0x4c62, found 0x4c61/);
     });
 
     it("the reader can repeat any chunk that has not been released", async () => {
+      const { source, chunks, writer } = await setUp();
       const reader = await source.openSnapshot();
       for (let number = 0; number < chunks.length; number += 1) {
         await reader.chunk(Math.min(number + 2, chunks.length - 1));
         const chunk = await reader.chunk(number);
-        expect(chunk?.equals(chunks[number] ?? Buffer.alloc(0))).to.equal(true);
-        await writer.add(chunk ?? Buffer.alloc(0));
+        expect(chunk?.equals(chunks[number] ?? NOTHING)).to.equal(true);
+        await writer.add(chunk ?? NOTHING);
         reader.release(writer.next);
       }
       expect(await reader.chunk(chunks.length)).to.equal(null);
@@ -356,6 +380,7 @@ describe("A snapshot stream (S10)", () => {
     });
 
     it("the reader fails if its store is closed", async () => {
+      const { source } = await setUp();
       const reader = await source.openSnapshot();
       await reader.chunk(0);
       await source.close();

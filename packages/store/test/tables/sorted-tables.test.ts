@@ -1,7 +1,11 @@
+// The "model" is a Map of what the tables should hold. `writeRandom` writes one random batch to the tables and the
+// model, and flushes it as a new table if its last argument is true. `expectSame` compares scans and lookups with it.
+
 import { readFile, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "chai";
-import { byTier, until } from "@raftkv/kit";
+import { byTier, codeOf, failure, until } from "@raftkv/kit";
 import { StoreCorruptError } from "../../dist/bytes/errors.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { EntryList, ListedEntries } from "../../dist/tables/entries.js";
@@ -9,27 +13,42 @@ import { SortedTables } from "../../dist/tables/sorted-tables.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectEqual } from "../support/equal.js";
 import { FileLog, layOutFiles } from "../support/file-log.js";
+import { withFlippedBit } from "../support/flipped-bit.js";
 import { Random, withSeeds } from "../support/random.js";
 import { ALL, expectSame, isSame, readAll, sorted, writeRandom } from "../support/tables.js";
 import type { TablesModel } from "../support/tables.js";
 
 const WRITE_BUFFER_BYTES = 64 * 1024;
+const FOOTER_BYTES = 48;
 
-function open(location: string, create: boolean, fileSystem = nodeFileSystem): Promise<SortedTables> {
-  return SortedTables.open(location, { create, writeBufferBytes: WRITE_BUFFER_BYTES }, fileSystem);
+function create(location: string, fileSystem = nodeFileSystem): Promise<SortedTables> {
+  return SortedTables.open(location, { create: true, writeBufferBytes: WRITE_BUFFER_BYTES }, fileSystem);
+}
+
+function reopen(location: string): Promise<SortedTables> {
+  return SortedTables.open(location, { create: false, writeBufferBytes: WRITE_BUFFER_BYTES }, nodeFileSystem);
 }
 
 async function tableNames(location: string): Promise<string[]> {
   return (await readdir(location)).filter((name) => name.endsWith(".table"));
 }
 
-/** Writes five random tables, closes them, and returns their contents. */
-async function someTables(location: string, random: Random): Promise<TablesModel> {
-  const model: TablesModel = new Map();
-  const tables = await open(location, true);
-  for (let i = 0; i < 5; i++) await writeRandom(tables, model, random, true);
+/** Returns a new directory with five random tables, which are closed. */
+async function directoryWithTables(random: Random): Promise<string> {
+  const location = await makeDirectory();
+  const tables = await create(location);
+  for (let i = 0; i < 5; i++) await writeRandom(tables, new Map(), random, true);
   await tables.close();
-  return model;
+  return location;
+}
+
+async function reopenAndReadAll(location: string, random: Random): Promise<[string, Buffer][]> {
+  const tables = await reopen(location);
+  try {
+    return await readAll(tables, random);
+  } finally {
+    await tables.close();
+  }
 }
 
 describe("SortedTables", () => {
@@ -38,20 +57,21 @@ describe("SortedTables", () => {
   it("S3, S7: returns each key's last write, across flushes, merges and restarts", async () => {
     await withSeeds(byTier(1, 5), async (random) => {
       const location = await makeDirectory();
-      let flushed: TablesModel = new Map();
       const model: TablesModel = new Map();
-      let tables = await open(location, true);
+      let tables = await create(location);
       for (let i = 0; i < 60; i++) {
         const sync = random.chance(0.4);
         await writeRandom(tables, model, random, sync);
-        if (!sync && random.chance(0.2)) await tables.flush();
-        else if (!sync) continue;
-        flushed = new Map(model);
+        if (!sync) {
+          const staysInBuffer = !random.chance(0.2);
+          if (staysInBuffer) continue;
+          await tables.flush();
+        }
         if (random.chance(0.3)) await expectSame(tables, model, random);
         if (random.chance(0.1)) {
           await tables.close();
-          tables = await open(location, false);
-          await expectSame(tables, flushed, random);
+          tables = await reopen(location);
+          await expectSame(tables, model, random);
         }
       }
       await expectSame(tables, model, random);
@@ -62,9 +82,10 @@ describe("SortedTables", () => {
   it("C5: add overrides earlier writes, and writes its table in pieces under 256 KiB", async () => {
     const random = new Random(1);
     const log = new FileLog();
-    const tables = await open(await makeDirectory(), true, log.fileSystem);
+    const tables = await create(await makeDirectory(), log.fileSystem);
     const model: TablesModel = new Map();
-    for (let i = 0; i < 5; i++) await writeRandom(tables, model, random, i < 3);
+    for (const sync of [true, true, true, false, false]) await writeRandom(tables, model, random, sync);
+    // Numbers of two digits ascend as keys too, and the random batches have used some of them.
     const added = new EntryList();
     for (let i = 10; i < 99; i++) {
       const [key, value] = [Buffer.from(`${i}`), Buffer.alloc(60_000, i)];
@@ -84,25 +105,20 @@ describe("SortedTables", () => {
   it("iterator and getMany see the state at their start, despite later flushes and merges", async () => {
     await withSeeds(byTier(1, 3), async (random) => {
       const model: TablesModel = new Map();
-      const tables = await open(await makeDirectory(), true);
+      const tables = await create(await makeDirectory());
       for (let i = 0; i < 6; i++) await writeRandom(tables, model, random, random.chance(0.8));
-      const then = sorted(model);
+      const atStart = sorted(model);
       const scan = tables.iterator({ ...ALL, highWaterMarkBytes: 64 });
-      const keys = then.map(([key]) => Buffer.from(key, "hex"));
-      const lookup = tables.getMany(keys);
-      const first = await scan.nextv(3);
+      const lookup = tables.getMany(atStart.map(([hex]) => Buffer.from(hex, "hex")));
+      const scanned = [...(await scan.nextv(3))];
+
       for (let i = 0; i < 30; i++) await writeRandom(tables, model, random, true);
-      const found = first.map(([key, value]) => [key.toString("hex"), value]);
-      for (;;) {
-        const some = await scan.nextv(50);
-        if (some.length === 0) break;
-        for (const [key, value] of some) found.push([key.toString("hex"), value]);
-      }
-      expectEqual(found, then);
-      expectEqual(
-        await lookup,
-        then.map(([, value]) => value),
-      );
+
+      for (let some = await scan.nextv(50); some.length > 0; some = await scan.nextv(50)) scanned.push(...some);
+      const scannedByHex = scanned.map(([key, value]) => [key.toString("hex"), value]);
+      expectEqual(scannedByHex, atStart);
+      const valuesAtStart = atStart.map(([, value]) => value);
+      expectEqual(await lookup, valuesAtStart);
       await scan.close();
       await tables.close();
     });
@@ -112,7 +128,7 @@ describe("SortedTables", () => {
     const location = await makeDirectory();
     const random = new Random(1);
     const model: TablesModel = new Map();
-    const tables = await open(location, true);
+    const tables = await create(location);
     for (let i = 0; i < 100; i++) await writeRandom(tables, model, random, true);
     await until("tables are merged", async () => (await tableNames(location)).length <= 8);
     await expectSame(tables, model, random);
@@ -121,7 +137,7 @@ describe("SortedTables", () => {
 
   it("drops a removal in a merge that includes the oldest table", async () => {
     const location = await makeDirectory();
-    const tables = await open(location, true);
+    const tables = await create(location);
     const key = Buffer.from("gone");
     for (let i = 0; i < 8; i++) {
       const batch = tables.batch();
@@ -139,27 +155,28 @@ describe("SortedTables", () => {
     await withSeeds(byTier(1, 2), async (random) => {
       const log = new FileLog();
       const model: TablesModel = new Map();
-      const tables = await open(await makeDirectory(), true, log.fileSystem);
-      /** The contents and the number of disk events after each completed flush. */
-      const flushes = [{ content: new Map(model), at: log.events.length }];
+      const tables = await create(await makeDirectory(), log.fileSystem);
+      const flushes = [{ content: new Map(model), eventsSoFar: log.events.length }];
       for (let i = 0; i < 40; i++) {
         await writeRandom(tables, model, random, true);
-        flushes.push({ content: new Map(model), at: log.events.length });
-        if (random.chance(0.3)) await new Promise((resolve) => setTimeout(resolve, random.below(5)));
+        flushes.push({ content: new Map(model), eventsSoFar: log.events.length });
+        // A pause lets a merge get ahead.
+        if (random.chance(0.3)) await sleep(random.below(5));
       }
       await tables.close();
+
+      const earliestCut = flushes[1]?.eventsSoFar ?? 0;
       for (let i = 0; i < 40; i++) {
-        const [, { at: first } = { at: 0 }] = flushes;
-        const length = first + random.below(log.events.length - first + 1);
+        const cutAt = earliestCut + random.below(log.events.length - earliestCut + 1);
+        const survivingFiles = log.powerLoss(cutAt, random);
         const location = await makeDirectory();
-        await layOutFiles(log.powerLoss(length, random), location);
-        const opened = await open(location, false);
+        await layOutFiles(survivingFiles, location);
+        const opened = await reopen(location);
         const found = await readAll(opened, random);
-        const least = flushes.findLastIndex(({ at }) => at <= length);
-        expect(
-          flushes.slice(least).some(({ content }) => isSame(sorted(content), found)),
-          `after ${length} events`,
-        ).to.equal(true);
+
+        const lastCompleted = flushes.findLastIndex(({ eventsSoFar }) => eventsSoFar <= cutAt);
+        const isAllowed = flushes.slice(lastCompleted).some(({ content }) => isSame(sorted(content), found));
+        expect(isAllowed, `after ${cutAt} events`).to.equal(true);
         await writeRandom(opened, new Map(), random, true);
         await opened.close();
       }
@@ -168,90 +185,66 @@ describe("SortedTables", () => {
 
   it("S9: rejects all writes after a disk error, and loses nothing that was flushed", async () => {
     const random = new Random(5);
-    for (let failAt = 0; failAt < 40; failAt++) {
+    for (let goodOperations = 0; goodOperations < 40; goodOperations++) {
+      const what = `the disk fails after ${goodOperations} operations`;
       const location = await makeDirectory();
       const log = new FileLog();
-      const model: TablesModel = new Map();
+      const tables = await create(location, log.fileSystem);
+      log.failAt = log.events.length + goodOperations;
+
+      const attempted: TablesModel = new Map();
       let flushed: TablesModel = new Map();
-      const tables = await open(location, true, log.fileSystem);
-      log.failAt = log.events.length + failAt;
-      const isFailed = (): boolean => log.events.length === log.failAt;
-      let error: unknown = null;
-      for (let i = 0; i < 20 && error === null; i++) {
-        error = await writeRandom(tables, model, random, true).then(
-          () => null,
-          (reason: unknown) => reason,
-        );
-        if (error === null) flushed = new Map(model);
-      }
-      expect(isFailed(), `${failAt}`).to.equal(true);
-      expect(error, `${failAt}`).to.be.instanceOf(Error);
-      const again: unknown = await writeRandom(tables, new Map(), random, false).catch(
-        (reason: unknown) => reason,
-      );
-      expect(again, `${failAt}`).to.equal(error);
+      const flushTwentyTimes = async (): Promise<void> => {
+        for (let i = 0; i < 20; i++) {
+          await writeRandom(tables, attempted, random, true);
+          flushed = new Map(attempted);
+        }
+      };
+      const error = await failure(flushTwentyTimes());
+      expect(log.events.length, what).to.equal(log.failAt);
+      expect(await failure(writeRandom(tables, new Map(), random, false)), what).to.equal(error);
       await tables.close();
-      const opened = await open(location, false);
-      const found = await readAll(opened, random);
+
       // The failed flush may already have taken effect.
-      const possible = [flushed, model].map((content) => isSame(sorted(content), found));
-      expect(possible, `${failAt}`).to.include(true);
-      await opened.close();
+      const found = await reopenAndReadAll(location, random);
+      expect(isSame(sorted(flushed), found) || isSame(sorted(attempted), found), what).to.equal(true);
     }
   });
 
   it("C6: detects a flipped bit or a truncation in a table, and names the file", async () => {
-    const location = await makeDirectory();
     const random = new Random(7);
-    await someTables(location, random);
+    const location = await directoryWithTables(random);
     const [name = ""] = await tableNames(location);
     const path = join(location, name);
     const whole = await readFile(path);
-    const expectDamage = async (bytes: Buffer, what: string): Promise<void> => {
-      await writeFile(path, bytes);
-      const read = async (): Promise<void> => {
-        const tables = await open(location, false);
-        try {
-          await readAll(tables, random);
-        } finally {
-          await tables.close();
-        }
-      };
-      const error: unknown = await read().catch((reason: unknown) => reason);
-      expect(error, what).to.be.instanceOf(StoreCorruptError).with.property("file", path);
+    const expectDetected = async (damaged: Buffer, what: string): Promise<void> => {
+      await writeFile(path, damaged);
+      const outcome = await reopenAndReadAll(location, random).catch((error: unknown) => error);
+      expect(outcome, what).to.be.instanceOf(StoreCorruptError).with.property("file", path);
     };
     for (let i = 0; i < byTier(60, 400); i++) {
-      const flipped = Buffer.from(whole);
       const bit = random.below(8 * whole.length);
-      flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      await expectDamage(flipped, `bit ${bit}`);
+      await expectDetected(withFlippedBit(whole, bit), `bit ${bit}`);
     }
-    for (const length of [0, 1, 47, whole.length - 1])
-      await expectDamage(whole.subarray(0, length), `${length} bytes`);
+    for (const length of [0, 1, FOOTER_BYTES - 1, whole.length - 1])
+      await expectDetected(whole.subarray(0, length), `${length} bytes`);
   });
 
   it("C6: rejects a manifest that is damaged, of an unknown format, or missing", async () => {
-    const location = await makeDirectory();
-    const random = new Random(8);
-    await someTables(location, random);
+    const location = await directoryWithTables(new Random(8));
     const path = join(location, "manifest");
     const whole = await readFile(path);
     // A step of 9 bits hits almost every byte, each at a different bit.
     for (let bit = 0; bit < 8 * whole.length; bit += 9) {
-      const flipped = Buffer.from(whole);
-      flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      await writeFile(path, flipped);
-      const error: unknown = await open(location, false).catch((reason: unknown) => reason);
-      expect(error, `bit ${bit}`).to.have.property("code", "STORE_CORRUPT");
+      await writeFile(path, withFlippedBit(whole, bit));
+      expect(await codeOf(reopen(location)), `bit ${bit}`).to.equal("STORE_CORRUPT");
     }
-    const other = whole.toString("latin1").replace("raftkv-tables 1 ", "raftkv-tables 3 ");
-    await writeFile(path, other, "latin1");
-    expect(await open(location, false).catch((reason: unknown) => reason)).to.be.instanceOf(
-      StoreCorruptError,
-    );
+
+    const ofUnknownFormat = whole.toString("latin1").replace("raftkv-tables 1 ", "raftkv-tables 3 ");
+    await writeFile(path, ofUnknownFormat, "latin1");
+    expect(await failure(reopen(location))).to.be.instanceOf(StoreCorruptError);
+
     await nodeFileSystem.remove(path);
-    expect(await open(location, false).catch((reason: unknown) => reason)).to.be.instanceOf(
-      StoreCorruptError,
-    );
+    expect(await failure(reopen(location))).to.be.instanceOf(StoreCorruptError);
   });
 });
