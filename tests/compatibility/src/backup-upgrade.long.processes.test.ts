@@ -10,7 +10,8 @@ import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { Writer } from "./mixed/writer.js";
 import { RELEASES } from "./releases.js";
 
-const [, , , RELEASE] = RELEASES;
+/** The upgrade starts from 0.4.0. */
+const RELEASE = RELEASES[3];
 
 describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under load`, () => {
   it("has no gap whichever version leads, and is then promised from its beginning (B12, F10)", async function () {
@@ -20,9 +21,11 @@ describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under
       process.stderr.write(`skipped: ${obstacle}\n`);
       this.skip();
     }
-    const [released, top] = [await releasedBuild(RELEASE), temporaryDirectory()];
+    const released = await releasedBuild(RELEASE);
+    const top = temporaryDirectory();
     closeWithTest({ close: () => rmSync(top, { recursive: true, force: true }) });
-    const [location, keyFile, file] = [join(top, "backups"), join(top, "key"), join(top, "fetched.snap")];
+    const location = join(top, "backups");
+    const keyFile = join(top, "key");
     mkdirSync(location);
     writeFileSync(keyFile, randomBytes(32).toString("hex"));
     const env = {
@@ -30,31 +33,37 @@ describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under
       RAFTKV_BACKUP_KEY_FILE: keyFile,
       RAFTKV_BACKUP_EVERY_MS: "100",
     };
-    const ask = async (...args: string[]): Promise<unknown> =>
+    const commandJson = async (...args: string[]): Promise<unknown> =>
       JSON.parse((await TODAY.command([...args, "--json"], { env })).stdout);
+
+    // `nodes.leader(condition)` waits for a leader whose status meets the condition.
     const nodes = await planCluster({ processes: true, env });
     for (const name of nodes.names) nodes.spawn(name, released.executable);
     await nodes.leader(({ backup }) => Boolean(backup?.revision));
     const begunMs = Date.now();
     const client = await nodes.connect();
     const writer = new Writer(await nodes.connect(), "load/");
-    const hashes = new Map<number | null, string | null>();
-    const shipBy = async (to: string): Promise<void> => {
+
+    const hashByRevision = new Map<number | null, string | null>();
+    /** Makes `to` the leader, waits until it has backed up a write, and notes its hash for the check at the end. */
+    const backUpAsLeader = async (to: string): Promise<void> => {
       await until(`${to} leads`, () => client.members.transferLeadership({ to }).then(() => true));
       const { revision } = await client.put("leader", to);
       await nodes.leader(({ backup }) => (backup?.revision ?? 0) >= revision);
       const { hash, hashRevision } = await nodes.status(to, true);
-      hashes.set(hashRevision, hash);
+      hashByRevision.set(hashRevision, hash);
     };
     for (const name of nodes.names) {
-      await shipBy(name);
+      await backUpAsLeader(name);
       await nodes.stop(name);
       nodes.spawn(name, TODAY.executable);
       await nodes.ready(name);
-      await shipBy(name);
+      await backUpAsLeader(name);
     }
     await writer.stop();
     await writer.close();
+
+    // The promise says from which time on the backup can restore any moment.
     const leader = await nodes.leader(
       ({ backup, backupPromise, revision }) =>
         Boolean(backupPromise?.fromMs) && backup?.revision === revision,
@@ -64,10 +73,11 @@ describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under
     await client.close();
     await nodes.killAll();
 
-    expect(await ask("backup", "verify", location, "--all")).to.deep.include({ problems: [] });
-    for (const [revision, hash] of hashes) {
-      await ask("backup", "fetch", location, file, "--revision", String(revision), "--force");
-      expect(await ask("snapshot", "inspect", file)).to.include({ hash });
+    expect(await commandJson("backup", "verify", location, "--all")).to.deep.include({ problems: [] });
+    const file = join(top, "fetched.snap");
+    for (const [revision, hash] of hashByRevision) {
+      await commandJson("backup", "fetch", location, file, "--revision", String(revision), "--force");
+      expect(await commandJson("snapshot", "inspect", file)).to.include({ hash });
     }
   });
 });

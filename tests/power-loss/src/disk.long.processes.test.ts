@@ -1,3 +1,7 @@
+// Each test runs a small Node.js program with the shim preloaded, a C library that journals every change to the disk's
+// directory. `disk.cut(null)` then plays a power cut that loses all that was not synced, and `disk.cut(random)` one
+// that loses a random part. In the programs, `sync(".")` syncs the directory, and `die()` ends without any cleanup.
+
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,8 +29,10 @@ const die = () => process.kill(process.pid, "SIGKILL");
 /** The number of files or directories that a single random cut is sampled on. */
 const TIMES = 40;
 const SEED = 1;
+/** The shim ends a process with this status when it meets a change that it cannot journal. */
+const CANNOT_TRACK = 99;
 
-describe("a disk that loses power", () => {
+describe("PowerLossDisk", () => {
   let root: string;
   let shim: string;
   let disks = 0;
@@ -48,12 +54,13 @@ describe("a disk that loses power", () => {
 
   /** Runs a program on the disk. Most programs end by killing themselves with SIGKILL. */
   function run(program: string): { status: number | null; stderr: string } {
+    // Removed files that end in ".wal" are kept in `disk.aside`.
     const env = { ...process.env, ...disk.env(".wal") };
     const { signal, status, stderr } = spawnSync(process.execPath, ["-e", PRELUDE + program], {
       env,
       encoding: "utf8",
     });
-    if (signal === null && status !== 0 && status !== 99) throw new Error(`the program failed: ${stderr}`);
+    if (signal === null && status !== 0 && status !== CANNOT_TRACK) throw new Error(`the program failed: ${stderr}`);
     return { status, stderr };
   }
 
@@ -76,7 +83,7 @@ describe("a disk that loses power", () => {
       expect([read("f"), read("g")]).to.deep.equal(["abba", ""]);
     });
 
-    it("a write through a descriptor that syncs each is durable when it returns, and what follows through another is not", () => {
+    it("an O_DSYNC write is durable when it returns, but a later plain write is not", () => {
       run(`
         write("f", "0123456789"); sync("f"); sync(".");
         const syncing = fs.openSync(at("f"), fs.constants.O_RDWR | fs.constants.O_DSYNC);
@@ -88,17 +95,15 @@ describe("a disk that loses power", () => {
       expect(read("f")).to.equal("012xy56789");
     });
 
-    it("a write that syncs itself behind another that was not synced is refused: only its own bytes are", () => {
+    it("an O_DSYNC write after an unsynced write is refused, since it syncs only its own bytes", () => {
       const { status, stderr } = run(`
         write("f", "0123456789");
         fs.writeSync(fs.openSync(at("f"), fs.constants.O_RDWR | fs.constants.O_DSYNC), "x", 0)`);
-      expect([status, stderr.includes("a synchronous write behind one that was not synced")]).to.deep.equal([
-        99,
-        true,
-      ]);
+      expect(status).to.equal(CANNOT_TRACK);
+      expect(stderr).to.contain("a synchronous write behind one that was not synced");
     });
 
-    it("writes at an offset, gathered, appended, and through a descriptor for writing only are followed", () => {
+    it("positioned, gathered and appended writes are undone, also through a write-only descriptor", () => {
       run(`
         write("f", "0123456789"); sync("f"); sync(".");
         const writing = fs.openSync(at("f"), fs.constants.O_WRONLY);
@@ -144,7 +149,7 @@ describe("a disk that loses power", () => {
       expect(read("f")).to.match(/^(?:\d{1,3}(\d)\1*|x*)$/);
     });
 
-    it("a file that was removed and is still open is followed too", () => {
+    it("a write to a file that is removed but still open is undone too", () => {
       run(`
         write("f", "synced"); sync("f"); sync(".");
         const fd = fs.openSync(at("f"), "r+");
@@ -199,7 +204,7 @@ describe("a disk that loses power", () => {
       expect(read("f")).to.equal("f");
     });
 
-    it("a second name has the bytes of the first, and goes alone", () => {
+    it("a synced hard link keeps its file's bytes, and an unsynced link or unlink is undone", () => {
       run(`
         write("f.tmp", "bytes"); sync("f.tmp"); fs.linkSync(at("f.tmp"), at("f")); sync(".");
         fs.unlinkSync(at("f.tmp")); fs.linkSync(at("f"), at("g"));
@@ -237,7 +242,7 @@ describe("a disk that loses power", () => {
       expect(read("t/in/f")).to.equal("bytes");
     });
 
-    it("names that were used again and again lead back to the first", () => {
+    it("a name that was reused many times without a sync gets its first file back", () => {
       run(`
         write("f", "first"); sync("f"); sync(".");
         for (let i = 0; i < 5; i += 1) {
@@ -279,42 +284,39 @@ describe("a disk that loses power", () => {
         }
         die()`);
       disk.cut(new Random(SEED));
-      const kinds = new Set<string>();
+      // A pattern has one letter for each 512-byte sector after the first 4,096 bytes, which were not overwritten.
+      const patterns = new Set<string>();
       for (let i = 0; i < TIMES; i += 1) {
         const bytes = read(`f${i}`);
         expect(bytes.slice(0, 4096), `f${i}`).to.equal("a".repeat(4096));
         const sectors = bytes.slice(4096).match(/[^]{1,512}/g) ?? [];
         for (const sector of sectors) expect(sector, `f${i}`).to.match(/^(?:a+|b+|c+|\0+)$/);
-        kinds.add(sectors.map((sector) => sector[0]).join(""));
+        patterns.add(sectors.map((sector) => sector[0]).join(""));
       }
-      expect([...kinds], "nothing survives").to.include("aaaaaaaa");
-      expect([...kinds], "all survives").to.include("bbbbbbbbcccccccc");
-      expect(kinds.size, `of ${TIMES} files`).to.be.greaterThan(9);
+      expect([...patterns], "nothing survives").to.include("aaaaaaaa");
+      expect([...patterns], "all survives").to.include("bbbbbbbbcccccccc");
+      expect(patterns.size, `of ${TIMES} files`).to.be.greaterThan(9);
     });
 
-    it("no file has grown by what was written after a name that is lost, unless that was asked for", () => {
+    it("a file's growth survives only with the names created before it, unless `ordered` is false", () => {
       const program = `
         write("log", "start"); sync("log"); sync(".");
         write("table", "bytes"); sync("table"); write("log", "start, and the table is there");
         die()`;
-      const found = { ordered: new Set<string>(), unordered: new Set<string>() };
-      for (let seed = 1; seed <= 12; seed += 1) {
-        for (const kind of ["ordered", "unordered"] as const) {
-          disk = new PowerLossDisk(join(root, `${kind}-${seed}`), shim);
+      const outcomesOfCuts = ({ ordered }: { ordered: boolean }): string[] =>
+        Array.from({ length: 12 }, (_, at) => {
+          const seed = at + 1;
+          disk = new PowerLossDisk(join(root, `ordered-${ordered}-${seed}`), shim);
           run(program);
-          disk.cut(new Random(seed), { ordered: kind === "ordered" });
-          const grew = read("log").length > "start".length;
-          found[kind].add(
-            `${names().includes("table") ? "table" : "no table"}, ${grew ? "grew" : "did not grow"}`,
-          );
-        }
-      }
-      expect([...found.ordered]).not.to.include("no table, grew");
-      expect([...found.ordered]).to.include("table, grew");
-      expect([...found.unordered]).to.include("no table, grew");
+          disk.cut(new Random(seed), { ordered });
+          const table = names().includes("table") ? "table" : "no table";
+          return read("log").length > "start".length ? `${table}, grew` : `${table}, did not grow`;
+        });
+      expect(outcomesOfCuts({ ordered: true })).to.include("table, grew").and.not.include("no table, grew");
+      expect(outcomesOfCuts({ ordered: false })).to.include("no table, grew");
     });
 
-    it("a seed gives the same again", () => {
+    it("the same seed gives the same loss", () => {
       const program = `
         write("f", "a".repeat(9000)); sync("."); write("f", "b".repeat(9000), 500); write("g", "1"); write("h", "2"); die()`;
       const outcomes = [1, 2].map((time) => {
@@ -328,7 +330,7 @@ describe("a disk that loses power", () => {
   });
 
   describe("over several processes", () => {
-    it("one that was killed leaves the next what is still unsynced", () => {
+    it("the unsynced changes of all of them are lost", () => {
       run(`write("f", "synced"); sync("f"); sync("."); write("f", "LOST 1"); write("g", ""); die()`);
       run(`write("f", "LOST 2"); write("h", ""); die()`);
       disk.cut(null);
@@ -351,7 +353,7 @@ describe("a disk that loses power", () => {
       expect(read("f")).to.equal("1");
     });
 
-    it("a part of a record that a kill left is passed over", () => {
+    it("a journal record that a kill left incomplete is skipped", () => {
       run(`write("f", "synced"); sync("f"); sync("."); write("f", "LOST 1"); die()`);
       const folder = join(`${disk.directory}.power-loss`, "data");
       const journal = join(folder, readdirSync(folder)[0] ?? "");
@@ -371,7 +373,7 @@ describe("a disk that loses power", () => {
     expect(readFileSync(join(disk.aside, "1.wal"), "utf8")).to.equal("one");
   });
 
-  it("what the C library writes as a stream is followed", () => {
+  it("a write through a stream of the C library is undone too", () => {
     // C++ streams are built on C streams, so Node's report writer exercises them.
     run(
       `write("f", ""); sync("."); process.report.directory = dir; process.report.writeReport("report"); sync("."); die()`,
@@ -381,7 +383,7 @@ describe("a disk that loses power", () => {
     expect(read("report")).to.equal("");
   });
 
-  describe("what cannot be followed ends the process with 99, and says so", () => {
+  describe("a change that the shim cannot track ends the process with status 99", () => {
     for (const [what, program] of [
       ["writing synchronously", `fs.openSync(at("f"), "as")`],
       [
@@ -395,7 +397,7 @@ describe("a disk that loses power", () => {
       it(what, () => {
         const { status, stderr } = run(program);
         expect(stderr).to.match(/^power-loss shim: .* cannot be tracked/m);
-        expect(status).to.equal(99);
+        expect(status).to.equal(CANNOT_TRACK);
         expect(() => disk.cut(null)).to.throw(PowerLossError, "cannot be tracked");
       });
     }
@@ -404,7 +406,7 @@ describe("a disk that loses power", () => {
       expect(() => disk.cut(null)).to.throw(PowerLossError, "no process has loaded the shim");
     });
 
-    it("files outside of the directory are nobody's business", () => {
+    it("files outside of the directory are left alone", () => {
       const outside = join(root, "outside");
       mkdirSync(outside, { recursive: true });
       run(`fs.writeFileSync(${JSON.stringify(join(outside, "f"))}, "bytes"); write("f", "x"); die()`);

@@ -1,3 +1,6 @@
+// `append(batch)` resolves when the batch is answered. With a callback, it resolves once the pipeline has accepted
+// the batch, and the answer goes to the callback. `codeOf` gives a promise's error code, or "none" if it succeeds.
+
 import { connect, put } from "@raftkv/client";
 import type { Appender, Client } from "@raftkv/client";
 import { expect } from "chai";
@@ -19,9 +22,10 @@ async function valuesOf(client: Client, key: string): Promise<string[]> {
   return values;
 }
 
+/** Returns "0", "1" and so on. */
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));
 
-describe("an appender at a real cluster (C3, C4)", () => {
+describe("Appender, against a real cluster (C3, C4)", () => {
   let cluster: LocalNodes;
   let client: Client;
 
@@ -30,23 +34,23 @@ describe("an appender at a real cluster (C3, C4)", () => {
     client = await cluster.connect();
   });
 
-  it("closed before the first append: everything fails with CLOSED", async () => {
+  it("rejects an append with CLOSED after close", async () => {
     const appender = client.appender();
     await appender.close();
     expect(await codeOf(appender.append([put("before", "0")]))).to.equal("CLOSED");
     expect(await client.get("before")).to.equal(null);
   });
 
-  it("closed after appends: all have their answers and their callbacks have run", async () => {
+  it("close waits until all appends are answered and their callbacks have run", async () => {
     const appender = client.appender({ pipelineSize: 4 });
-    let told = 0;
-    for (const i of numbers(10)) await appender.append([put("after", i)], () => (told += 1));
+    let calledBack = 0;
+    for (const i of numbers(10)) await appender.append([put("after", i)], () => (calledBack += 1));
     await appender.close();
-    expect(told).to.equal(10);
+    expect(calledBack).to.equal(10);
     expect(await valuesOf(client, "after")).to.deep.equal(numbers(10));
   });
 
-  it("closed while appends wait: what was accepted is done, the rest was never sent", async () => {
+  it("close finishes the accepted appends, and never sends those that still wait", async () => {
     const appender = client.appender({ pipelineSize: 2 });
     const appended = numbers(20).map((i) => codeOf(appender.append([put("during", i)])));
     await appender.close();
@@ -59,7 +63,7 @@ describe("an appender at a real cluster (C3, C4)", () => {
     expect(await valuesOf(client, "during")).to.deep.equal(numbers(done));
   });
 
-  it("closed inside a callback: it does not wait for itself", async () => {
+  it("close inside a callback does not wait for that callback", async () => {
     const appender = client.appender();
     const closed = new Promise<void>((resolve, reject) => {
       const callback = (): Promise<void> => appender.close().then(resolve, reject);
@@ -71,19 +75,23 @@ describe("an appender at a real cluster (C3, C4)", () => {
 
   it("an append inside a callback with a full pipeline does not deadlock", async () => {
     const appender = client.appender({ pipelineSize: 1 });
-    const told: string[] = [];
-    const inner = (depth: number) => async (): Promise<void> => {
-      told.push(String(depth));
-      if (depth < 5) await appender.append([put("nested", String(depth + 1))], inner(depth + 1));
+    const calledBack: string[] = [];
+    const depthMax = 5;
+    /** Appends `depth`, with a callback that appends the next depth. */
+    const appendNested = async (depth: number): Promise<void> => {
+      await appender.append([put("nested", String(depth))], async () => {
+        calledBack.push(String(depth));
+        if (depth < depthMax) await appendNested(depth + 1);
+      });
     };
-    const outer = ["a", "b", "c"].map((name) => appender.append([put("outer", name)], () => told.push(name)));
-    await appender.append([put("nested", "0")], inner(0));
-    await Promise.all(outer);
-    await until("all were told", async () => (told.length === 9 ? true : null));
-    expect(await valuesOf(client, "nested")).to.deep.equal(numbers(6));
+    const fillers = ["a", "b", "c"].map((name) => appender.append([put("outer", name)], () => calledBack.push(name)));
+    await appendNested(0);
+    await Promise.all(fillers);
+    await until("all callbacks have run", () => calledBack.length === fillers.length + depthMax + 1);
+    expect(await valuesOf(client, "nested")).to.deep.equal(numbers(depthMax + 1));
   });
 
-  it("several callers: each one's order holds", async () => {
+  it("keeps the order of each of several callers", async () => {
     const appender = client.appender({ pipelineSize: 8 });
     const caller = async (name: string): Promise<void> => {
       for (const i of numbers(50)) await appender.append([put(name, i)], () => {});
@@ -94,7 +102,7 @@ describe("an appender at a real cluster (C3, C4)", () => {
     for (const name of callers) expect(await valuesOf(client, name)).to.deep.equal(numbers(50));
   });
 
-  it("a slow callback: an append times out, nothing of it is sent, and the stream goes on", async () => {
+  it("never sends an append that times out behind a slow callback, and goes on afterwards", async () => {
     const appender = client.appender({ pipelineSize: 1 });
     let wake = (): void => {};
     const asleep = new Promise<void>((resolve) => {
@@ -111,22 +119,22 @@ describe("an appender at a real cluster (C3, C4)", () => {
 
   it("callbacks run in the order of the appends, one at a time", async () => {
     const appender = client.appender({ pipelineSize: 16 });
-    const told: number[] = [];
+    const calledBack: string[] = [];
     let running = 0;
     for (const i of numbers(200)) {
       await appender.append([put(`order-${i}`, i)], async () => {
         running += 1;
         expect(running).to.equal(1);
         await new Promise((resolve) => setImmediate(resolve));
-        told.push(Number(i));
+        calledBack.push(i);
         running -= 1;
       });
     }
     await appender.flush();
-    expect(told).to.deep.equal(numbers(200).map(Number));
+    expect(calledBack).to.deep.equal(numbers(200));
   });
 
-  it("a pipeline of 8 has 8 batches under way, over a connection on which nothing comes back for a while", async () => {
+  it("accepts exactly pipelineSize batches while no answer comes back", async () => {
     const link = await slowLink(cluster.endpoint((await cluster.leader()).name), 5);
     const slow = await connect({
       endpoints: [link.address],
@@ -137,13 +145,14 @@ describe("an appender at a real cluster (C3, C4)", () => {
       const appender: Appender = slow.appender({ pipelineSize: 8 });
       await appender.append([put("pipeline", "0")]);
       link.hold(true);
-      const accepted: number[] = [];
-      const appended = numbers(12).map(async (i) => {
-        await appender.append([put("pipeline", String(Number(i) + 1))], () => {});
-        accepted.push(Number(i));
+      const accepted: string[] = [];
+      const values = numbers(13).slice(1);
+      const appended = values.map(async (value) => {
+        await appender.append([put("pipeline", value)], () => {});
+        accepted.push(value);
       });
       await Promise.all(appended.slice(0, 8));
-      expect(accepted).to.deep.equal(numbers(8).map(Number));
+      expect(accepted).to.deep.equal(values.slice(0, 8));
       link.hold(false);
       await Promise.all(appended);
       await appender.close();
@@ -154,11 +163,11 @@ describe("an appender at a real cluster (C3, C4)", () => {
     }
   });
 
-  it("after one failure nothing that was submitted behind it slips through (F3)", async () => {
+  it("applies nothing that was submitted after a failed batch (F3)", async () => {
     const appender = client.appender({ pipelineSize: 8 });
-    const codes = await Promise.all(
-      numbers(10).map((i) => codeOf(appender.append([put("slip", i, i === "3" ? { lease: 999_999 } : {})]))),
-    );
+    const unknownLease = { lease: 999_999 };
+    const puts = numbers(10).map((i) => put("slip", i, i === "3" ? unknownLease : {}));
+    const codes = await Promise.all(puts.map((one) => codeOf(appender.append([one]))));
     expect(codes).to.deep.equal([
       "none",
       "none",
@@ -169,16 +178,16 @@ describe("an appender at a real cluster (C3, C4)", () => {
     expect(await valuesOf(client, "slip")).to.deep.equal(numbers(3));
   });
 
-  itLong("the leader killed under it, twice: no loss, no repetition, no reordering", async () => {
+  itLong("loses, repeats and reorders nothing when the leader is killed twice", async () => {
     const processes = await startCluster({ processes: true, disk: true });
     const writer = await processes.connect();
     const appender = writer.appender({ pipelineSize: 8 });
     const errors: string[] = [];
-    let told = 0;
+    let calledBack = 0;
     let killed: string | null = null;
     for (const i of numbers(600)) {
       await appender.append([put("killed", i)], (_, error) => {
-        told += 1;
+        calledBack += 1;
         if (error !== null) errors.push(error.message);
       });
       if (i === "200" || i === "400") {
@@ -192,7 +201,7 @@ describe("an appender at a real cluster (C3, C4)", () => {
     }
     await appender.flush();
     expect(errors).to.deep.equal([]);
-    expect(told).to.equal(600);
+    expect(calledBack).to.equal(600);
     expect(await valuesOf(writer, "killed")).to.deep.equal(numbers(600));
   });
 });

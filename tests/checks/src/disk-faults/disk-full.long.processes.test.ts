@@ -10,18 +10,19 @@ import type { SmallFileSystem } from "@raftkv/kit/harness/small-file-system";
 
 const MIB = 1024 * 1024;
 const VALUE_BYTES = 4096;
+const NOTHING = Buffer.alloc(0);
 const WRITERS = 16;
 /** The client retries NO_SPACE until its timeout, so every rejected put takes this long. */
 const FIRST_TRY_MS = 1_000;
 
 /** The acknowledged puts, and the error codes of the others. */
-interface Filled {
+interface Outcomes {
   readonly kept: Map<string, Buffer>;
   readonly refusals: string[];
 }
 
 /** Puts with a short timeout. If no leader was reached in that time, retries with the default timeout. */
-async function put(client: Client, key: string, value: Buffer): Promise<void> {
+async function putImpatiently(client: Client, key: string, value: Buffer): Promise<void> {
   try {
     await client.put(key, value, { timeoutMs: FIRST_TRY_MS });
   } catch (error) {
@@ -31,7 +32,7 @@ async function put(client: Client, key: string, value: Buffer): Promise<void> {
 }
 
 /** Puts keys that must fit. `fill` cannot guarantee any, since it depends on when the nodes check their disks. */
-async function putInRoom(client: Client, { kept }: Filled, prefix: string, count: number): Promise<void> {
+async function putInRoom(client: Client, { kept }: Outcomes, prefix: string, count: number): Promise<void> {
   for (let i = 0; i < count; i += 1) {
     const [key, value] = [`filled/${prefix}/${i}`, randomBytes(VALUE_BYTES)];
     await client.put(key, value);
@@ -40,21 +41,36 @@ async function putInRoom(client: Client, { kept }: Filled, prefix: string, count
 }
 
 /** Puts keys until every writer has been rejected with NO_SPACE. */
-async function fill(client: Client, filled: Filled, prefix: string): Promise<void> {
+async function fill(client: Client, outcomes: Outcomes, prefix: string): Promise<void> {
   const write = async (writer: number): Promise<void> => {
     for (let i = 0; ; i += 1) {
       const key = `filled/${prefix}/${writer}/${i}`;
       const value = randomBytes(VALUE_BYTES);
       try {
-        await put(client, key, value);
-        filled.kept.set(key, value);
+        await putImpatiently(client, key, value);
+        outcomes.kept.set(key, value);
       } catch (error) {
-        filled.refusals.push((error as { code: string }).code);
-        if ((error as { code: string }).code === "NO_SPACE") return;
+        const { code } = error as { code: string };
+        outcomes.refusals.push(code);
+        if (code === "NO_SPACE") return;
       }
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
+}
+
+/** Expects a range to return every acknowledged value, and a single get the last one. */
+async function expectKept(client: Client, { kept }: Outcomes): Promise<void> {
+  const { entries } = await client.getRange({ prefix: "filled/" });
+  const found = new Map(entries.map(({ key, value }) => [key, value]));
+  for (const [key, value] of kept) expect(value.equals(found.get(key) ?? NOTHING), key).to.equal(true);
+  const [lastKey = "", lastValue] = [...kept].at(-1) ?? [];
+  const single = await client.get(lastKey);
+  expect(lastValue?.equals(single?.value ?? NOTHING), "a single get").to.equal(true);
+}
+
+function pidsOf(cluster: NodeProcesses): Promise<unknown[]> {
+  return Promise.all(cluster.names.map(async (name) => (await cluster.status(name)).pid));
 }
 
 describe("three node processes on a file system of a few MiB (W12)", () => {
@@ -68,7 +84,8 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     nodes = null;
   });
 
-  it("filling it refuses writes with NO_SPACE, loses nothing, reads go on, and room brings writes back without a restart", async function () {
+  it("refuse writes with NO_SPACE when it is full, lose nothing, and write again once there is room", async function () {
+    // The size is in MiB. A string result says why nothing can be mounted here.
     const mounted = mountSmallFileSystem(40);
     if (typeof mounted === "string") {
       process.stderr.write(`skipped: ${mounted}\n`);
@@ -85,39 +102,29 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     });
     nodes = cluster;
     const client = await cluster.connect();
-    const filled: Filled = { kept: new Map(), refusals: [] };
-    await putInRoom(client, filled, "before", 100);
+    const outcomes: Outcomes = { kept: new Map(), refusals: [] };
+    await putInRoom(client, outcomes, "before", 100);
+
     writeFileSync(ballast, randomBytes(10 * MIB));
-    await fill(client, filled, "first");
-    expect(filled.refusals.filter((code) => code === "NO_SPACE")).to.have.length(WRITERS);
+    await fill(client, outcomes, "first");
+    expect(outcomes.refusals.filter((code) => code === "NO_SPACE")).to.have.length(WRITERS);
     expect(
-      filled.refusals.filter((code) => code !== "NO_SPACE" && code !== "OUTCOME_UNKNOWN"),
+      outcomes.refusals.filter((code) => code !== "NO_SPACE" && code !== "OUTCOME_UNKNOWN"),
       "every other refusal is of a write that was in flight",
     ).to.deep.equal([]);
+    await expectKept(client, outcomes);
+    const pids = await pidsOf(cluster);
 
-    const expectKept = async (): Promise<void> => {
-      const { entries } = await client.getRange({ prefix: "filled/" });
-      const found = new Map(entries.map(({ key, value }) => [key, value]));
-      for (const [key, value] of filled.kept)
-        expect(value.equals(found.get(key) ?? Buffer.alloc(0)), `${key} is there, with its bytes`).to.equal(
-          true,
-        );
-      const [key = "", value] = [...filled.kept].at(-1) ?? [];
-      expect(value?.equals((await client.get(key))?.value ?? Buffer.alloc(0)), "a single get").to.equal(true);
-    };
-    await expectKept();
-    const pids = await Promise.all(cluster.names.map(async (name) => (await cluster.status(name)).pid));
-
+    // Shrinking the ballast frees 6 MiB.
     truncateSync(ballast, 4 * MIB);
-    await putInRoom(client, filled, "again", 50);
-    await fill(client, filled, "second");
-    await expectKept();
-    const still = await Promise.all(cluster.names.map(async (name) => (await cluster.status(name)).pid));
-    expect(still, "nobody had to be started again").to.deep.equal(pids);
+    await putInRoom(client, outcomes, "again", 50);
+    await fill(client, outcomes, "second");
+    await expectKept(client, outcomes);
+    expect(await pidsOf(cluster), "no node was restarted").to.deep.equal(pids);
 
     await cluster.killAll();
     await cluster.start();
-    await expectKept();
+    await expectKept(client, outcomes);
     const replicas = await cluster.converged(cluster.names);
     expect(new Set(replicas.map(({ hash, revision }) => `${revision} ${hash}`))).to.have.length(1);
     await client.close();

@@ -55,6 +55,12 @@ class StubbornClient {
     return this.#lastId;
   }
 
+  /** Returns the value that a get was answered with, or null if there is no reply yet or it is a refusal. */
+  valueFor(requestId: number): string | undefined | null {
+    const reply = this.replies.get(requestId);
+    return reply?.op === Op.get ? reply.value?.toString() : null;
+  }
+
   close(): void {
     this.#socket.terminate();
   }
@@ -74,7 +80,7 @@ describe("a leader that is stopped while it has a lease (R19)", () => {
   });
   after(() => rmSync(dir, { recursive: true, force: true }));
 
-  it("answers nothing from before when it goes on, although nobody tells it that another one leads", async () => {
+  it("serves no stale read when it resumes, although it cannot hear of the new leader", async () => {
     const started = await Testbed.start({ nodes: 3, dir, env: LIGHT_NODES, shim: null, disk: null });
     cluster = started;
     const { network, processes } = cluster;
@@ -84,16 +90,15 @@ describe("a leader that is stopped while it has a lease (R19)", () => {
     open.push(client);
     await client.put(KEY, "old");
     await client.leaderLeases.on();
-    await until("the leader has a lease", async () =>
-      (await client.leaderLeases.show()).remainingMs > 0 ? true : null,
-    );
+    await until("the leader has a lease", async () => (await client.leaderLeases.show()).remainingMs > 0);
     const old = await until("there is a leader", () => started.leader());
     const others = cluster.names.filter((name) => name !== old);
     const stubborn = await StubbornClient.open(processes.endpoint(old));
     open.push(stubborn);
     const before = stubborn.get();
-    await until("it answers", async () => (stubborn.replies.has(before) ? true : null));
+    await until("it answers", () => stubborn.replies.has(before));
 
+    // The leader is stopped and cut off from its peers, and the others overwrite the key.
     processes.pause(old);
     for (const other of others) {
       network.setPeer(old, other, { cut: true });
@@ -101,29 +106,26 @@ describe("a leader that is stopped while it has a lease (R19)", () => {
     }
     const elsewhere = await connect({ endpoints: endpointsOf(others), timeoutMs: PATIENCE_MS });
     open.push(elsewhere);
-    const isPut = async (): Promise<true> => {
+    await until("another leader takes a write", async () => {
       await elsewhere.put(KEY, "new", { timeoutMs: 1_000 });
       return true;
-    };
-    await until("another leader takes a write", isPut);
-    // These reads wait in the old leader's socket buffer when it resumes, and more reads follow.
-    const asked = Array.from({ length: 100 }, () => stubborn.get());
-    processes.resume(old);
-    const isAnswered = async (): Promise<true | null> => {
-      asked.push(stubborn.get());
-      return asked.slice(0, 100).every((id) => stubborn.replies.has(id)) ? true : null;
-    };
-    await until("it answers them all", isAnswered);
-    network.heal({ dropHeld: true });
-    const isNew = async (): Promise<true | null> => {
-      const reply = stubborn.replies.get(stubborn.get() - 1);
-      return reply?.op === Op.get && reply.value?.toString() === "new" ? true : null;
-    };
-    await until("it reads the new value", isNew);
-    const values = asked.flatMap((id) => {
-      const reply = stubborn.replies.get(id);
-      return reply?.op === Op.get ? [reply.value?.toString()] : [];
     });
-    expect(values.filter((value) => value !== "new")).to.deep.equal([]);
+
+    // These reads wait in the old leader's socket buffer when it resumes, and more reads follow.
+    const buffered = Array.from({ length: 100 }, () => stubborn.get());
+    const later: number[] = [];
+    processes.resume(old);
+    await until("it answers the buffered reads", () => {
+      later.push(stubborn.get());
+      return buffered.every((id) => stubborn.replies.has(id));
+    });
+
+    network.heal({ dropHeld: true });
+    await until("it reads the new value", () => {
+      const previousRequest = stubborn.get() - 1;
+      return stubborn.valueFor(previousRequest) === "new";
+    });
+    const values = [...buffered, ...later].map((id) => stubborn.valueFor(id));
+    expect(values.filter((value) => value !== null && value !== "new")).to.deep.equal([]);
   });
 });

@@ -1,3 +1,6 @@
+// A `Misbehaviour` is a crowd of bad clients of one kind. Its `mustSee` lists how their attempts must end,
+// such as an error code, and its `logLine` is what the node must log. A `Scene` counts those ends for one crowd.
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -44,7 +47,8 @@ describe("clients that misbehave (C5, C6, C7)", () => {
     await nodes?.close();
   });
 
-  async function act(misbehaviour: Misbehaviour): Promise<Record<string, number>> {
+  /** Runs one misbehaviour against the leader, and returns how often its clients saw each end. */
+  async function play(misbehaviour: Misbehaviour): Promise<Record<string, number>> {
     const [host = "", port = ""] = nodes.endpoint(leader).split(":");
     const wanted = misbehaviour.mustSee.filter((end) => end !== CUT_BY_NODE);
     const scene = new Scene({
@@ -64,31 +68,32 @@ describe("clients that misbehave (C5, C6, C7)", () => {
     return until("the node tells whom it has cut", () => cutBy(nodes.endpoint(leader)));
   }
 
-  async function judge(all: readonly Misbehaviour[]): Promise<void> {
+  /** Plays the misbehaviours at once. Each must be dealt with and logged, and the cluster must keep serving. */
+  async function expectWithstood(all: readonly Misbehaviour[]): Promise<void> {
+    // `take` returns the good client's results since the last call, so this discards the earlier ones.
     good.take();
     const cutBefore = await cutSoFar();
-    const ends = await Promise.all(all.map(act));
+    const played = await Promise.all(all.map(async (one) => ({ ...one, ends: await play(one) })));
     const cut = (await cutSoFar()) - cutBefore;
-    for (const one of ends) if (cut > 0) one[CUT_BY_NODE] = cut;
-    for (const [at, { mustSee, name }] of all.entries()) {
-      for (const end of mustSee) expect(ends[at], name).to.have.property(end);
+    for (const { name, mustSee, ends } of played) {
+      // Only the node's metrics show that it has cut a client, and they do not say of which crowd.
+      if (cut > 0) ends[CUT_BY_NODE] = cut;
+      for (const end of mustSee) expect(ends, name).to.have.property(end);
     }
     for (const { logLine, name } of all) {
       if (logLine === null) continue;
-      await until(`a log line of ${name}`, async () =>
-        logLine.test(readFileSync(logOf(leader), "utf8")) ? true : null,
-      );
+      await until(`a log line of ${name}`, () => logLine.test(readFileSync(logOf(leader), "utf8")));
     }
-    await until("the good client is served", async () => (good.take().length > 0 ? true : null));
+    await until("the good client is served", () => good.take().length > 0);
     expect(good.errors).to.deep.equal([]);
     expect(nodes.names.filter((name) => nodes.hasEnded(name))).to.deep.equal([]);
   }
 
-  it("all at once are answered or cut, with a log line each, while a good one is served", async () => {
-    await judge(ofOwnProtocol(CROWD).filter(({ name }) => name !== "too many connections"));
+  it("are answered or cut, and logged, when all kinds act at once, while a good client is served", async () => {
+    await expectWithstood(ofOwnProtocol(CROWD).filter(({ name }) => name !== "too many connections"));
   });
 
-  it("more of them than there is room for are refused", async () => {
-    await judge(ofOwnProtocol(CONNECTIONS_MAX + 50).filter(({ name }) => name === "too many connections"));
+  it("are refused beyond the limit on connections", async () => {
+    await expectWithstood(ofOwnProtocol(CONNECTIONS_MAX + 50).filter(({ name }) => name === "too many connections"));
   });
 });
