@@ -40,104 +40,95 @@ describe("checkLinearizability on 100,000 operations over 100 keys, with 5 % unk
   });
 });
 
-/** Picks an operation (`victim`) and a certainly wrong replacement for it. Returns null if the pick is unsuitable. */
-type Injection = (
-  history: readonly KvOperation[],
-  random: Random,
-) => { victim: Operation; wrong: Operation } | null;
+type Get = KvOperation & { op: "get" };
+type Put = KvOperation & { op: "put" };
 
-const returned = (operation: Operation): number => operation.return ?? Number.POSITIVE_INFINITY;
-
-function getsWithValue(history: readonly KvOperation[]): (KvOperation & { op: "get" })[] {
-  return history.filter(
-    (operation) => operation.op === "get" && operation.outcome === "ok" && operation.value !== null,
-  ) as (KvOperation & { op: "get" })[];
+/** An operation of a history, and a certainly wrong replacement for it. */
+interface Injection {
+  readonly victim: KvOperation;
+  readonly wrong: KvOperation;
 }
 
-/** Acknowledged changes of one key, the second called after the first was acknowledged, both before `get` was called. */
-function successivePuts(
-  history: readonly KvOperation[],
-  get: KvOperation,
-): (KvOperation & { op: "put" })[] | null {
+/** Builds an error around a random get that found a value. Returns null if that get is unsuitable. */
+type Inject = (get: Get, history: readonly KvOperation[]) => Injection | null;
+
+const returnTimeOf = (operation: Operation): number => operation.return ?? Number.POSITIVE_INFINITY;
+
+function getsWithValue(history: readonly KvOperation[]): Get[] {
+  return history.filter(
+    (operation) => operation.op === "get" && operation.outcome === "ok" && operation.value !== null,
+  ) as Get[];
+}
+
+/** Finds two puts of the get's key such that the first, the second and the get follow each other without overlap. */
+function twoPutsBefore(get: Get, history: readonly KvOperation[]): { first: Put; second: Put } | null {
   const puts = history.filter(
     (operation) =>
       operation.op === "put" &&
       operation.key === get.key &&
       operation.outcome === "ok" &&
-      returned(operation) < get.call,
-  ) as (KvOperation & { op: "put" })[];
+      returnTimeOf(operation) < get.call,
+  ) as Put[];
   const [first] = puts;
-  const second = puts.find((operation) => first !== undefined && operation.call > returned(first));
-  return first === undefined || second === undefined ? null : [first, second];
+  if (first === undefined) return null;
+  const second = puts.find((put) => put.call > returnTimeOf(first));
+  return second === undefined ? null : { first, second };
 }
 
-const injections: Record<string, Injection> = {
-  "a value that nobody wrote": (history, random) => {
-    const victim = random.pick(getsWithValue(history));
-    return { victim, wrong: { ...victim, value: "never written" } };
-  },
-  "a stale value": (history, random) => {
-    const victim = random.pick(getsWithValue(history));
-    const puts = successivePuts(history, victim);
-    if (puts?.[0] === undefined) return null;
-    return {
-      victim,
-      wrong: { ...victim, value: puts[0].value, modRevision: null, createRevision: null, version: null },
-    };
-  },
-  "the revision of another put": (history, random) => {
-    const victim = random.pick(getsWithValue(history));
-    const puts = successivePuts(history, victim);
-    const other = puts?.find((operation) => operation.value !== victim.value);
-    return other === undefined ? null : { victim, wrong: { ...victim, modRevision: other.revision } };
-  },
-  "a version that counts one put more": (history, random) => {
-    const victim = random.pick(getsWithValue(history));
-    const again = getsWithValue(history).find(
-      (get) => get !== victim && get.modRevision === victim.modRevision,
-    );
-    return again === undefined ? null : { victim, wrong: { ...victim, version: (victim.version ?? 0) + 1 } };
-  },
-  "an acknowledged put that used an old revision": (history, random) => {
-    const puts = successivePuts(history, random.pick(getsWithValue(history)));
-    if (puts === null) return null;
-    const [first, second] = puts as [KvOperation & { op: "put" }, KvOperation & { op: "put" }];
-    return { victim: second, wrong: { ...second, revision: first.revision } };
-  },
-};
+function itRefuses(name: string, inject: Inject): void {
+  const begin = firstSeed();
+  const small = { operations: 300, processes: 5, keys: 3, unknown: 0.05, fail: 0.02 };
+  it(`refuses 40 histories with ${name} (seeds from ${begin})`, () => {
+    const windowSizes: number[] = [];
+    for (let seed = begin; windowSizes.length < 40; seed += 1) {
+      assert.isBelow(seed, begin + 400, "too few histories had a place for the error");
+      const random = new Random(seed);
+      const history = generate(random, small, kvReference(null, true)) as KvOperation[];
+      const injection = inject(random.pick(getsWithValue(history)), history);
+      if (injection === null) continue;
+      const wrong = history.map((operation) => (operation === injection.victim ? injection.wrong : operation));
+      const result = checkLinearizability(wrong, kvModel);
+      if (result.verdict !== "not linearizable") throw new Error(`${result.verdict}: ${replayLine(seed, name)}`);
+      assert.isTrue(result.violation.isMinimal, replayLine(seed, name));
+      windowSizes.push(result.violation.window.length);
+      assert.isTrue(checkLinearizability(history, kvModel).ok, replayLine(seed, name));
+    }
+    // Only the median size of the reported windows is bounded. A wrong version is refuted by counting puts, which can
+    // take many responses (1 window in 1,000 has five).
+    windowSizes.sort((a, b) => a - b);
+    const median = windowSizes[40 / 2] as number;
+    assert.isAtMost(median, 2, `half of the windows have two answers at most: ${windowSizes.join(", ")}`);
+  });
+}
 
 describe("checkLinearizability on histories with one injected error", () => {
-  const begin = firstSeed();
-  for (const [name, inject] of Object.entries(injections)) {
-    it(`refuses 40 histories with ${name} (seeds from ${begin})`, () => {
-      const lengths: number[] = [];
-      for (let seed = begin; lengths.length < 40; seed += 1) {
-        assert.isBelow(seed, begin + 400, "too few histories had a place for the error");
-        const random = new Random(seed);
-        const small = { operations: 300, processes: 5, keys: 3, unknown: 0.05, fail: 0.02 };
-        const history = generate(random, small, kvReference(null, true)) as KvOperation[];
-        const change = inject(history, random);
-        if (change === null) continue;
-        const wrong = history.map((operation) =>
-          operation === change.victim ? change.wrong : operation,
-        ) as KvOperation[];
-        const result = checkLinearizability(wrong, kvModel);
-        if (result.verdict !== "not linearizable")
-          throw new Error(`${result.verdict}: ${replayLine(seed, name)}`);
-        assert.isTrue(result.violation.isMinimal, replayLine(seed, name));
-        lengths.push(result.violation.window.length);
-        assert.isTrue(checkLinearizability(history, kvModel).ok, replayLine(seed, name));
-      }
-      // Only the median size of the reported windows is bounded. A wrong version is refuted by counting puts, which can
-      // take many responses (1 window in 1,000 has five).
-      lengths.sort((a, b) => a - b);
-      assert.isAtMost(
-        lengths[20] as number,
-        2,
-        `half of the windows have two answers at most: ${lengths.join(", ")}`,
-      );
-    });
-  }
+  itRefuses("a value that nobody wrote", (get) => ({ victim: get, wrong: { ...get, value: "never written" } }));
+
+  itRefuses("a stale value", (get, history) => {
+    const puts = twoPutsBefore(get, history);
+    if (puts === null) return null;
+    const noRevisions = { modRevision: null, createRevision: null, version: null };
+    return { victim: get, wrong: { ...get, value: puts.first.value, ...noRevisions } };
+  });
+
+  itRefuses("the revision of another put", (get, history) => {
+    const puts = twoPutsBefore(get, history);
+    if (puts === null) return null;
+    const other = [puts.first, puts.second].find((put) => put.value !== get.value);
+    return other === undefined ? null : { victim: get, wrong: { ...get, modRevision: other.revision } };
+  });
+
+  itRefuses("a version that counts one put more", (get, history) => {
+    // The version is certainly wrong only if another get reports the right one.
+    const isReadTwice = getsWithValue(history).some((other) => other !== get && other.modRevision === get.modRevision);
+    return isReadTwice ? { victim: get, wrong: { ...get, version: (get.version ?? 0) + 1 } } : null;
+  });
+
+  itRefuses("an acknowledged put that used an old revision", (get, history) => {
+    const puts = twoPutsBefore(get, history);
+    if (puts === null) return null;
+    return { victim: puts.second, wrong: { ...puts.second, revision: puts.first.revision } };
+  });
 });
 
 describe("checkLinearizability with a limit on its search", () => {
