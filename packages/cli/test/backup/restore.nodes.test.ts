@@ -20,7 +20,10 @@ import { PATIENTLY, raftkv } from "../support/captured.js";
 describe("the backup of a cluster from `raftkv setup`", () => {
   let place: ReturnType<typeof backupPlace>;
   const config = (dir: string): string => join(place.cwd, dir, "nodes/n1/raftkv.yaml");
-  /** Runs a command without RAFTKV_BACKUP_KEY_FILE. Returns "EXIT CODE: " followed by stderr and stdout. */
+  /**
+   * Runs a command as root of "shop", with no key in the environment. Returns text like "2: error: ...", where 2 is
+   * the exit code, followed by stderr and stdout.
+   */
   const run = async (...args: string[]) => {
     const env = { RAFTKV_CLIENT_DIR: join(place.cwd, "shop/clients/root") };
     const { code, err, out } = await raftkv(args, { cwd: place.cwd, env });
@@ -28,16 +31,10 @@ describe("the backup of a cluster from `raftkv setup`", () => {
   };
   const restore = (dir: string, ...more: string[]) =>
     run("backup", "restore", place.location, "--config", config(dir), ...more);
-  const setup = async (dir: string, ...more: string[]) =>
-    run(
-      "setup",
-      `n1=127.0.0.1:${(await freePorts(2)).join(":")}`,
-      "--dir",
-      dir,
-      "--backup-to",
-      place.location,
-      ...more,
-    );
+  async function setup(dir: string, ...more: string[]) {
+    const [clientPort, peerPort] = await freePorts(2);
+    return run("setup", `n1=127.0.0.1:${clientPort}:${peerPort}`, "--dir", dir, "--backup-to", place.location, ...more);
+  }
   async function start(dir: string, more = {}) {
     const raw = {
       config: config(dir),
@@ -88,6 +85,8 @@ describe("the backup of a cluster from `raftkv setup`", () => {
       expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
       const { clusterId, members } = await node.status();
       await node.close();
+
+      // The copy backs up to the same location, which then holds two clusters.
       await setup("staging", "--backup-key-file", place.keyFile);
       expect(await restore("staging")).to.match(/^0: [^]*Fencing tokens go on above/);
       await (await start("staging")).close();
@@ -98,12 +97,14 @@ describe("the backup of a cluster from `raftkv setup`", () => {
       expect(await run("snapshot", "restore", place.location, ...byHand)).to.match(/^2: .*BACKUP_AMBIGUOUS/);
       expect(await restore("shop", "--cluster", clusterId ?? "")).to.match(/^0: /);
 
+      // `setup --restore-from` needs --cluster too, and checks the key.
       const from = ["--restore-from", place.location, "--backup-key-file", place.keyFile];
       expect(await setup("new", ...from)).to.match(/^2: .*holds the clusters.*BACKUP_AMBIGUOUS/);
       expect(await setup("new", ...from, "--cluster", clusterId ?? "")).to.contain(`--cluster ${clusterId} `);
       const wrong = ["--restore-from", place.location, "--backup-key-file", "wrong.key"];
       writeFileSync(join(place.cwd, "wrong.key"), "5a".repeat(32));
       expect(await setup("odd", ...wrong, "--cluster", clusterId ?? "")).to.match(/^2: .*BACKUP_KEY/);
+
       // A node that backs up to another location is restored with only a warning, as 0.4.0 allowed, even if its address
       // once belonged to the cluster in the backup.
       writeFileSync(
@@ -118,6 +119,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     "`backup restore` replaces a node's data without --cluster only from an ancestor cluster (B15)",
     async () => {
       await node.close();
+      // Staging descends from shop, and backs up elsewhere. It may take its ancestor's backup again.
       const backupTo = join(place.cwd, "elsewhere");
       mkdirSync(backupTo);
       await setup("staging", "--backup-key-file", place.keyFile);
@@ -128,13 +130,15 @@ describe("the backup of a cluster from `raftkv setup`", () => {
       expect(await restore("staging"))
         .to.match(/^0: /)
         .and.not.contain("warning");
+
+      // Shop, and its twin, do not descend from staging.
       await run("backup", "fetch", backupTo, "copy.snap");
       cpSync(join(place.cwd, "shop"), join(place.cwd, "twin"), { recursive: true });
-      const take = (...args: string[]) => run("backup", "restore", ...args, "--config", config("shop"));
+      const restoreShopFrom = (...args: string[]) => run("backup", "restore", ...args, "--config", config("shop"));
       for (const from of [backupTo, "copy.snap"])
-        expect(await take(from)).to.match(/^2: [^]*BACKUP_AMBIGUOUS/);
-      expect(await take("copy.snap", "--cluster", "other")).to.match(/^2: .*BACKUP_MISSING/);
-      expect(await take("copy.snap", "--cluster", clusterId ?? "")).to.match(/^0: /);
+        expect(await restoreShopFrom(from)).to.match(/^2: [^]*BACKUP_AMBIGUOUS/);
+      expect(await restoreShopFrom("copy.snap", "--cluster", "other")).to.match(/^2: .*BACKUP_MISSING/);
+      expect(await restoreShopFrom("copy.snap", "--cluster", clusterId ?? "")).to.match(/^0: /);
       expect(await run("snapshot", "restore", "copy.snap", "--config", config("twin"))).to.match(
         /^0: warning: .*not known to descend/,
       );
@@ -147,6 +151,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     await until("the location fails", async () => (await node.status()).backup?.failure ?? null);
     expect(await run("backup", "accept", PATIENTLY)).to.match(/^2: .*cannot use the new location/);
     await node.close();
+
     const backupKeyFile = join(place.cwd, "new.key");
     writeFileSync(backupKeyFile, "5a".repeat(32));
     node = await start("shop", { backupKeyFile });
@@ -200,18 +205,15 @@ describe("the backup of a cluster from `raftkv setup`", () => {
 
   it("`setup renew --new-ca` keeps the backup's key and settings; dropping them needs `backup accept`", async () => {
     await node.close();
-    const files = [
-      "backup.key",
-      "nodes/n1/raftkv.yaml",
-      "ca/ca.pem",
-      "nodes/n1/key.pem",
-      "clients/root/key.pem",
-    ];
-    const read = (): string[] => files.map((file) => readFileSync(join(place.cwd, "shop", file), "utf8"));
-    const before = read();
+    const read = (file: string): string => readFileSync(join(place.cwd, "shop", file), "utf8");
+    const kept = ["backup.key", "nodes/n1/raftkv.yaml"];
+    const renewed = ["ca/ca.pem", "nodes/n1/key.pem", "clients/root/key.pem"];
+    const before = new Map([...kept, ...renewed].map((file) => [file, read(file)]));
     expect(await run("setup", "renew", "--new-ca", "--dir", "shop")).to.match(/^0: /);
-    expect(read().map((text, at) => text === before[at])).to.deep.equal([true, true, false, false, false]);
-    writeFileSync(config("shop"), (before[1] ?? "").replaceAll(/^backup-.*/gm, ""));
+    for (const file of kept) expect(read(file), file).to.equal(before.get(file));
+    for (const file of renewed) expect(read(file), file).not.to.equal(before.get(file));
+
+    writeFileSync(config("shop"), read("nodes/n1/raftkv.yaml").replaceAll(/^backup-.*/gm, ""));
     node = await start("shop");
     expect(await run("auth", "enable", "--create-root", PATIENTLY)).to.match(/^0: /);
     expect(await run("status", PATIENTLY)).to.contain("n1 has no backup");

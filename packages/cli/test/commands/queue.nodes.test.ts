@@ -1,11 +1,14 @@
 import { once } from "node:events";
 import { connect } from "@raftkv/client";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, codeOf, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 describe("raftkv queue", () => {
   const { json, must, node, run } = commandsOnOneNode();
+  const connectClient = async () =>
+    closeWithTest(await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS }));
+  const stderrOf = async (line: string): Promise<string> => (await run(line.split(" "))).err;
   /** Runs a command that fails, and returns its exit code and error code, such as "2 USAGE". */
   const refused = async (line: string): Promise<string> => {
     const { code, err } = await run([...line.split(" "), "--json"]);
@@ -14,9 +17,8 @@ describe("raftkv queue", () => {
 
   it("adds jobs from an argument or a pipe, and refuses duplicate ids, bad JSON and bad options", async () => {
     expect(await must('queue add mail {"to":"ann"} --id 007')).to.equal("007\n");
-    expect(await json("queue add mail --delay 2d", { input: Buffer.from('\ufeff"bob"\r\n') })).to.have.keys(
-      "id",
-    );
+    const savedOnWindows = { input: Buffer.from('\ufeff"bob"\r\n') };
+    expect(await json("queue add mail --delay 2d", savedOnWindows)).to.have.keys("id");
     expect(await refused("queue add mail 1 --id 007")).to.equal("1 JOB_EXISTS");
     for (const rest of ["ann", "12345678901234567890", "1 --attempts 0", "1 --delay soon"])
       expect(await refused(`queue add mail ${rest}`), rest).to.equal("2 USAGE");
@@ -25,18 +27,15 @@ describe("raftkv queue", () => {
   });
 
   it("reaches the queues of a namespace, whose jobs no other namespace may commit", async () => {
-    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
-    closeWithTest(client);
+    const client = await connectClient();
     const queue = client.namespace("shop/").queue("shipping");
     await must("queue add shipping 1 --namespace shop/");
-    const wrong = [
-      client.txn().then(queue.job(2)).commit(),
-      client.stm((tx) => tx.enqueue(queue.job(3))),
-      queue.add(4, { delay: 60_000 } as never),
-      queue.add(5, 60_000 as never),
-    ];
-    const codes = await Promise.all(wrong.map((call) => call.catch(({ code }) => code)));
-    expect(codes).to.deep.equal(wrong.map(() => "INVALID_ARGUMENT"));
+    // `client` is outside the queue's namespace.
+    expect(await codeOf(client.txn().then(queue.job(2)).commit())).to.equal("INVALID_ARGUMENT");
+    expect(await codeOf(client.stm((tx) => tx.enqueue(queue.job(3))))).to.equal("INVALID_ARGUMENT");
+    // Both of these should have been { delayMs: 60_000 }.
+    expect(await codeOf(queue.add(4, { delay: 60_000 } as never))).to.equal("INVALID_ARGUMENT");
+    expect(await codeOf(queue.add(5, 60_000 as never))).to.equal("INVALID_ARGUMENT");
     expect(await queue.counts()).to.include({ waiting: 1 });
     expect(await must("queue list --namespace shop/")).to.match(/\nshipping +1 +0 +0 +0\n$/);
   });
@@ -51,18 +50,18 @@ describe("raftkv queue", () => {
       "show sms --namespace eu/",
     ]) {
       const { code, err, out } = await run(`queue ${line} --json`.split(" "));
-      expect([code, out.includes("eu/shop:")], line).to.deep.equal([0, false]);
+      expect(code, line).to.equal(0);
+      expect(out.toString(), line).not.to.contain("eu/shop:");
       expect(err, line).to.match(/^hint: .*with --namespace "eu\/shop:"/);
     }
     expect(await refused("queue retry sms 7")).to.equal("1 JOB_NOT_FOUND");
-    expect((await run("queue retry sms 7".split(" "))).err).to.contain('--namespace "eu/shop:"');
-    expect((await run("queue show sms --namespace eu/shop:".split(" "))).err).to.equal("");
-    expect((await run("queue add sms 1".split(" "))).err).to.contain('--namespace "eu/shop:"');
+    expect(await stderrOf("queue retry sms 7")).to.contain('--namespace "eu/shop:"');
+    expect(await stderrOf("queue show sms --namespace eu/shop:")).to.equal("");
+    expect(await stderrOf("queue add sms 1")).to.contain('--namespace "eu/shop:"');
   });
 
   it("status reports when a rate limit delays the jobs", async () => {
-    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
-    closeWithTest(client);
+    const client = await connectClient();
     const queue = client.namespace("paid/").queue("calls");
     for (const data of [1, 2]) await queue.add(data);
     queue.work(() => {}, { rate: { max: 1, perMs: 3_000 * 86_400_000 } });
@@ -73,39 +72,37 @@ describe("raftkv queue", () => {
   });
 
   it("lists, shows, promotes and removes the jobs of every state", async () => {
-    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
-    closeWithTest(client);
+    const client = await connectClient();
     const queue = client.queue("scan");
     // Each job's id is the state that the job will reach.
-    for (const rest of [
-      "done --keep 1h --priority high",
-      "dead --attempts 1",
-      "active",
-      "waiting --priority low",
-    ])
-      await must(`queue add scan [1] --id ${rest}`);
+    await must("queue add scan [1] --id done --keep 1h --priority high");
+    await must("queue add scan [1] --id dead --attempts 1");
+    await must("queue add scan [1] --id active");
+    await must("queue add scan [1] --id waiting --priority low");
     await must("queue add scan [1] --id delayed --delay 1d");
     queue.work(
       async (job) => {
         if (job.id === "dead") throw new Error("no \u001b[2Jscanner", { cause: new Error("unplugged") });
         if (job.id === "done") return { pages: 2 };
+        // The job "active" occupies the worker, so "waiting" never starts.
         job.progress(40);
         return once(job.signal, "abort");
       },
       { onError: () => {} },
     );
     await until("a job has progress", async () => (await queue.get("active"))?.progress === 40);
-    const lines = (await must("queue jobs scan")).split("\n").slice(1, -1);
-    expect(lines.map((line) => line.split(/ +/, 2).join())).to.deep.equal(
-      ["active", "waiting", "delayed", "dead", "done"].map((state) => `${state},${state}`),
-    );
-    expect(lines[0]).to.match(new RegExp(`:${process.pid} 40$`));
+
+    const rows = (await must("queue jobs scan")).split("\n").slice(1, -1);
+    const idsAndStates = rows.map((row) => row.split(/ +/, 2).join(" "));
+    expect(idsAndStates).to.deep.equal(["active active", "waiting waiting", "delayed delayed", "dead dead", "done done"]);
+    expect(rows[0], "the worker's pid and the progress").to.match(new RegExp(`:${process.pid} 40$`));
     expect(await must("queue show scan")).to.match(/\n\nACTIVE +SINCE .*\nactive +\S+Z /);
     expect(await must("queue get scan done")).to.match(/^result +\{"pages":2\}$/m);
     expect(await must("queue get scan dead"))
       .to.match(/unplugged\n +.*at /)
       .and.not.contain("\u001b");
     expect(await json("queue status scan")).to.include({ waiting: 1, active: 1, done: 1, workers: 1 });
+
     for (const line of ["get scan none", "remove scan none", "promote scan waiting"])
       expect(await refused(`queue ${line}`), line).to.equal("1 JOB_NOT_FOUND");
     for (const line of [
@@ -114,6 +111,7 @@ describe("raftkv queue", () => {
       "purge scan --all --done --yes",
     ])
       expect(await refused(`queue ${line}`), line).to.equal("2 USAGE");
+
     await must("queue promote scan delayed");
     await must("queue remove scan waiting");
     expect(await json("queue purge scan --done --yes")).to.deep.equal({ removed: 1 });
@@ -122,22 +120,25 @@ describe("raftkv queue", () => {
   });
 
   it("pauses only an existing queue, mentions the pause in list, show and add, and removes a schedule", async () => {
-    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
-    closeWithTest(client);
+    const client = await connectClient();
     const queue = client.queue("fax");
     await queue.schedule("digest", { cron: "0 3 * * *", timeZone: "Europe/Oslo" });
+
+    // "fxa" is a typing error, and the namespace "shop/" has no queue "fax".
     for (const line of ["pause fxa", "resume fxa", "status fxa", "jobs fxa", "pause fax --namespace shop/"])
       expect(await refused(`queue ${line}`), line).to.equal("1 QUEUE_NOT_FOUND");
     for (const line of ["show fxa", "retry fxa --all", "purge fxa --yes"])
-      expect((await run(`queue ${line}`.split(" "))).err, line).to.equal('hint: there is no queue "fxa"\n');
+      expect(await stderrOf(`queue ${line}`), line).to.equal('hint: there is no queue "fxa"\n');
     await must("queue add fax 1 --namespace eu/");
-    expect((await run("queue resume fax".split(" "))).err).to.contain('--namespace "eu/"');
+    expect(await stderrOf("queue resume fax")).to.contain('--namespace "eu/"');
+
     await must("queue pause fax");
     for (const line of ["list", "show fax", "add fax 1"])
-      expect((await run(`queue ${line}`.split(" "))).err, line).to.contain('"fax" is paused');
+      expect(await stderrOf(`queue ${line}`), line).to.contain('"fax" is paused');
     expect(await must("queue status fax")).to.match(
       / yes\n\nSCHEDULE .*\ndigest +0 3 \* \* \* +Europe\/Oslo /,
     );
+
     await must("queue resume fax");
     await must("queue unschedule fax digest");
     expect(await refused("queue unschedule fax digest")).to.equal("1 SCHEDULE_NOT_FOUND");
@@ -145,8 +146,7 @@ describe("raftkv queue", () => {
   });
 
   it("shows, retries and purges dead jobs, and purges only with --yes", async () => {
-    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
-    closeWithTest(client);
+    const client = await connectClient();
     const queue = client.queue("print");
     for (const id of ["a", "b", "c", "d"]) await must(`queue add print [1] --id ${id} --attempts 1`);
     const worker = queue.work(() => Promise.reject(new Error("out of\npaper")), { onError: () => {} });

@@ -4,7 +4,9 @@ import { PATIENCE_MS, itLong, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
-// Exit code 5 means that a command was refused, and 1 is a negative answer, as when it finds nothing to act on.
+const EXIT_NOTHING_FOUND = 1;
+const EXIT_REFUSED = 5;
+
 describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
   const { env, json, must, node, run } = commandsOnOneNode();
   // The client named "bad" plays a faulty release, whose writes are reverted. The writes of "good" must survive.
@@ -23,7 +25,7 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
   });
   after(() => Promise.all([bad.close(), good.close()]));
 
-  /** Runs a line as a shell would, with its quotes and pipes. */
+  /** Runs a line as a shell would, with its quotes. The word after "|" or "&&" is the program's name. */
   async function shell(line: string) {
     let last = { code: 0, err: "", out: "" };
     for (const command of line.split(/ (?:\||&&) \S+ /)) {
@@ -37,35 +39,41 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     return last;
   }
   /** Returns the command that stderr suggests after `label`, without the program's name. */
-  const printed = (label: string, { err }: { err: string }): string =>
+  const suggestion = (label: string, { err }: { err: string }): string =>
     new RegExp(`${label}: \\S+ (.*)`).exec(err)?.[1] ?? err;
   /** Returns the keys under `prefix` as "key=value key=value", with the prefix removed. */
   const contents = async (prefix: string): Promise<string> =>
     (await good.getRange({ prefix })).entries
       .map((kv) => `${kv.key.slice(prefix.length)}=${kv.text()}`)
       .join(" ");
+  const untilExpired = (key: string) =>
+    until(`${key} has expired`, async () => (await good.history(key)).entries[0]?.deletes === 1);
 
   it("shows the values, reverts them, can be repeated, and can be reverted in turn", async () => {
+    // Each key is named after what the bad client does to it. "between" has a good write between two bad ones, and
+    // "later" has one after the bad one.
     for (const key of ["between", "deleted", "expired", "later", "twice"]) await good.put(`p/${key}`, "old");
     for (const key of ["between", "created", "later", "twice"]) await bad.put(`p/${key}`, "1");
     for (const key of ["between", "later"]) await good.put(`p/${key}`, "new");
     for (const key of ["between", "twice"]) await bad.put(`p/${key}`, "2");
     await bad.delete("p/deleted");
     await bad.put("p/expired", "1", { ttlSeconds: 0.01 });
-    await until(
-      "the key has expired",
-      async () => (await good.history("p/expired")).entries[0]?.deletes === 1,
-    );
-    const [wrong, right] = [await contents("p/"), "between=new deleted=old expired=old later=new twice=old"];
+    await untilExpired("p/expired");
+    const wrong = "between=2 created=1 later=new twice=2";
+    const right = "between=new deleted=old expired=old later=new twice=old";
+
     const line = "kv revert p/ --prefix --since 10m --by bad";
     const dry = await shell(`${line} --dry-run`);
     expect(dry.out).to.match(/^p\/between +2 +new\np\/created +1 +\(no key\)\np\/deleted +\(no key\) +old$/m);
     expect(await contents("p/")).to.equal(wrong);
-    const done = await shell(printed("to do exactly this", dry));
-    expect([done.code, await contents("p/")], done.err).to.deep.equal([0, right]);
+
+    const done = await shell(suggestion("to do exactly this", dry));
+    expect(done.code, done.err).to.equal(0);
+    expect(await contents("p/")).to.equal(right);
     expect(done.out).to.contain("skipped p/later: it has changed since\nreverted 5 keys");
     expect((await shell(line)).out).to.contain("reverted 0 keys, 5 needed no change, 1 skipped");
-    await shell(printed("to undo this", done));
+
+    await shell(suggestion("to undo this", done));
     expect(await contents("p/")).to.equal(wrong);
     await shell(line);
     expect(await contents("p/")).to.equal(right);
@@ -75,10 +83,11 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     await good.put("moved", "old");
     const { revision } = await bad.put("moved", "1");
     await bad.put("moved", "2");
-    const codes = [];
-    for (const first of [0, 1, 2])
-      codes.push((await shell(`kv revert moved --keep-undos --from-revision ${revision + first}`)).code);
-    expect([codes, await contents("moved")]).to.deep.equal([[0, 5, 1], "=old"]);
+    const revertFrom = (first: number) => shell(`kv revert moved --keep-undos --from-revision ${first}`);
+    expect((await revertFrom(revision)).code).to.equal(0);
+    expect((await revertFrom(revision + 1)).code).to.equal(EXIT_REFUSED);
+    expect((await revertFrom(revision + 2)).code).to.equal(EXIT_NOTHING_FOUND);
+    expect(await contents("moved")).to.equal("=old");
   });
 
   it("leaves locks, queues and streams alone, and refuses if a key would keep its bad value (F15)", async () => {
@@ -90,7 +99,8 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     await app.put("leased", "1", { lease: await app.lease({ ttlSeconds: 600 }) });
     const before = await contents("app/");
     const refused = await shell("kv revert app/ --prefix --since 10m");
-    expect([refused.code, await contents("app/")]).to.deep.equal([5, before]);
+    expect(refused.code).to.equal(EXIT_REFUSED);
+    expect(await contents("app/")).to.equal(before);
     expect(refused.err).to.contain(
       "1 key cannot be reverted, so nothing was written: --partial would revert 1 other key (app/plain)",
     );
@@ -114,19 +124,20 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     const ttl = { ttlSeconds: 0.3 };
     await Promise.all([good.put("flash/a", "1", ttl), good.put("flash/b", "1", ttl)]);
     await bad.put("flash/a", "0");
-    await until("the time is over", async () => (await good.history("flash/b")).entries[0]?.deletes === 1);
+    await untilExpired("flash/b");
     const line = "kv revert flash/a --since 10m --by bad";
     expect((await shell(`${line} --dry-run`)).out).to.match(/^flash.a +0 +\(no key\)$/m);
-    expect([(await shell(line)).code, await contents("flash/")]).to.deep.equal([0, ""]);
+    expect((await shell(line)).code).to.equal(0);
+    expect(await contents("flash/")).to.equal("");
   });
 
   it("includes the change whose time is given, and warns of writes on either side of the period", async () => {
     await bad.put("cut/a", "1");
     const timeOf = async (key: string) => Number((await good.history(key)).entries[0]?.time);
-    await until(
-      "time has passed",
-      async () => (await good.put("probe", ""), (await timeOf("probe")) > (await timeOf("cut/a"))),
-    );
+    await until("time has passed", async () => {
+      await good.put("probe", "");
+      return (await timeOf("probe")) > (await timeOf("cut/a"));
+    });
     const { revision } = await bad.put("cut/b", "1");
     await bad.put("cut/c", "1");
     const line = `kv revert cut/ --prefix --since ${await timeOf("cut/b")} --to-revision ${revision}`;
@@ -140,7 +151,7 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
 
   it("prints a command that undoes the revert, but not the operator's other writes", async () => {
     await bad.put("own/a", "1");
-    const line = printed("to undo this", await shell("kv revert own/ --prefix --since 10m"));
+    const line = suggestion("to undo this", await shell("kv revert own/ --prefix --since 10m"));
     await must("kv put own/b 2");
     await shell(line.replace(/--to-revision \d+/, ""));
     expect(await contents("own/")).to.equal("a=1 b=2");
@@ -159,55 +170,67 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     const { restored, revisions } = await good
       .namespace("large/")
       .revert({ prefix: "" }, { since: new Date(0), by: "bad" });
-    expect([restored, revisions.length]).to.deep.equal([12, 6]);
+    expect(restored).to.equal(12);
+    expect(revisions, "two values of 900 kB in each step").to.have.length(6);
   });
 
   it("undoes revisions from the newest backwards, but not past a later write of the same value", async () => {
     await good.put("back", "a");
-    const revisions = [];
-    for (const value of ["b", "a", "b", null, "c"])
-      revisions.unshift((await (value === null ? bad.delete("back") : bad.put("back", value))).revision);
-    for (const revision of revisions) await must(`kv undo ${revision}`);
+    const changes = [
+      await bad.put("back", "b"),
+      await bad.put("back", "a"),
+      await bad.put("back", "b"),
+      await bad.delete("back"),
+      await bad.put("back", "c"),
+    ];
+    for (const { revision } of changes.toReversed()) await must(`kv undo ${revision}`);
     expect(await contents("back")).to.equal("=a");
+
     const { revision } = await bad.put("back", "d");
     await good.put("back", "d");
-    expect((await shell(`kv undo ${revision}`)).code).to.equal(5);
-    const first = await bad.put("back", "paid");
-    await bad.put("back", "paid");
-    expect((await shell(`kv undo ${first.revision}`)).err)
-      .to.contain("--from-revision")
-      .and.contain("UNDO_CONFLICT");
-    await must(`kv undo ${(await bad.put("back", "wrong")).revision}`);
-    expect((await shell(`kv undo ${first.revision} back`)).code).to.equal(5);
-    const flag = await bad.put("flag", "on");
-    for (const value of ["off", "on"]) await good.put("flag", value);
-    await must(`kv undo ${(await bad.put("flag", "wrong")).revision}`);
-    expect((await shell(`kv undo ${flag.revision}`)).code).to.equal(5);
-    expect((await must("kv history back --by good --limit 2")).match(/put ./g)).to.deep.equal([
-      "put d",
-      "put a",
-    ]);
+    expect((await shell(`kv undo ${revision}`)).code).to.equal(EXIT_REFUSED);
+    const goodHistory = await must("kv history back --by good --limit 2");
+    expect(goodHistory.match(/put ./g)).to.deep.equal(["put d", "put a"]);
+  });
+
+  it("refuses to undo a write that the same client has repeated, even after the undo of a later one", async () => {
+    await good.put("repeated", "open");
+    const first = await bad.put("repeated", "paid");
+    await bad.put("repeated", "paid");
+    const { err } = await shell(`kv undo ${first.revision}`);
+    expect(err).to.contain("--from-revision").and.contain("UNDO_CONFLICT");
+
+    const wrong = await bad.put("repeated", "wrong");
+    await must(`kv undo ${wrong.revision}`);
+    expect((await shell(`kv undo ${first.revision} repeated`)).code).to.equal(EXIT_REFUSED);
+  });
+
+  it("refuses to undo a write whose value another client has changed and then set again", async () => {
+    const first = await bad.put("flag", "on");
+    await good.put("flag", "off");
+    await good.put("flag", "on");
+    const wrong = await bad.put("flag", "wrong");
+    await must(`kv undo ${wrong.revision}`);
+    expect((await shell(`kv undo ${first.revision}`)).code).to.equal(EXIT_REFUSED);
   });
 
   it("suggests, in a key's history, an undo of only that key", async () => {
     const { revision } = await bad.txn().then(put("o/1", "paid"), put("o/2", "wrong")).commit();
-    await shell(
-      printed("to revert a revision", await shell("kv history o/2")).replace("REVISION", `${revision}`),
-    );
+    const line = suggestion("to revert a revision", await shell("kv history o/2"));
+    await shell(line.replace("REVISION", `${revision}`));
     expect(await contents("o/")).to.equal("1=paid");
   });
 
   it("kv history hides the keys of queues and locks, unless they are asked for", async () => {
     const app = good.namespace("f/");
+    // This is an ordinary key, although it is empty and its name looks like an id.
     await app.put("20260131094107", "");
     await app.delete("20260131094107");
     await (await app.lock("lock")).release();
     await app.queue("q").remove((await app.queue("q").add(1)).id);
     const { err, out } = await shell("kv history f/ --prefix --deleted");
-    expect([out.match(/deleted .*/g), err.includes("--all")]).to.deep.equal([
-      ["deleted f/20260131094107"],
-      true,
-    ]);
+    expect(out.match(/deleted .*/g)).to.deep.equal(["deleted f/20260131094107"]);
+    expect(err).to.contain("--all");
     for (const rest of ["f/ --all", "f/ --json", "f/lock/"])
       expect(await must(`kv history ${rest} --prefix --deleted`)).to.contain("f/lock/");
     await good.put("f/20260131094107", "");
@@ -218,22 +241,23 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
   it("queue purge prints the command that brings back the purged jobs and no others", async () => {
     const queue = good.namespace("shop/").queue("mail");
     const large = "x".repeat(2_000);
-    const { id } = await queue.add(large, { attempts: 1 });
+    const dead = await queue.add(large, { attempts: 1 });
     const worker = queue.work(() => Promise.reject(new Error("no")), { onError: () => {} });
     await until("the job is dead", async () => (await queue.counts()).dead === 1);
     await worker.close();
-    const other = await queue.add(1);
+    const waiting = await queue.add(1);
     await queue.add(large, { delayMs: 3_600_000 });
     const counts = await queue.counts();
-    await shell(printed("jobs back", await shell("queue purge mail --namespace shop/ --all --yes")));
+
+    const purgeOfAll = await shell("queue purge mail --namespace shop/ --all --yes");
+    await shell(suggestion("jobs back", purgeOfAll));
     expect(await queue.counts()).to.deep.equal(counts);
-    const purged = await shell("queue purge mail --namespace shop/ --yes");
-    await queue.remove(other.id);
-    await shell(printed("jobs back", purged));
-    expect([await queue.counts(), (await queue.get(id))?.data]).to.deep.equal([
-      { ...counts, waiting: 0 },
-      large,
-    ]);
+
+    const purgeOfDead = await shell("queue purge mail --namespace shop/ --yes");
+    await queue.remove(waiting.id);
+    await shell(suggestion("jobs back", purgeOfDead));
+    expect(await queue.counts()).to.deep.equal({ ...counts, waiting: 0 });
+    expect((await queue.get(dead.id))?.data).to.equal(large);
   });
 
   itLong(
@@ -246,22 +270,23 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
         onError: () => {},
       });
       await queue.add("keeps the purge from being empty", { delayMs: 600_000 });
-      const wayBack = printed("jobs back", await shell("queue purge busy --all --yes"));
-      expect((await shell(wayBack.replace("busy", "bussy"))).code).to.equal(1);
+      const wayBack = suggestion("jobs back", await shell("queue purge busy --all --yes"));
+      expect((await shell(wayBack.replace("busy", "bussy"))).code).to.equal(EXIT_NOTHING_FOUND);
       await Promise.all([shell(wayBack), shell(wayBack)]);
       await until("all have run", async () => (await good.count({ prefix: "effects/" })) === ids.length);
       expect((await shell(wayBack)).out).to.equal("0 jobs brought back\n");
       await worker.close();
       expect(await queue.counts()).to.deep.equal({ waiting: 0, delayed: 1, active: 0, dead: 0 });
-      expect(
-        (await good.getRange({ prefix: "effects/" })).entries.filter((kv) => kv.text() !== "1"),
-      ).to.deep.equal([]);
+      const effects = (await good.getRange({ prefix: "effects/" })).entries;
+      const ranTwice = effects.filter((kv) => kv.text() !== "1");
+      expect(ranTwice).to.deep.equal([]);
     },
   );
 
   it("refuses a period that begins before the history", async () => {
     await good.compact((await bad.put("compacted", "1")).revision);
     const { code, err } = await shell("kv revert compacted --since 10m");
-    expect([code, /begin at .*COMPACTED/.test(err)], err).to.deep.equal([5, true]);
+    expect(code, err).to.equal(EXIT_REFUSED);
+    expect(err).to.match(/begin at .*COMPACTED/);
   });
 });

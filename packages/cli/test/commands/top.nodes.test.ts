@@ -4,7 +4,7 @@ import type { Client } from "@raftkv/client";
 import { etcdApi } from "@raftkv/etcd";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
-import { until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { parseEndpoints } from "../../dist/connect/endpoints.js";
 import { figuresOf } from "../../dist/top/figures.js";
 import type { ClusterFigures } from "../../dist/top/figures.js";
@@ -17,9 +17,16 @@ import { viewLines } from "../../dist/top/view.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode, statusOf } from "../support/fake-node.js";
 
-/** Builds one node's sample. Null for `metrics` means that the node is down. */
-function sample(name: string, atMs: number, metrics: string | null, status: object = {}): NodeSample {
-  const reachable = metrics !== null;
+/** The counters of the requests that a node has answered. */
+interface Requests {
+  readonly puts: number;
+  readonly gets: number;
+}
+
+/** Builds one node's sample. Without `metrics`, the node is down. */
+function sample(name: string, given: { atMs?: number; metrics?: string; status?: object } = {}): NodeSample {
+  const { atMs = 0, metrics, status } = given;
+  const reachable = metrics !== undefined;
   const row = {
     name,
     endpoint: `127.0.0.1:740${name.at(-1)}`,
@@ -27,11 +34,14 @@ function sample(name: string, atMs: number, metrics: string | null, status: obje
     reason: reachable ? null : "nothing listens there",
     status: reachable ? statusOf({ name, ...status }) : null,
   } as unknown as NodeSample["row"];
-  return { row, atMs, metrics: metrics === null ? null : new MetricsText(metrics) };
+  return { row, atMs, metrics: reachable ? new MetricsText(metrics) : null };
 }
 
-/** Returns a node's /metrics text. The sessionOpen and NOT_LEADER counters must not show up in any rate. */
-function metricsOf(puts: number, gets: number, more = ""): string {
+/**
+ * Returns a node's /metrics text. There is one error for every ten gets, and half of the puts took up to 1 ms.
+ * The sessionOpen and NOT_LEADER counters must not show up in any rate.
+ */
+function metricsOf({ gets, puts }: Requests): string {
   return `# TYPE raftkv_client_answers_total counter
 raftkv_client_answers_total{operation="put",node="n1"} ${puts}
 raftkv_client_answers_total{operation="get",node="n1"} ${gets}
@@ -41,10 +51,13 @@ raftkv_client_refusals_total{code="COMPACTED",node="n1"} ${gets / 10}
 raftkv_write_seconds_bucket{le="0.001",node="n1"} ${puts / 2}
 raftkv_write_seconds_bucket{le="0.002",node="n1"} ${puts}
 raftkv_write_seconds_bucket{le="+Inf",node="n1"} ${puts}
-${more}`;
+`;
 }
 
+const FEW_REQUESTS = metricsOf({ puts: 1, gets: 1 });
+
 describe("the quantiles of raftkv top", () => {
+  // The counts are cumulative: 10 values are at most 1, 20 more are at most 2, and 10 more are at most 4.
   const buckets = { bounds: [1, 2, 4, Infinity], counts: [10, 30, 40, 40] };
 
   it("quantile interpolates within a bucket", () => {
@@ -71,18 +84,25 @@ describe("the quantiles of raftkv top", () => {
 describe("figuresOf", () => {
   it("computes rates between two samples, without session requests and NOT_LEADER redirects", () => {
     const figures = figuresOf(
-      [sample("n1", 0, metricsOf(100, 50))],
-      [sample("n1", 2_000, metricsOf(300, 150))],
+      [sample("n1", { atMs: 0, metrics: metricsOf({ puts: 100, gets: 50 }) })],
+      [sample("n1", { atMs: 2_000, metrics: metricsOf({ puts: 300, gets: 150 }) })],
     );
-    expect(figures).to.include({ writesPerSecond: 100, readsPerSecond: 50, errorsPerSecond: 5 });
+    expect(figures).to.include({ writesPerSecond: 200 / 2, readsPerSecond: 100 / 2, errorsPerSecond: 10 / 2 });
     expect(figures.writeP50Ms).to.be.closeTo(1, 1e-9);
     expect(figures.readP50Ms).to.equal(null);
   });
 
   it("gives no rate for a single sample, a restarted node or a node that is down", () => {
-    const now = [sample("n1", 1_000, metricsOf(5, 5)), sample("n2", 1_000, null)];
+    const now = [
+      sample("n1", { atMs: 1_000, metrics: metricsOf({ puts: 5, gets: 5 }) }),
+      sample("n2", { atMs: 1_000 }),
+    ];
     expect(figuresOf([], now).writesPerSecond).to.equal(null);
-    const old = [sample("n1", 0, metricsOf(900, 900), { pid: 1 }), sample("n2", 0, metricsOf(1, 1))];
+    // The different pid shows that n1 has restarted since.
+    const old = [
+      sample("n1", { metrics: metricsOf({ puts: 900, gets: 900 }), status: { pid: 1 } }),
+      sample("n2", { metrics: FEW_REQUESTS }),
+    ];
     const { nodes, nodesReached, writesPerSecond } = figuresOf(old, now);
     expect(writesPerSecond).to.equal(null);
     expect(nodesReached).to.equal(1);
@@ -95,9 +115,9 @@ describe("figuresOf", () => {
     const figures = figuresOf(
       [],
       [
-        sample("n1", 0, lag("n2", 99) + lag("n3", 99), { role: "leader", term: 3 }),
-        sample("n2", 0, lag("n1", 4) + lag("n3", 17), { role: "leader", term: 4 }),
-        sample("n3", 0, null),
+        sample("n1", { metrics: lag("n2", 99) + lag("n3", 99), status: { role: "leader", term: 3 } }),
+        sample("n2", { metrics: lag("n1", 4) + lag("n3", 17), status: { role: "leader", term: 4 } }),
+        sample("n3"),
       ],
     );
     expect(figures).to.include({ leader: "n2", term: 4 });
@@ -107,26 +127,27 @@ describe("figuresOf", () => {
 
 describe("Sampler", () => {
   it("keeps sampling a removed member only if its address was given as an endpoint", async () => {
-    const place = { serverId: "s", peer: "127.0.0.1:1", witness: false };
-    let members: { readonly name: string; readonly client: string }[] = [];
-    const answering = (name: string) =>
-      fakeNode((_, response) => answerJson(response, 200, statusOf({ name, members })));
-    const nodes = [await answering("n1"), await answering("n2"), await answering("n3")];
-    members = nodes.map(({ endpoint }, at) => ({ ...place, name: `n${at + 1}`, client: endpoint }));
-    const [n1, n2, n3] = nodes.map(({ endpoint }) => endpoint);
-    const sampler = new Sampler(parseEndpoints("--endpoints", `${n1},${n2}`), 15_000, null);
-    const taken = async (): Promise<string[]> => (await sampler.take()).map(({ row }) => row.endpoint);
-    expect(await taken()).to.have.members([n1, n2, n3]);
+    let members: readonly object[] = [];
+    const startMember = async (name: string) => {
+      const node = await fakeNode((_, response) => answerJson(response, 200, statusOf({ name, members })));
+      members = [...members, { name, client: node.endpoint, serverId: "s", peer: "127.0.0.1:1", witness: false }];
+      return closeWithTest(node);
+    };
+    const [n1, n2, n3] = [await startMember("n1"), await startMember("n2"), await startMember("n3")];
+    const given = [n1.endpoint, n2.endpoint];
+    const sampler = new Sampler(parseEndpoints("--endpoints", given.join()), 15_000, null);
+    const sampledEndpoints = async (): Promise<string[]> => (await sampler.take()).map(({ row }) => row.endpoint);
+    expect(await sampledEndpoints()).to.have.members([...given, n3.endpoint]);
+
     members = members.slice(0, 1);
-    await nodes[1]?.close();
-    await nodes[2]?.close();
-    for (let i = 0; i < 3; i += 1) expect(await taken(), `look ${i}`).to.have.members([n1, n2]);
-    await nodes[0]?.close();
+    await n2.close();
+    await n3.close();
+    for (let i = 0; i < 3; i += 1) expect(await sampledEndpoints(), `look ${i}`).to.have.members(given);
   });
 });
 
 describe("the view of raftkv top", () => {
-  const figures = figuresOf([], [sample("n1", 0, metricsOf(1, 1)), sample("n2", 0, null)]);
+  const figures = figuresOf([], [sample("n1", { metrics: FEW_REQUESTS }), sample("n2")]);
 
   it("fits any screen size by dropping whole columns and lines", () => {
     for (const columns of [1, 20, 40, 80, 200]) {
@@ -136,19 +157,19 @@ describe("the view of raftkv top", () => {
         for (const line of lines) expect(line.length).to.be.at.most(columns);
       }
     }
-    const [, , , , head] = viewLines(figures, { columns: 30, rows: 40 });
-    expect(head).to.equal("NODE  ROLE    TERM  LAG");
+    const tableHeading = viewLines(figures, { columns: 30, rows: 40 })[4];
+    expect(tableHeading).to.equal("NODE  ROLE    TERM  LAG");
   });
 
   it("has a line for streams only where there are some", () => {
-    const at = (atMs: number, records: number) => {
-      const more = `raftkv_streams 2\nraftkv_stream_bytes 2048\nraftkv_stream_records_total ${records}\n`;
-      return [sample("n1", atMs, metricsOf(1, 1, more))];
-    };
-    const size = { columns: 80, rows: 40 };
-    expect(viewLines(figuresOf(at(0, 100), at(2_000, 500)), size)).to.include(
-      "streams 2 (2.0 KiB), records/s 200",
+    const withRecords = (records: number): string =>
+      `${FEW_REQUESTS}raftkv_streams 2\nraftkv_stream_bytes 2048\nraftkv_stream_records_total ${records}\n`;
+    const withStreams = figuresOf(
+      [sample("n1", { atMs: 0, metrics: withRecords(100) })],
+      [sample("n1", { atMs: 2_000, metrics: withRecords(500) })],
     );
+    const size = { columns: 80, rows: 40 };
+    expect(viewLines(withStreams, size)).to.include("streams 2 (2.0 KiB), records/s 200");
     expect(viewLines(figures, size).join("\n")).not.to.include("streams");
   });
 
@@ -160,7 +181,12 @@ describe("the view of raftkv top", () => {
 });
 
 describe("the screen of raftkv top", () => {
-  function terminal() {
+  const [ALTERNATE_SCREEN, MAIN_SCREEN] = ["\u001b[?1049h", "\u001b[?1049l"];
+  const [HIDE_CURSOR, SHOW_CURSOR] = ["\u001b[?25l", "\u001b[?25h"];
+  const [CLEAR_REST_OF_LINE, CLEAR_REST_OF_SCREEN] = ["\u001b[K", "\u001b[J"];
+  const CTRL_C = "\u0003";
+
+  function fakeTerminal() {
     const out = Object.assign(new EventEmitter(), {
       written: "",
       columns: 80,
@@ -173,35 +199,37 @@ describe("the screen of raftkv top", () => {
     const input = Object.assign(new EventEmitter(), {
       raw: false,
       setRawMode: (raw: boolean) => (input.raw = raw),
+      resume: () => undefined,
+      pause: () => undefined,
     });
-    const others = { resume: () => undefined, pause: () => undefined };
-    return { out, input: Object.assign(input, others) };
+    return { out, input };
   }
   const listeners = () =>
     ["exit", "SIGINT", "SIGTERM", "SIGHUP"].map((event) => process.listenerCount(event));
 
   it("uses the alternate screen, and restores the terminal and the listeners on close", () => {
-    const { input, out } = terminal();
+    const { input, out } = fakeTerminal();
     const before = listeners();
     const screen = new Screen(out as unknown as ScreenOutput, input as unknown as ScreenInput, {
       onQuit: () => undefined,
       onResize: () => undefined,
     });
-    expect(out.written).to.equal("\u001b[?1049h\u001b[?25l");
+    expect(out.written).to.equal(ALTERNATE_SCREEN + HIDE_CURSOR);
     expect(input.raw).to.equal(true);
     screen.draw(["a", "b"]);
     screen.close();
     screen.close();
     screen.draw(["c"]);
-    expect(out.written.endsWith("b\u001b[K\u001b[J\u001b[?25h\u001b[?1049l")).to.equal(true);
+    const ending = `b${CLEAR_REST_OF_LINE}${CLEAR_REST_OF_SCREEN}${SHOW_CURSOR}${MAIN_SCREEN}`;
+    expect(out.written.endsWith(ending)).to.equal(true);
     expect(input.raw).to.equal(false);
     expect([input.listenerCount("data"), out.listenerCount("resize")]).to.deep.equal([0, 0]);
     expect(listeners()).to.deep.equal(before);
   });
 
-  for (const key of ["q", "Q", "\u0003", "xq"]) {
+  for (const key of ["q", "Q", CTRL_C, "xq"]) {
     it(`quits on ${JSON.stringify(key)}, and reports a resize`, () => {
-      const { input, out } = terminal();
+      const { input, out } = fakeTerminal();
       const told: string[] = [];
       const screen = new Screen(out as unknown as ScreenOutput, input as unknown as ScreenInput, {
         onQuit: () => told.push("quit"),
@@ -269,15 +297,14 @@ describe("raftkv top", () => {
     const { name: leader } = await cluster.settled();
     const sampler = new Sampler(parseEndpoints("--endpoints", cluster.endpoints.join()), 15_000, null);
     const before = (await sampler.take()).map((each) => ({ ...each, atMs: 0 }));
-    const call = async (name: string, path: string) =>
-      (
-        await fetch(`http://${cluster.endpoint(name)}/v3/kv/${path}`, {
-          method: "POST",
-          body: '{"key":"YQ=="}',
-        })
-      ).text();
-    for (const name of [leader, leader === "n3" ? "n2" : "n3"])
-      for (const path of ["put", "range", "range"]) await call(name, path);
+    const follower = leader === "n3" ? "n2" : "n3";
+    for (const name of [leader, follower])
+      for (const call of ["put", "range", "range"]) {
+        const request = { method: "POST", body: JSON.stringify({ key: btoa("a") }) };
+        const response = await fetch(`http://${cluster.endpoint(name)}/v3/kv/${call}`, request);
+        await response.text();
+      }
+    // The samples are dated one second apart, so that each rate equals a count.
     const after = (await sampler.take()).map((each) => ({ ...each, atMs: 1_000 }));
     expect(figuresOf(before, after)).to.include({ writesPerSecond: 2, readsPerSecond: 4 });
   });

@@ -11,12 +11,66 @@ const keyOf = (at: number): string => `k/${String(at).padStart(6, "0")}`;
 /** These keys get a time to live that is over before the undo, so they must not come back. */
 const DUE_SOON = Array.from({ length: 100 }, (_, at) => keyOf(at * 1_000));
 
-/** Returns each expiring key's remaining time, which is at most what it had at any earlier call. */
-async function remaining(client: Client): Promise<Map<string, number>> {
+/** Gives key N the value "old N". Every tenth key expires in a little over an hour. */
+async function putOldValues(client: Client): Promise<void> {
+  for (let from = 0; from < KEYS; from += 1_000) {
+    const puts = Array.from({ length: 1_000 }, (_, at) =>
+      put(keyOf(from + at), `old ${from + at}`, at % 10 === 1 ? { ttlSeconds: 3_600 + at } : {}),
+    );
+    await client
+      .txn()
+      .then(...puts)
+      .commit();
+  }
+}
+
+async function remainingMsByKey(client: Client): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   for await (const { key, remainingMs } of client.expiringKeys())
     found.set(Buffer.from(key).toString(), remainingMs);
   return found;
+}
+
+/** Changes random keys until `stop`. `changed` has the last value of each, or null if it was deleted. */
+function startRandomWriter(client: Client, random: Random) {
+  const changed = new Map<string, string | null>();
+  const stopping = new AbortController();
+  const writing = (async () => {
+    while (!stopping.signal.aborted) {
+      const key = keyOf(random.below(KEYS));
+      const action = ["delete", "put, then delete", "put"][random.below(3)];
+      if (action !== "delete") {
+        await client.put(key, "new");
+        changed.set(key, "new");
+      }
+      if (action !== "put") {
+        const { deleted } = await client.delete(key);
+        if (deleted > 0) changed.set(key, null);
+      }
+    }
+  })();
+  const stop = (): Promise<void> => {
+    stopping.abort();
+    return writing;
+  };
+  return { changed, stop };
+}
+
+async function untilMiddleKeyIsRestored(client: Client): Promise<void> {
+  for await (const { kv } of client.watch({ start: keyOf(KEYS / 2), end: keyOf(KEYS / 2 + 100) }))
+    if (kv?.text().startsWith("old") === true) return;
+}
+
+/** Every key must have its old value, unless it was due soon or is among those that were `changed` later. */
+async function expectOldValues(client: Client, changed: ReadonlyMap<string, string | null>): Promise<void> {
+  const wanted = new Map<string, string | null>();
+  for (let at = 0; at < KEYS; at += 1) wanted.set(keyOf(at), `old ${at}`);
+  for (const key of DUE_SOON) wanted.set(key, null);
+  for (const [key, value] of changed) wanted.set(key, value);
+  const found = new Map<string, string>();
+  for await (const kv of client.range(ALL)) found.set(kv.key, kv.text());
+  const wrongKeys = [...wanted.keys()].filter((key) => (found.get(key) ?? null) !== wanted.get(key));
+  expect(wrongKeys.slice(0, 10)).to.deep.equal([]);
 }
 
 describe("an undo of 100,000 keys, among which another client writes and deletes", function () {
@@ -25,17 +79,10 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
   it("restores the rest when it is killed half way and run again, and keeps later changes (F14, F15)", async () => {
     const random = new Random(seed());
     const cluster = await startCluster({ processes: true });
-    const [client, other] = [await cluster.connect(), await cluster.connect()];
-    for (let from = 0; from < KEYS; from += 1_000) {
-      const puts = Array.from({ length: 1_000 }, (_, at) =>
-        put(keyOf(from + at), `old ${from + at}`, at % 10 === 1 ? { ttlSeconds: 3_600 + at } : {}),
-      );
-      await client
-        .txn()
-        .then(...puts)
-        .commit();
-    }
-    const before = await remaining(client);
+    const client = await cluster.connect();
+    const otherClient = await cluster.connect();
+    await putOldValues(client);
+    const remainingBefore = await remainingMsByKey(client);
     await client
       .txn()
       .then(...DUE_SOON.map((key) => put(key, "due", { ttlSeconds: 1 })))
@@ -45,60 +92,34 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
     const { deleted, revision } = await client.delete(ALL);
     expect(deleted).to.be.at.least(KEYS - DUE_SOON.length);
 
-    /** The last value that the other client gave to each key, or null if it deleted the key. */
-    const later = new Map<string, string | null>();
-    const stop = new AbortController();
-    const writing = (async () => {
-      while (!stop.signal.aborted) {
-        const key = keyOf(random.below(KEYS));
-        // 0 deletes the key, 1 puts and then deletes it, and 2 puts it.
-        const kind = random.below(3);
-        if (kind > 0) {
-          await other.put(key, "new");
-          later.set(key, "new");
-        }
-        if (kind < 2 && (await other.delete(key)).deleted > 0) later.set(key, null);
-      }
-    })();
+    const writer = startRandomWriter(otherClient, random);
     await until(
       "the short lives are over, and keys are in the way",
-      async () => later.size > 50 && (await client.get("alarm")) === null,
+      async () => writer.changed.size > 50 && (await client.get("alarm")) === null,
     );
 
     const undo = (...flags: string[]) =>
       startCommand(["kv", "undo", String(revision), ...flags], temporaryDirectory(), {
         RAFTKV_ENDPOINTS: cluster.endpoints.join(),
       });
+    // Without --partial, the keys that are in the way make the undo refuse, with exit code 5.
     const refused = undo();
     expect(await refused.ended(), refused.output().slice(-300)).to.equal(5);
     const killed = undo("--partial");
-    for await (const { kv } of client.watch({ start: keyOf(KEYS / 2), end: keyOf(KEYS / 2 + 100) }))
-      if (kv?.text().startsWith("old") === true) break;
+    await untilMiddleKeyIsRestored(client);
     killed.child.kill("SIGKILL");
     await killed.ended();
     expect(await client.count(ALL)).to.be.within(KEYS / 3, KEYS * 0.9);
     const second = undo("--partial");
     expect(await second.ended(), second.output().slice(-300)).to.equal(0);
-    stop.abort();
-    await writing;
+    await writer.stop();
 
-    const found = new Map<string, string>();
-    for await (const kv of client.range(ALL)) found.set(kv.key, kv.text());
-    const dueSoon = new Set(DUE_SOON);
-    const wanted = (key: string, at: number): string | undefined => {
-      if (later.has(key)) return later.get(key) ?? undefined;
-      return dueSoon.has(key) ? undefined : `old ${at}`;
-    };
-    const wrong = Array.from({ length: KEYS }, (_, at) => keyOf(at)).filter(
-      (key, at) => found.get(key) !== wanted(key, at),
-    );
-    expect(wrong.slice(0, 10)).to.deep.equal([]);
-    // At least the alarm's second has passed, so a due time that was renewed or lost would show here.
-    const after = await remaining(client);
-    const kept = [...before].filter(([key]) => !later.has(key));
-    expect([...after.keys()].sort()).to.deep.equal(kept.map(([key]) => key).sort());
-    expect(kept.filter(([key, ms]) => (after.get(key) ?? Infinity) > ms - 1_000).slice(0, 10)).to.deep.equal(
-      [],
-    );
+    await expectOldValues(client, writer.changed);
+    const remainingAfter = await remainingMsByKey(client);
+    const untouched = [...remainingBefore].filter(([key]) => !writer.changed.has(key));
+    expect([...remainingAfter.keys()].sort()).to.deep.equal(untouched.map(([key]) => key).sort());
+    // At least the alarm's second has passed, so a key with more time left than that has had its due time renewed.
+    const renewed = untouched.filter(([key, beforeMs]) => (remainingAfter.get(key) ?? Infinity) > beforeMs - 1_000);
+    expect(renewed.slice(0, 10)).to.deep.equal([]);
   });
 });

@@ -22,18 +22,14 @@ describe("raftkv kv usage", () => {
   it("lists the largest folders with their history, and escapes their names", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const client = await cluster.connect();
+    // Each version in a/ has 5 bytes of key and 95 of value. "a/x/1" is written twice, so it has an old version.
     for (const key of ["a/x/1", "a/x/1", "a/x/2", "a/top", "b/1"]) await client.put(key, "v".repeat(95));
     await client.put(`a/${HOSTILE}/1`, "");
     const usage = async (flags: string) => run(cluster.endpoint("n1"), `kv usage a/ ${flags}`);
     const { err, out } = await usage("--limit 2");
-    expect([
-      err,
-      ...out
-        .trimEnd()
-        .split("\n")
-        .map((line) => line.split(/ {2,}/).join("|")),
-    ]).to.deep.equal([
-      "",
+    expect(err).to.equal("");
+    const rows = out.trimEnd().split("\n");
+    expect(rows.map((row) => row.replaceAll(/ {2,}/g, "|"))).to.deep.equal([
       "FOLDER|KEYS|LIVE|OLD VERSIONS|HISTORY",
       "a/x/|2|200 B|1|100 B",
       "(no folder)|1|100 B|0|0 B",
@@ -75,9 +71,8 @@ describe("raftkv top --clients", () => {
     expect(clients[0]?.bytesIn).to.be.within(20_000, 23_000);
     expect(clients[0]?.bytesOut).to.be.within(30_000, 33_000);
     const etcd = clients.filter(({ name }) => name === "etcd");
-    expect(etcd.map(({ member, reads, writes }) => [member, writes, reads])).to.deep.equal([
-      [follower, 1, 2],
-    ]);
+    expect(etcd).to.have.length(1);
+    expect(etcd[0]).to.include({ member: follower, writes: 1, reads: 2 });
   });
 
   it("names the user, and keeps a hostile name as text; only root sees clients and usage (A10)", async () => {
@@ -122,21 +117,23 @@ describe("raftkv top --clients", () => {
   });
 
   it("adds up the members' rates, through a restart, and fits a small screen", () => {
-    const sample = (name: string, atMs: number, pid: number, writes: Readonly<Record<string, number>>) => {
+    const sample = (name: string, given: { atMs: number; pid: number; writes: Record<string, number> }) => {
       const counts = { member: name, user: null, address: "::1", reads: 0, bytesIn: 0, bytesOut: 0 };
-      const value = Object.entries(writes).map(([client, count]) => ({
-        ...counts,
-        name: client,
-        writes: count,
-      }));
-      const row = { name, endpoint: name, status: { pid } };
-      return { row, atMs, metrics: null, clients: { ok: true, value } } as unknown as NodeSample;
+      const value = Object.entries(given.writes).map(([client, writes]) => ({ ...counts, name: client, writes }));
+      const row = { name, endpoint: name, status: { pid: given.pid } };
+      return { row, atMs: given.atMs, metrics: null, clients: { ok: true, value } } as unknown as NodeSample;
     };
     const long = "x".repeat(64);
     // The new pid of n2 shows a restart, so its count begins at 0 again. The shop has made 20 + 30 writes in 2 s.
     const figures = clientFiguresOf(
-      [sample("n1", 0, 1, { shop: 100, idle: 900 }), sample("n2", 0, 2, { shop: 10 })],
-      [sample("n1", 2_000, 1, { shop: 120, idle: 900, [long]: 8 }), sample("n2", 2_000, 3, { shop: 30 })],
+      [
+        sample("n1", { atMs: 0, pid: 1, writes: { shop: 100, idle: 900 } }),
+        sample("n2", { atMs: 0, pid: 2, writes: { shop: 10 } }),
+      ],
+      [
+        sample("n1", { atMs: 2_000, pid: 1, writes: { shop: 120, idle: 900, [long]: 8 } }),
+        sample("n2", { atMs: 2_000, pid: 3, writes: { shop: 30 } }),
+      ],
     );
     expect(clientLines(figures, { columns: 45, rows: 9 }).map((line) => line.split(/ +/))).to.deep.equal([
       ["CLIENT", "WRITES/S"],

@@ -32,22 +32,17 @@ describe("raftkv auth, user and role", () => {
   before(async () => {
     cluster = await startCluster({ nodes: 1, settings: { statusAccess: "login" } });
     const env = { RAFTKV_ENDPOINTS: cluster.endpoint("n1") };
-    const steps = [
-      ...Object.entries(PASSWORDS).map(([name, password]) => [
-        `user add ${name} --new-password-file -`,
-        password,
-      ]),
-      ...["user grant root root", "role add team", "user grant ann team"].map((line) => [line]),
-      ["role allow team readwrite team/ --prefix"],
-      ["auth enable"],
-    ];
-    for (const [line = "", input = ""] of steps) {
-      const { code, err } = await raftkv([...line.split(" "), PATIENTLY], {
-        env,
-        input: Buffer.from(input),
-      });
+    const must = async (line: string, input = ""): Promise<void> => {
+      const { code, err } = await raftkv([...line.split(" "), PATIENTLY], { env, input: Buffer.from(input) });
       expect(code, err).to.equal(0);
-    }
+    };
+    await must("user add root --new-password-file -", PASSWORDS["root"]);
+    await must("user add ann --new-password-file -", PASSWORDS["ann"]);
+    await must("user grant root root");
+    await must("role add team");
+    await must("user grant ann team");
+    await must("role allow team readwrite team/ --prefix");
+    await must("auth enable");
   });
 
   it("user and role commands change and show users, roles and permissions", async () => {
@@ -83,8 +78,9 @@ describe("raftkv auth, user and role", () => {
 
   it("every command logs in, including those that use HTTP", async () => {
     for (const line of ["kv put a 1", "admin checkpoint", "admin hash", "snapshot save file"]) {
-      const refusals = [await run(null, line), await run("nobody", line), await run("ann", line)];
-      expect(refusals, line).to.deep.equal(["5 UNAUTHENTICATED", "5 LOGIN_FAILED", "5 PERMISSION_DENIED"]);
+      expect(await run(null, line), line).to.equal("5 UNAUTHENTICATED");
+      expect(await run("nobody", line), line).to.equal("5 LOGIN_FAILED");
+      expect(await run("ann", line), line).to.equal("5 PERMISSION_DENIED");
       expect(await run("root", line), line).not.to.match(/^\d /);
     }
     for (const line of ["status", "top --once --interval 100ms"]) {
@@ -127,31 +123,18 @@ describe("raftkv auth, user and role", () => {
   });
 
   it("user passwd prompts at a terminal, and does not echo what is typed", async () => {
-    const [input, out, err] = [
-      Object.assign(new PassThrough(), { isTTY: true }),
-      new PassThrough(),
-      new PassThrough(),
-    ];
+    const input = Object.assign(new PassThrough(), { isTTY: true });
+    const [out, err] = [new PassThrough(), new PassThrough()];
+    // Each prompt gets the next answer. The second has a typing error, which a backspace (\u007f) takes back.
     const typed = [PASSWORDS["root"], "secret of ann!\u007f ", PASSWORDS["ann"]];
     let said = "";
     err.on("data", (text: Buffer) => {
       said += text.toString();
       if (said.endsWith(": ")) setImmediate(() => input.write(`${typed.shift()}\r`));
     });
-    const args = [
-      "user",
-      "passwd",
-      "ann",
-      "--user",
-      "root",
-      PATIENTLY,
-      "--endpoints",
-      cluster.endpoint("n1"),
-    ];
-    expect(
-      await runCommandLine(args, { input, out, err, env: {}, cwd: cwd(), commandName: null }),
-      said,
-    ).to.equal(0);
+    const args = `user passwd ann --user root ${PATIENTLY} --endpoints ${cluster.endpoint("n1")}`.split(" ");
+    const code = await runCommandLine(args, { input, out, err, env: {}, cwd: cwd(), commandName: null });
+    expect(code, said).to.equal(0);
     expect(said).to.equal("password of root: \nnew password of ann: \nrepeat the password: \n");
     expect(await run("ann", "kv put team/a 1")).to.contain("revision");
   });

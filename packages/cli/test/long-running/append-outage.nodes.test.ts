@@ -5,6 +5,9 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Command } from "./running.js";
 
+/** The cluster is unavailable (3), or the outcome of a write is unknown (4). */
+const OUTAGE_EXIT_CODES = [3, 4];
+
 async function linesIn(client: Client, name: string): Promise<string[]> {
   const lines: string[] = [];
   for await (const record of client.stream(name).read()) lines.push(record.text());
@@ -18,16 +21,17 @@ describe("stream append from a pipe that stays open", () => {
       const cluster = await startCluster({ nodes: 2 });
       const client = await cluster.connect();
       const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
-      const [patient, limited] = [
-        new Command("stream append log", env),
-        new Command("stream append other --timeout 4s", env),
-      ];
+      const patient = new Command("stream append log", env);
+      const limited = new Command("stream append other --timeout 4s", env);
       const lines: string[] = [];
-      const write = (count: number): void => {
-        for (let left = count; left > 0; left -= 1)
-          patient.input.write(`line ${lines.push(`line ${lines.length + 1}`)}\n`);
+      const writeToPatient = (count: number): void => {
+        for (let left = count; left > 0; left -= 1) {
+          const line = `line ${lines.length + 1}`;
+          lines.push(line);
+          patient.input.write(`${line}\n`);
+        }
       };
-      write(1);
+      writeToPatient(1);
       limited.input.write("one\n");
       for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
 
@@ -35,14 +39,15 @@ describe("stream append from a pipe that stays open", () => {
       const { name: leader } = await cluster.leader();
       await cluster.kill(leader === "n1" ? "n2" : "n1");
       for (let batches = 0; batches < 20; batches += 1) {
-        write(50);
+        writeToPatient(50);
         await nextTurn();
       }
       limited.input.write("two\n");
       await patient.printed(/the cluster is unavailable or overloaded; waiting to append \d+ lines/);
-      expect(await limited.ended()).to.be.oneOf([3, 4]);
+      expect(await limited.ended()).to.be.oneOf(OUTAGE_EXIT_CODES);
       expect(limited.said).to.include("the first line was appended");
-      write(100);
+
+      writeToPatient(100);
       await cluster.restart();
       await until(
         "all lines are there",
@@ -64,7 +69,7 @@ describe("stream append from a pipe that stays open", () => {
     await cluster.stop("n1");
     for (let pieces = 0; pieces < 100; pieces += 1) append.input.write(`${"x".repeat(65_535)}\n`);
     append.input.end();
-    expect(await append.ended(), append.said).to.be.oneOf([3, 4]);
+    expect(await append.ended(), append.said).to.be.oneOf(OUTAGE_EXIT_CODES);
     expect(append.said).to.include("the input has ended").and.include("the first line was appended");
   });
 

@@ -9,6 +9,15 @@ import { PATIENTLY, raftkv } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
 import { Program, RAFTKV } from "./running.js";
 
+/** Sends a request for the stream "log". A POST appends "x". */
+async function send(port: number, method: string, moreHeaders: Record<string, string> = {}, query = "") {
+  const headers = { "content-type": "text/plain", ...moreHeaders };
+  const sent = request({ host: "127.0.0.1", port, method, headers, path: `/v1/stream/log${query}` });
+  sent.end(method === "POST" ? "x" : "");
+  const [response] = (await once(sent, "response")) as [IncomingMessage];
+  return response;
+}
+
 describe("raftkv stream serve", () => {
   const node = oneNode();
 
@@ -32,37 +41,27 @@ describe("raftkv stream serve", () => {
     ];
     const server = new Program([...RAFTKV, ...args], env);
     await server.printed(/serving streams at http:\/\/\S+:\d+\/v1\/stream\//);
-    const send = async (
-      method: string,
-      fields: Record<string, string>,
-      query = "",
-    ): Promise<IncomingMessage> => {
-      const headers = { "content-type": "text/plain", ...fields };
-      const sent = request({ host: "127.0.0.1", port, method, headers, path: `/v1/stream/log${query}` });
-      return ((await once(sent.end(method === "POST" ? "x" : ""), "response")) as [IncomingMessage])[0];
-    };
-    const created = await send("PUT", {});
-    expect([created.statusCode, created.headers["keep-alive"]]).to.deep.equal([201, "timeout=75"]);
+    const created = await send(port, "PUT");
+    expect(created.statusCode).to.equal(201);
+    expect(created.headers["keep-alive"]).to.equal("timeout=75");
+
+    const statusOfPost = async (headers: Record<string, string>) => (await send(port, "POST", headers)).statusCode;
+    expect(await statusOfPost({ host: `localhost:${port}` })).to.equal(204);
+    expect(await statusOfPost({ host: `app.test:${port}` })).to.equal(204);
+    expect(await statusOfPost({ origin: "https://app.test" })).to.equal(204);
+    expect(await statusOfPost({ origin: "https://other.test" })).to.equal(403);
     const rebound = { host: `rebound.test:${port}`, origin: `http://rebound.test:${port}` };
-    const statuses = [];
-    for (const headers of [
-      { host: `localhost:${port}` },
-      { host: `app.test:${port}` },
-      { origin: "https://app.test" },
-      { origin: "https://other.test" },
-      rebound,
-    ])
-      statuses.push((await send("POST", headers)).statusCode);
-    expect(statuses).to.deep.equal([204, 204, 204, 403, 403]);
-    const refused = await send("GET", { host: rebound.host });
+    expect(await statusOfPost(rebound)).to.equal(403);
+    const refused = await send(port, "GET", { host: rebound.host });
     expect(refused.statusCode).to.equal(403);
     expect(await text(refused)).to.include(`--origins ${rebound.origin}`);
 
-    const second = await raftkv(args, { env });
-    expect([second.code, second.err]).to.satisfy(
-      ([code, err]: unknown[]) => code === 69 && /LISTEN_FAILED/.test(String(err)),
-    );
-    const live = await send("GET", {}, "?offset=-1&live=sse");
+    const onSamePort = await raftkv(args, { env });
+    expect(onSamePort.code).to.equal(69);
+    expect(onSamePort.err).to.contain("LISTEN_FAILED");
+
+    // SIGTERM ends a live read, which has received the "x" of the three accepted posts.
+    const live = await send(port, "GET", {}, "?offset=-1&live=sse");
     server.child.kill("SIGTERM");
     expect(await text(live)).to.include("data:xxx\n");
     expect(await server.ended()).to.equal("SIGTERM");

@@ -8,12 +8,28 @@ import { Fence } from "../../dist/migration/fence.js";
 import { Link } from "../../dist/migration/link.js";
 import { ImportState } from "../../dist/migration/state.js";
 
-/** The ways in which another client can change the imported range, each with the key that it changes. */
-const OTHERS: Record<string, readonly [key: string, write: (client: Client) => Promise<unknown>]> = {
-  overwrites: ["p/old", (client) => client.put("p/old", "same")],
-  deletes: ["p/old", (client) => client.delete("p/old")],
-  creates: ["p/new", (client) => client.put("p/new", "theirs")],
-};
+/** The ways in which another client can change the imported range. */
+const INTRUSIONS = [
+  { does: "overwrites", key: "p/old", intrude: (client: Client) => client.put("p/old", "same") },
+  { does: "deletes", key: "p/old", intrude: (client: Client) => client.delete("p/old") },
+  { does: "creates", key: "p/new", intrude: (client: Client) => client.put("p/new", "theirs") },
+];
+
+/** A key to write. `exists` says whether the import expects it in the cluster. */
+function copyOf(key: string, { exists, group }: { readonly exists: boolean; readonly group: number }) {
+  return { key: Buffer.from(key), value: Buffer.from("copy"), lease: 0, exists, group };
+}
+
+/** Runs `action` once, between the link's next reading of the cluster's revision and the return of that reading. */
+function afterNextRevisionRead(link: Link, action: () => Promise<unknown>): void {
+  const readRevision = link.revision.bind(link);
+  link.revision = async () => {
+    link.revision = readRevision;
+    const revision = await readRevision();
+    await action();
+    return revision;
+  };
+}
 
 describe("Fence (E8)", () => {
   let client: Client;
@@ -28,7 +44,7 @@ describe("Fence (E8)", () => {
   });
 
   /** Resets the range "p/" to the one key "p/old", and returns a fence that has checked it up to that write. */
-  async function begin() {
+  async function setUp() {
     await client.delete({ prefix: "p/" });
     const state = new ImportState(null);
     state.checked = { revision: (await client.put("p/old", "same")).revision, keys: 1 };
@@ -48,62 +64,49 @@ describe("Fence (E8)", () => {
     closeWithTest(target);
     const fence = new Fence({ client, target, state }, new AbortController().signal);
     const write = (...keys: string[]) =>
-      fence.write(
-        keys.map((key, group) => ({
-          key: Buffer.from(key),
-          value: Buffer.from("copy"),
-          lease: 0,
-          exists: key === "p/old",
-          group,
-        })),
-      );
+      fence.write(keys.map((key, group) => copyOf(key, { exists: key === "p/old", group })));
     return { fence, target, write };
   }
   const copies = async () =>
     (await client.getRange({ prefix: "p/" })).entries.filter((entry) => entry.text() === "copy");
   const compact = async () => client.compact((await client.put("beside", "")).revision);
 
-  for (const [does, [key, other]] of Object.entries(OTHERS)) {
+  for (const { does, intrude, key } of INTRUSIONS) {
     it(`writes neither the key that another client ${does} just after the check, nor any after it`, async () => {
-      const { fence, target, write } = await begin();
-      // The other client writes once, right after the fence's check has read the cluster's revision.
-      const revision = target.revision.bind(target);
-      target.revision = () =>
-        (target.revision = revision)().then(async (read) => (await other(client), read));
+      const { fence, target, write } = await setUp();
+      afterNextRevisionRead(target, () => intrude(client));
       // The fence aborts its transaction on purpose, by naming a lease that does not exist.
-      expect([await codeOf(write(key, "p/later")), await codeOf(fence.check())]).to.deep.equal([
-        "LEASE_NOT_FOUND",
-        "OTHER_WRITER",
-      ]);
+      expect(await codeOf(write(key, "p/later"))).to.equal("LEASE_NOT_FOUND");
+      expect(await codeOf(fence.check())).to.equal("OTHER_WRITER");
       expect(await copies()).to.deep.equal([]);
     });
 
-    for (const isCompacted of [false, true])
-      it(`writes nothing once another client ${does} a key${isCompacted ? ", even if that is compacted" : ""}`, async () => {
-        const { write } = await begin();
-        await other(client);
-        if (isCompacted) await compact();
-        expect([await codeOf(write("p/later")), await copies()]).to.deep.equal(["OTHER_WRITER", []]);
-      });
+    it(`writes nothing once another client ${does} a key`, async () => {
+      const { write } = await setUp();
+      await intrude(client);
+      expect(await codeOf(write("p/later"))).to.equal("OTHER_WRITER");
+      expect(await copies()).to.deep.equal([]);
+    });
+
+    it(`writes nothing once another client ${does} a key, even if that is compacted`, async () => {
+      const { write } = await setUp();
+      await intrude(client);
+      await compact();
+      expect(await codeOf(write("p/later"))).to.equal("OTHER_WRITER");
+      expect(await copies()).to.deep.equal([]);
+    });
   }
 
   it("keeps to the cluster's limit on a transaction's operations", async () => {
-    const { fence } = await begin();
-    for (const exists of [false, true])
-      await fence.write(
-        Array.from({ length: 100 }, (_, at) => ({
-          key: Buffer.from(`p/${at}`),
-          value: Buffer.from("copy"),
-          lease: 0,
-          exists,
-          group: 0,
-        })),
-      );
+    const { fence } = await setUp();
+    const keys = Array.from({ length: 100 }, (_, at) => `p/${at}`);
+    await fence.write(keys.map((key) => copyOf(key, { exists: false, group: 0 })));
+    await fence.write(keys.map((key) => copyOf(key, { exists: true, group: 0 })));
     expect(await copies()).to.have.length(100);
   });
 
   it("is not stopped by writes outside its range, or by compactions", async () => {
-    const { write } = await begin();
+    const { write } = await setUp();
     await write("p/1");
     await client.put("beside", "");
     await write("p/2");

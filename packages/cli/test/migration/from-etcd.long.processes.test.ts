@@ -1,11 +1,10 @@
 import { expect } from "chai";
 import { spawn } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { Auth, GrpcClient, KV, Lease, Watch, etcdApi } from "@raftkv/etcd";
 import { freePorts } from "@raftkv/node";
 import { EtcdProcesses, etcdMissing } from "@raftkv/kit/harness/etcd-processes";
-import { until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { RAFTKV } from "../support/process.js";
@@ -18,29 +17,26 @@ const TTL = 600;
 describe("import --from-etcd", () => {
   // In all tests but the last, a raftkv node that serves etcd's API stands in for etcd.
   const [source, target] = [new Side(), new Side()];
-  const clusters: LocalNodes[] = [];
-  const children: ChildProcess[] = [];
+  let sourceCluster: LocalNodes;
 
   before(async () => {
-    for (const side of [source, target]) {
-      const cluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
-      clusters.push(cluster);
-      side.endpoint = cluster.endpoint("n1");
-    }
+    sourceCluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
+    source.endpoint = sourceCluster.endpoint("n1");
+    const targetCluster = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
+    target.endpoint = targetCluster.endpoint("n1");
   });
   beforeEach(() => Promise.all([source.clear(), target.clear()]));
-  afterEach(() => children.splice(0).forEach((child) => child.kill("SIGKILL")));
 
-  const argumentsFor = (from: string, ...more: string[]): string[] => [
+  const importFrom = (from: string, ...more: string[]): string[] => [
     ...`import --endpoints ${target.endpoint} ${PATIENTLY} --from-etcd ${from}`.split(" "),
     ...more,
   ];
 
-  const isEqual = (what: string): Promise<true> =>
+  const untilSidesAreEqual = (what: string): Promise<true> =>
     until(what, async () => String(await source.contents()) === String(await target.contents()));
 
-  /** Returns the target's compaction floor, which the cancellation of a watch from revision 1 reports. */
-  async function floorOfTarget(): Promise<number> {
+  /** A watch from revision 1 is first confirmed, and then cancelled with the compacted revision. */
+  async function targetCompactedRevision(): Promise<number> {
     const client = new GrpcClient(`http://${target.endpoint}`);
     const stream = client.open(Watch.Watch);
     stream.send({ create_request: { ...ALL, start_revision: 1 } });
@@ -49,9 +45,10 @@ describe("import --from-etcd", () => {
     return response?.compact_revision ?? 0;
   }
 
+  /** Starts an import with --follow. `ended` resolves with its exit code and signal. */
   async function follow(...more: string[]) {
-    const child = spawn(process.execPath, [...RAFTKV, ...argumentsFor(source.endpoint, "--follow", ...more)]);
-    children.push(child);
+    const child = spawn(process.execPath, [...RAFTKV, ...importFrom(source.endpoint, "--follow", ...more)]);
+    closeWithTest({ close: () => child.kill("SIGKILL") });
     const run = { child, said: "", ended: once(child, "close") };
     for (const output of [child.stdout, child.stderr])
       output.on("data", (data) => (run.said += String(data)));
@@ -71,28 +68,30 @@ describe("import --from-etcd", () => {
     await source.call(Lease.LeaseGrant, { ID: 6, TTL });
     await source.put("leased", "", LARGE_ID);
     await source.call(Lease.LeaseRevoke, { ID: 5 });
-    await isEqual("changes arrive");
+    await untilSidesAreEqual("changes arrive");
     expect(run.said).not.to.include("copying again");
 
     // The restart breaks the frozen import's watch, so it misses the changes that are compacted next.
     run.child.kill("SIGSTOP");
-    await clusters[0]?.restart("n1");
+    await sourceCluster.restart("n1");
     await source.call(KV.DeleteRange, { key: Buffer.from("goes") });
     await source.put("new", "1");
     await source.call(KV.Compact, { revision: await source.put("new", "2") });
     run.child.kill("SIGCONT");
-    await isEqual("what was compacted arrives");
+    await untilSidesAreEqual("what was compacted arrives");
     expect(run.said).to.include("etcd has compacted revisions that were not copied yet; copying again");
 
+    // Ctrl-C arrives while the import is ten writes behind.
     run.child.kill("SIGSTOP");
     let last = 0;
     for (let count = 0; count < 10; count += 1) last = await source.put("last", String(count));
     run.child.kill("SIGINT");
     run.child.kill("SIGCONT");
     expect(await run.ended, run.said).to.deep.equal([0, null]);
+    // The keys are stays, leased, new and last. The leases are 6 and LARGE_ID.
     expect(run.said).to.include(`imported 4 keys and 2 leases of etcd's revision ${last};`);
     expect(await target.contents()).to.deep.equal(await source.contents());
-    expect(await floorOfTarget()).to.be.above(last + 1);
+    expect(await targetCompactedRevision()).to.be.above(last + 1);
   });
 
   it("stops following when somebody else writes to the cluster", async () => {
@@ -109,14 +108,19 @@ describe("import --from-etcd", () => {
     }));
     await source.call(KV.Txn, { success });
     let revision = 0;
-    for (const [name, ID] of [["c", LARGE_ID] as const, ["a", -3] as const, ["b", 9] as const]) {
+    const waiters = [
+      { name: "c", ID: LARGE_ID },
+      { name: "a", ID: -3 },
+      { name: "b", ID: 9 },
+    ];
+    for (const { ID, name } of waiters) {
       await source.call(Lease.LeaseGrant, { ID, TTL });
       revision = await source.put(`lock/${name}`, "", ID);
     }
-    const [dead] = await freePorts(1);
-    const { code, err, out } = await raftkv(argumentsFor(`127.0.0.1:${dead},${source.endpoint}`, "--json"));
+    const [deadPort] = await freePorts(1);
+    const { code, err, out } = await raftkv(importFrom(`127.0.0.1:${deadPort},${source.endpoint}`, "--json"));
     expect(code, err).to.equal(0);
-    expect(JSON.parse(out.toString())).to.include({ keys: 123, leases: 3, etcdRevision: revision });
+    expect(JSON.parse(out.toString())).to.include({ keys: 120 + 3, leases: 3, etcdRevision: revision });
     expect(await target.contents()).to.deep.equal(await source.contents());
     expect(await target.call(Lease.LeaseTimeToLive, { ID: LARGE_ID })).to.include({ grantedTTL: TTL });
     const { kvs } = await target.call(KV.Range, {
@@ -124,8 +128,8 @@ describe("import --from-etcd", () => {
       range_end: Buffer.from("lock0"),
     });
     const [a = 0, b = 0, c = 0] = kvs.map(({ create_revision }) => create_revision);
-    expect([a - c, b - a]).to.deep.equal([1, 1]);
-    expect(await floorOfTarget()).to.be.above(revision + 1_000_000_000);
+    expect({ a, b }, "the queue is c, a, b").to.deep.equal({ a: c + 1, b: c + 2 });
+    expect(await targetCompactedRevision()).to.be.above(revision + 1_000_000_000);
   });
 
   it("leaves a cluster with keys alone, unless it is to replace them", async () => {
@@ -133,23 +137,23 @@ describe("import --from-etcd", () => {
     for (const key of ["a", "b", "c", "f"]) await target.put(key, "old");
     await target.put("e", "new");
     const before = await target.call(KV.Range, ALL);
-    const refused = await raftkv(argumentsFor(source.endpoint));
+    const refused = await raftkv(importFrom(source.endpoint));
     expect(refused.err).to.include("(NOT_EMPTY)");
     expect(refused.code).to.equal(2);
     expect(await target.call(KV.Range, ALL)).to.deep.equal(before);
-    const { code, err } = await raftkv(argumentsFor(source.endpoint, "--replace"));
+    const { code, err } = await raftkv(importFrom(source.endpoint, "--replace"));
     expect(code, err).to.equal(0);
     expect(await target.contents()).to.deep.equal(await source.contents());
   });
 
   it("names what is wrong with its command line", async () => {
     const cases = [
-      [argumentsFor(target.endpoint, "--replace"), "names the cluster itself"],
-      [argumentsFor("nowhere"), '--from-etcd is "nowhere"'],
-      [argumentsFor(source.endpoint, "all.jsonl"), "takes no FILE"],
-      [argumentsFor(source.endpoint, "--from-user", "root"), "RAFTKV_FROM_PASSWORD"],
-      [argumentsFor(source.endpoint, "--from-user", "root:secret"), "takes only a name"],
-      [argumentsFor(source.endpoint, "--from-cacert", "none.pem"), '--from-cacert is "none.pem"'],
+      [importFrom(target.endpoint, "--replace"), "names the cluster itself"],
+      [importFrom("nowhere"), '--from-etcd is "nowhere"'],
+      [importFrom(source.endpoint, "all.jsonl"), "takes no FILE"],
+      [importFrom(source.endpoint, "--from-user", "root"), "RAFTKV_FROM_PASSWORD"],
+      [importFrom(source.endpoint, "--from-user", "root:secret"), "takes only a name"],
+      [importFrom(source.endpoint, "--from-cacert", "none.pem"), '--from-cacert is "none.pem"'],
       [["import", "--follow"], "--follow requires --from-etcd"],
     ] as const;
     for (const [args, text] of cases) {
@@ -175,9 +179,9 @@ describe("import --from-etcd", () => {
       await etcd.call(Auth.RoleAdd, { name: "root" });
       await etcd.call(Auth.UserGrantRole, { user: "root", role: "root" });
       await etcd.call(Auth.AuthEnable, {});
-      const refused = await raftkv(argumentsFor(etcd.endpoint));
+      const refused = await raftkv(importFrom(etcd.endpoint));
       expect(refused.err).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
-      const { code, err } = await raftkv(argumentsFor(`http://${etcd.endpoint}`, "--from-user", "root"), {
+      const { code, err } = await raftkv(importFrom(`http://${etcd.endpoint}`, "--from-user", "root"), {
         env: { RAFTKV_FROM_PASSWORD: "a:b" },
       });
       expect(code, err).to.equal(0);

@@ -3,18 +3,25 @@ import { Auth, KV, Lease } from "@raftkv/etcd";
 import { codeOf, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { needsEtcd, startMove } from "./move.js";
+import type { Side } from "./side.js";
 
 // `etcd` and `cluster` are clients of the source and the target, and `server` controls the etcd process. `launch`
 // starts an import with --follow, always on the same state file, and `follow` also waits until it is following. A
 // program's `end` is null while it runs, and 5 after a refusal. `byAge` lists the keys in the order of their creation.
 
+async function putWithNewLease(side: Side, key: string, grant: { ID?: number; TTL: number }): Promise<void> {
+  const { ID } = await side.call(Lease.LeaseGrant, grant);
+  await side.put(key, "", ID);
+}
+
 describe("import --from-etcd beside a real etcd (E8)", () => {
   needsEtcd();
 
-  for (const [writes, cause] of [
-    [0, /from revision 3 to 1/],
-    [9, /written revision 3 anew/],
-  ] as const)
+  // The import has copied revision 3. With nine writes, the new etcd passes that revision again.
+  for (const { cause, writes } of [
+    { writes: 0, cause: /from revision 3 to 1/ },
+    { writes: 9, cause: /written revision 3 anew/ },
+  ])
     it(`stops permanently when etcd restarts empty and gets ${writes} writes, even with --replace`, async () => {
       const { cluster, etcd, follow, launch, run, server } = await startMove();
       for (const key of ["a", "b"]) await etcd.put(key, "only copy");
@@ -34,7 +41,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
   it("notices another writer while etcd is down, and lets a dead holder's lease expire", async () => {
     const { cluster, etcd, follow, server } = await startMove();
     const program = await follow();
-    await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { TTL: 3 })).ID);
+    await putWithNewLease(etcd, "lock", { TTL: 3 });
     await until("the lock is copied", async () => (await cluster.byAge()).length === 1);
     await server.kill(etcd.endpoint);
     await cluster.put("moved");
@@ -45,68 +52,64 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
   it("stops when a holder only renews its lease in the cluster", async () => {
     const { cluster, etcd, follow, nodes } = await startMove();
     const program = await follow();
-    await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { ID: 77, TTL: 6 })).ID);
+    await putWithNewLease(etcd, "lock", { ID: 0x4d, TTL: 6 });
     await until("the lock is copied", async () => (await cluster.byAge()).length === 1);
-    await until("it stops", () => cluster.renew(77).then(() => program.end));
+    await until("it stops", () => cluster.renew(0x4d).then(() => program.end));
     expect(program.said).to.contain("another client renews the lease 4d");
     expect(await nodes.status("n1")).to.include({ keys: 1 });
   });
 
   it("keeps a lock whose holder switched to the cluster while no import was running", async () => {
     const { cluster, etcd, follow, launch } = await startMove();
-    await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { ID: 77, TTL: 6 })).ID);
+    await putWithNewLease(etcd, "lock", { ID: 0x4d, TTL: 6 });
     const first = await follow();
     first.child.kill("SIGINT");
     await first.ended();
-    await etcd.renew(77);
-    await until(
-      "the lease has expired in etcd",
-      async () => (await cluster.renew(77), (await etcd.keys()).length === 0),
-    );
+    await etcd.renew(0x4d);
+    await until("the lease has expired in etcd", async () => {
+      await cluster.renew(0x4d);
+      return (await etcd.keys()).length === 0;
+    });
     const second = launch();
-    await until("it stops", () => cluster.renew(77).then(() => second.end));
-    expect([second.end, await cluster.byAge()], second.said).to.deep.equal([5, ["lock"]]);
+    await until("it stops", () => cluster.renew(0x4d).then(() => second.end));
+    expect(second.end, second.said).to.equal(5);
+    expect(await cluster.byAge()).to.deep.equal(["lock"]);
   });
 
-  // Each lease's id equals its TTL. The test renews lease 4 only in etcd, so "z" expires in the cluster while the
-  // import is suspended.
   it("restores the order of a lock's queue when a lease has expired only in the cluster", async () => {
     const { cluster, etcd, follow } = await startMove();
     const program = await follow();
-    for (const [key, TTL] of [
-      ["z", 4],
-      ["a", 600],
-    ] as const)
-      await etcd.put(key, "", (await etcd.call(Lease.LeaseGrant, { ID: TTL, TTL })).ID);
-    const has = (keys: string) =>
-      until(
-        `the cluster has ${keys}`,
-        async () => (await etcd.renew(4), String(await cluster.byAge()) === keys),
-      );
-    await has("z,a");
+    const shortLease = { ID: 4, TTL: 4 };
+    await putWithNewLease(etcd, "z", shortLease);
+    await putWithNewLease(etcd, "a", { ID: 600, TTL: 600 });
+    const renewInEtcdUntilClusterHas = (keys: string) =>
+      until(`the cluster has ${keys}`, async () => {
+        await etcd.renew(shortLease.ID);
+        return String(await cluster.byAge()) === keys;
+      });
+    await renewInEtcdUntilClusterHas("z,a");
+    // The frozen import passes on no renewals, so "z" expires in the cluster.
     program.child.kill("SIGSTOP");
-    await has("a");
+    await renewInEtcdUntilClusterHas("a");
     program.child.kill("SIGCONT");
-    await has("z,a");
+    await renewInEtcdUntilClusterHas("z,a");
   });
 
-  // Another client grants the leases 7 and 8 in the cluster, and attaches a key to 9. Only 10 is the import's alone.
   it("neither shares nor revokes a lease that another client granted, or attached a key to", async () => {
     const { cluster, etcd, follow, run } = await startMove();
-    for (const [side, key] of [
-      [etcd, "p/key"],
-      [cluster, "stranger"],
-    ] as const)
-      await side.put(key, "", (await side.call(Lease.LeaseGrant, { ID: 7, TTL: 600 })).ID);
+    await putWithNewLease(etcd, "p/key", { ID: 7, TTL: 600 });
+    await putWithNewLease(cluster, "stranger", { ID: 7, TTL: 600 });
     expect((await run("import --from-etcd ETCD --from-prefix p/")).said).to.contain("LEASE_EXISTS");
-    for (const ID of [8, 9, 10])
-      await etcd.put(`q/${ID}`, "", (await etcd.call(Lease.LeaseGrant, { ID, TTL: 600 })).ID);
+
+    // In the cluster, another client also grants lease 8, and attaches a key to 9. Only 10 is the import's alone.
+    for (const ID of [8, 9, 10]) await putWithNewLease(etcd, `q/${ID}`, { ID, TTL: 600 });
     await cluster.call(Lease.LeaseGrant, { ID: 8, TTL: 600 });
     const program = await follow("--from-prefix", "q/");
     await cluster.put("added", "", 9);
     for (const ID of [7, 8, 9, 10]) await etcd.call(Lease.LeaseRevoke, { ID });
     program.child.kill("SIGINT");
     expect(await program.ended(), program.said).to.equal(0);
+    // The contents begin with the keys "added" and "stranger".
     expect((await cluster.contents()).slice(2)).to.deep.equal(["lease 7", "lease 8", "lease 9"]);
   });
 
@@ -118,8 +121,13 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect((await run("import --from-etcd ETCD --from-prefix typo/")).said).to.contain(
       'no keys below "typo/"',
     );
+
+    // The file is etcdctl's JSON output, in which "b" is older than "a".
     const file = `${temporaryDirectory()}/keys.json`;
-    const kvs = ["a", "b"].map((key, at) => ({ key: btoa(key), value: btoa("v"), create_revision: 9 - at }));
+    const kvs = [
+      { key: btoa("a"), value: btoa("v"), create_revision: 9 },
+      { key: btoa("b"), value: btoa("v"), create_revision: 8 },
+    ];
     writeFileSync(file, JSON.stringify({ header: { revision: 500 }, kvs }));
     expect((await run(`import ${file}`)).said).to.match(/revision 500 .*--bump-revision/);
     expect(await cluster.byAge()).to.deep.equal(["b", "a"]);
@@ -130,7 +138,8 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
 
   it("--with-users copies users but grants no conflicting role, and warns that authentication is off", async () => {
     const { cluster, etcd, run } = await startMove();
-    const perm = { permType: 2, key: Buffer.from("app/"), range_end: Buffer.from("app0") };
+    const readWrite = 2;
+    const perm = { permType: readWrite, key: Buffer.from("app/"), range_end: Buffer.from("app0") };
     await etcd.put("app/secret");
     for (const name of ["root", "app", "clash"]) {
       await etcd.call(Auth.RoleAdd, { name });
@@ -139,7 +148,9 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
       await etcd.call(Auth.UserGrantRole, { user: name, role: name });
     }
     await etcd.call(Auth.AuthEnable, {});
+    // The cluster has a role of the same name, but without the permission.
     await cluster.call(Auth.RoleAdd, { name: "clash" });
+
     expect((await run("import --from-etcd ETCD")).said).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
     const { said } = await run("import --from-etcd ETCD --from-user root --with-users", {
       RAFTKV_FROM_PASSWORD: "pw",
@@ -149,9 +160,13 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     );
     expect((await cluster.call(Auth.RoleGet, { role: "app" })).perm).to.deep.equal([perm]);
     expect((await cluster.call(Auth.UserGet, { name: "clash" })).roles).to.deep.equal([]);
+
+    // The way back logs in to etcd as well.
     await cluster.put("app/new");
     const back = await run("export app/ --prefix --to-etcd ETCD --to-user app", { RAFTKV_TO_PASSWORD: "pw" });
     expect(back.said).to.contain("exported 2 keys");
+
+    // Once it has a password, the copied user can read its keys in the cluster.
     const file = `${temporaryDirectory()}/password`;
     writeFileSync(file, "pw");
     expect((await run(`user passwd app --new-password-file ${file}`)).end).to.equal(0);

@@ -11,24 +11,26 @@ import { raftkv } from "../support/captured.js";
 const KEYS = 40;
 const VALUE = Buffer.alloc(1_000_000, "v");
 
-/** Returns the address of a proxy that drops a connection after `bytesMax` bytes, and the requests that it has seen. */
+/** Returns the address of a proxy that drops a connection after `bytesMax` bytes, and the paths it was asked for. */
 async function droppingProxy(
   endpoint: string,
   bytesMax: number,
-): Promise<{ address: string; requests: string[] }> {
-  const requests: string[] = [];
+): Promise<{ address: string; paths: string[] }> {
+  const paths: string[] = [];
   const sockets: Socket[] = [];
   const server = createServer((near) => {
     const far = connect(Number(endpoint.split(":")[1]), "127.0.0.1");
     let bytes = 0;
     sockets.push(near, far);
     for (const socket of [near, far]) socket.on("error", () => undefined);
-    near
-      .on("data", (request) => requests.push(request.toString().split(" ")[1] ?? ""))
-      .pipe(far)
-      .pipe(near);
+    near.on("data", (request) => {
+      const [, path = ""] = request.toString().split(" ");
+      paths.push(path);
+    });
+    near.pipe(far).pipe(near);
     far.on("data", ({ length }: Buffer) => {
-      if ((bytes += length) > bytesMax) for (const socket of [near, far]) socket.destroy();
+      bytes += length;
+      if (bytes > bytesMax) for (const socket of [near, far]) socket.destroy();
     });
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -38,7 +40,7 @@ async function droppingProxy(
       await once(server.close(), "close");
     },
   });
-  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, requests };
+  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, paths };
 }
 
 describe("raftkv snapshot save, over connections that drop", () => {
@@ -47,24 +49,23 @@ describe("raftkv snapshot save, over connections that drop", () => {
     const client = await cluster.connect();
     for (let key = 0; key < KEYS; key += 1) await client.put(`k${key}`, VALUE);
     // The snapshot has about 40 MB, so it needs more than ten connections of 3.3 MB.
-    const { address, requests } = await droppingProxy(cluster.endpoint("n1"), 3_300_000);
+    const { address, paths } = await droppingProxy(cluster.endpoint("n1"), 3_300_000);
     const directory = temporaryDirectory();
     const file = join(directory, "saved");
     const saved = await raftkv(["snapshot", "save", file, "--endpoints", address]);
     expect(saved, saved.err).to.include({ code: 0 });
-    const asked = requests.filter((path) => path.startsWith("/v1/snapshot"));
-    expect(asked.filter((path) => !path.includes("resume="))).to.have.length(1);
-    expect(asked.length).to.be.above(10);
+    const [first, ...resumed] = paths.filter((path) => path.startsWith("/v1/snapshot"));
+    expect(first).not.to.contain("resume=");
+    for (const path of resumed) expect(path).to.contain("resume=");
+    expect(resumed.length).to.be.at.least(10);
 
-    const resume = (asked[1] ?? "").replace(/from=.*/, "from=");
-    for (const path of [
-      `${resume}0`,
-      `${resume}-1`,
-      `${resume}1e9`,
-      `${resume}x`,
-      "/v1/snapshot?resume=other&from=0",
-    ])
-      expect((await httpGet(cluster.endpoint("n1"), path)).body, path).to.contain("cannot resume");
+    // The node resumes neither the finished save, from any offset, nor a save that it does not know.
+    const answerTo = async (path: string): Promise<string> => (await httpGet(cluster.endpoint("n1"), path)).body;
+    for (const offset of ["0", "-1", "1e9", "x"]) {
+      const path = (resumed[0] ?? "").replace(/from=.*/, `from=${offset}`);
+      expect(await answerTo(path), path).to.contain("cannot resume");
+    }
+    expect(await answerTo("/v1/snapshot?resume=other&from=0")).to.contain("cannot resume");
 
     // With `control`, a restore inspects the file, writes the store and reads it back. Each is a third of the progress.
     const shares: number[] = [];

@@ -50,15 +50,13 @@ describe("raftkv snapshot", () => {
     const whole = readFileSync(join(directory(), "whole"));
     const damaged = Buffer.from(whole);
     damaged[whole.length - 60] = (damaged[whole.length - 60] ?? 0) ^ 1;
-    for (const [bytes, code] of [
-      [whole.subarray(0, whole.length - 40), "SNAPSHOT_DAMAGED"],
-      [damaged, "SNAPSHOT_DAMAGED"],
-    ] as const) {
+    const truncated = whole.subarray(0, whole.length - 40);
+    for (const bytes of [truncated, damaged]) {
       const fake = await fakeNode((_request, response) => response.end(bytes));
       const done = await run("save", "broken", "--endpoints", fake.endpoint);
       await fake.close();
       expect(done, done.err).to.include({ code: 1 });
-      expect(done.err).to.contain(code);
+      expect(done.err).to.contain("SNAPSHOT_DAMAGED");
     }
     const cut = await fakeNode((_request, response) => {
       response.write(whole.subarray(0, 100), () => response.destroy());
@@ -102,16 +100,18 @@ describe("raftkv snapshot", () => {
     await run("save", "file");
     const path = join(directory(), "file");
     const bytes = readFileSync(path);
-    const at = bytes.lastIndexOf("RKVS") + 25;
+    // Each chunk begins with "RKVS".
+    const lastChunkAt = bytes.lastIndexOf("RKVS");
+    const at = lastChunkAt + 25;
     bytes[at] = (bytes[at] ?? 0) ^ 4;
     writeFileSync(path, bytes);
     const said = await run("inspect", "file");
     expect(said).to.include({ code: 1 });
-    expect(said.err).to.contain(`is damaged at byte ${at - 25} (chunk 2)`);
+    expect(said.err).to.contain(`is damaged at byte ${lastChunkAt} (chunk 2)`);
     const { error } = JSON.parse((await run("inspect", "file", "--json")).err) as {
       error: Record<string, unknown>;
     };
-    expect(error).to.include({ code: "SNAPSHOT_DAMAGED", exitCode: 1, offset: at - 25, chunk: 2 });
+    expect(error).to.include({ code: "SNAPSHOT_DAMAGED", exitCode: 1, offset: lastChunkAt, chunk: 2 });
     expect(error["expected"]).to.match(/^a checksum of 0x/);
     expect(error["found"]).to.match(/^0x/);
     const restored = await run("restore", "file", "--dir", "made");
@@ -201,18 +201,18 @@ describe("raftkv snapshot", () => {
     const member = ["--name", "n1", "--initial-cluster", "n1=127.0.0.1:7501", "--data-dir"];
     const cluster = ["--nodes", "1", "--client-port", "0", "--peer-port", "0", "--dir"];
     const cases = [
-      [member, ["lost+found"], 0],
-      [member, ["lost+found", "wal/lost+found"], 0],
-      [cluster, ["lost+found"], 0],
-      [member, ["lost+found", "photos"], 2],
-      [member, ["wal/lost+found", "wal/1.wal"], 2],
-      [cluster, ["lost+found", "photos"], 2],
-    ] as const;
-    for (const [at, [args, names, code]] of cases.entries()) {
-      const paths = names.map((name) => join(directory(), `disk${at}`, name));
+      { args: member, holds: ["lost+found"], code: 0 },
+      { args: member, holds: ["lost+found", "wal/lost+found"], code: 0 },
+      { args: cluster, holds: ["lost+found"], code: 0 },
+      { args: member, holds: ["lost+found", "photos"], code: 2 },
+      { args: member, holds: ["wal/lost+found", "wal/1.wal"], code: 2 },
+      { args: cluster, holds: ["lost+found", "photos"], code: 2 },
+    ];
+    for (const [at, { args, code, holds }] of cases.entries()) {
+      const paths = holds.map((name) => join(directory(), `disk${at}`, name));
       for (const path of paths) mkdirSync(path, { recursive: true });
       const ended = await run("restore", "file", ...args, `disk${at}`);
-      expect(ended, `${names.join()}: ${ended.err}`).to.include({ code });
+      expect(ended, `${holds.join()}: ${ended.err}`).to.include({ code });
       expect(ended.err).not.to.contain("lost+found");
       expect(paths.filter((path) => existsSync(path))).to.deep.equal(paths);
     }
@@ -234,26 +234,20 @@ describe("raftkv snapshot", () => {
 
   it("restore refuses invalid and conflicting options with exit code 2", async () => {
     await run("save", "file");
-    for (const [args, says] of [
-      [["--name", "n1"], "must be given together"],
-      [["--name", "n9", "--data-dir", "d", "--initial-cluster", "n1=127.0.0.1:7501"], "n9"],
-      [["--name", "n1", "--data-dir", "d", "--initial-cluster", "n1"], "--initial-cluster"],
-      [
-        ["--name", "n1", "--data-dir", "d", "--initial-cluster", "n1=127.0.0.1:7501", "--nodes", "3"],
-        "--nodes",
-      ],
-      [
-        ["--name", "n1", "--data-dir", "/proc/x", "--initial-cluster", "n1=127.0.0.1:7501"],
-        "that this user can make and write to",
-      ],
-      [["--nodes", "0"], "--nodes"],
-      [["--bump-revision", "x"], "--bump-revision"],
-      [["--bump-revision", String(Number.MAX_SAFE_INTEGER)], "but must be at most"],
-    ] as const) {
-      const done = await run("restore", "file", ...args);
+    const expectRefused = async (options: string, says: string): Promise<void> => {
+      const done = await run("restore", "file", ...options.split(" "));
       expect(done, done.err).to.include({ code: 2 });
       expect(done.err).to.contain(says);
-    }
+    };
+    const members = "--initial-cluster n1=127.0.0.1:7501";
+    await expectRefused("--name n1", "must be given together");
+    await expectRefused(`--name n9 --data-dir d ${members}`, "n9");
+    await expectRefused("--name n1 --data-dir d --initial-cluster n1", "--initial-cluster");
+    await expectRefused(`--name n1 --data-dir d ${members} --nodes 3`, "--nodes");
+    await expectRefused(`--name n1 --data-dir /proc/x ${members}`, "that this user can make and write to");
+    await expectRefused("--nodes 0", "--nodes");
+    await expectRefused("--bump-revision x", "--bump-revision");
+    await expectRefused(`--bump-revision ${Number.MAX_SAFE_INTEGER}`, "but must be at most");
     expect(readdirSync(directory())).to.deep.equal(["file"]);
   });
 });
