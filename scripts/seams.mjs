@@ -40,7 +40,7 @@ export const HARMLESS = {
   // These variables are scratch space within one synchronous call.
   "store/src/tables/entries.ts": ["restEnd"],
   "fsm/src/stream/append.ts": ["scratch"],
-  "protocol/src/wire/frame-writer.ts": ["slab", "start", "at", "shared", "sharedAt"],
+  "protocol/src/wire/frame-writer.ts": ["slab", "slabFreeAt", "target", "start", "at"],
   // These files load pure code or a constant.
   "node/src/base/version.ts": ["createRequire"],
   "node/src/settings/config-file.ts": ["createRequire"],
