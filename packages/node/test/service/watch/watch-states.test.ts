@@ -187,9 +187,9 @@ describe("Watches (F6)", () => {
     host.isStoreAvailable = false;
     await nextTurn();
 
-    // The snapshot has revision 1, which is compacted and which watch 2 still needs, and a new revision 2.
+    // The snapshot has revision 1, which is compacted and which watch 2 still needs, and new revisions 2 and 3.
     const restored = new ScriptedStore();
-    restored.apply([[put("a")], [remove("a"), put("b")]]);
+    restored.apply([[put("a")], [remove("a")], [put("b")]]);
     restored.tell();
     restored.floor = 1;
     host.store = restored;
