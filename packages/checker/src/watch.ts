@@ -187,7 +187,8 @@ class KnownChanges {
 
     const writes = this.#possibleWrites(change, revision);
     const [firstWrite] = writes;
-    if (firstWrite === undefined) report("unexpected", revision, `${tells}, which nobody did at this revision`);
+    if (firstWrite === undefined)
+      report("unexpected", revision, `${tells}, which nobody did at this revision`);
     else if (writes.every(({ call }) => call > endOf(watch)))
       report("from the future", revision, `${tells}, which was asked for at ${firstWrite.call} only`);
 
@@ -205,7 +206,9 @@ class KnownChanges {
     return (this.#candidateWrites.get(JSON.stringify(change)) ?? []).filter((write) => {
       const inferred = this.#inferredRevisions.get(write);
       const reported = write.outcome === "unknown" ? null : write.revision;
-      return (inferred === undefined || inferred === revision) && (reported === null || reported === revision);
+      return (
+        (inferred === undefined || inferred === revision) && (reported === null || reported === revision)
+      );
     });
   }
 

@@ -110,7 +110,8 @@ function changeAnswer(random: Random, operation: Operation): Operation {
     case "cas":
       return { ...operation, swapped: operation.swapped !== true };
     case "get":
-      if (operation.modRevision === null || random.chance(0.4)) return { ...operation, value: String(otherValue) };
+      if (operation.modRevision === null || random.chance(0.4))
+        return { ...operation, value: String(otherValue) };
       if (random.chance(0.5)) return { ...operation, modRevision: nudge(operation.modRevision) };
       if (random.chance(0.5)) return { ...operation, createRevision: nudge(operation.createRevision) };
       return { ...operation, version: nudge(operation.version) };

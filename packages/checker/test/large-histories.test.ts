@@ -86,9 +86,12 @@ function itRefuses(name: string, inject: Inject): void {
       const history = generate(random, small, kvReference(null, true)) as KvOperation[];
       const injection = inject(random.pick(getsWithValue(history)), history);
       if (injection === null) continue;
-      const wrong = history.map((operation) => (operation === injection.victim ? injection.wrong : operation));
+      const wrong = history.map((operation) =>
+        operation === injection.victim ? injection.wrong : operation,
+      );
       const result = checkLinearizability(wrong, kvModel);
-      if (result.verdict !== "not linearizable") throw new Error(`${result.verdict}: ${replayLine(seed, name)}`);
+      if (result.verdict !== "not linearizable")
+        throw new Error(`${result.verdict}: ${replayLine(seed, name)}`);
       assert.isTrue(result.violation.isMinimal, replayLine(seed, name));
       windowSizes.push(result.violation.window.length);
       assert.isTrue(checkLinearizability(history, kvModel).ok, replayLine(seed, name));
@@ -102,7 +105,10 @@ function itRefuses(name: string, inject: Inject): void {
 }
 
 describe("checkLinearizability on histories with one injected error", () => {
-  itRefuses("a value that nobody wrote", (get) => ({ victim: get, wrong: { ...get, value: "never written" } }));
+  itRefuses("a value that nobody wrote", (get) => ({
+    victim: get,
+    wrong: { ...get, value: "never written" },
+  }));
 
   itRefuses("a stale value", (get, history) => {
     const puts = twoPutsBefore(get, history);
@@ -120,7 +126,9 @@ describe("checkLinearizability on histories with one injected error", () => {
 
   itRefuses("a version that counts one put more", (get, history) => {
     // The version is certainly wrong only if another get reports the right one.
-    const isReadTwice = getsWithValue(history).some((other) => other !== get && other.modRevision === get.modRevision);
+    const isReadTwice = getsWithValue(history).some(
+      (other) => other !== get && other.modRevision === get.modRevision,
+    );
     return isReadTwice ? { victim: get, wrong: { ...get, version: (get.version ?? 0) + 1 } } : null;
   });
 

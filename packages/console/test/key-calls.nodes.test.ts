@@ -19,7 +19,7 @@ async function setUp() {
 /** Follows the cursors as the page does, and returns each row as "key" or "folder/ count". */
 async function browseAll(call: Caller, prefix: string, limit = 50): Promise<string[]> {
   const lines: string[] = [];
-  for (let from: string | null = ""; from !== null; ) {
+  for (let from: string | null = ""; from !== null;) {
     const page: Answer<"browse"> = await call("browse", { prefix, from, limit });
     for (const row of page.rows) {
       if (row.kind === "key") lines.push(row.key);

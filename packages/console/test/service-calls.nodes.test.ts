@@ -113,7 +113,7 @@ describe("the console's calls for queues", () => {
   /** Pages through the jobs of MAIL in one state, and returns the priority of each. */
   async function listPriorities(call: Caller, state: string): Promise<string[]> {
     const priorities: string[] = [];
-    for (let after: string | null = ""; after !== null; ) {
+    for (let after: string | null = ""; after !== null;) {
       const page: Answer<"jobs"> = await call("jobs", { ...MAIL, state, after });
       priorities.push(...page.jobs.map(({ priority }) => priority));
       after = page.next;
@@ -128,7 +128,7 @@ describe("the console's calls for queues", () => {
     await call("addJob", { ...MAIL, data: '"late"', priority: "high", delayMs });
     const change = { ...MAIL, action, state, nowMs, revision };
     let changed = 0;
-    for (let after: string | null = ""; after !== null; ) {
+    for (let after: string | null = ""; after !== null;) {
       const page: Answer<"changeJobs"> = await call("changeJobs", { ...change, after });
       changed += page.changed;
       after = page.next;
@@ -183,7 +183,8 @@ describe("the console's calls for queues", () => {
     ]);
     expect((await call("job", { ...queue, id: "large" })).job.data?.bytes).to.equal(`"${large}"`);
 
-    const retry = (id: string) => call("changeJob", { ...queue, action: "retry", state: "dead", revision, id });
+    const retry = (id: string) =>
+      call("changeJob", { ...queue, action: "retry", state: "dead", revision, id });
     for (const { id } of jobs) await retry(id);
     expect(await codeOf(retry(smallId)), "a second retry").to.equal("JOB_NOT_FOUND");
     startWorker();

@@ -50,7 +50,8 @@ describe("durableStreams: validation and access control", () => {
   });
 
   it("serves a request only if authorize returns true", async () => {
-    const siteWith = (verdict: unknown) => new Site(node.client, { authorize: async () => verdict as boolean });
+    const siteWith = (verdict: unknown) =>
+      new Site(node.client, { authorize: async () => verdict as boolean });
     for (const verdict of [false, undefined, "yes", new Error("denied")]) {
       const site = siteWith(verdict);
       for (const method of ["GET", "HEAD", "PUT", "POST", "DELETE"])
@@ -92,7 +93,10 @@ describe("durableStreams: validation and access control", () => {
     // These are two spellings of one path, which is decoded exactly once.
     expect(await raw(port, "PUT", "/s/%61/%252e%20b?x=/..", "hi")).to.equal("201");
     expect(await raw(port, "GET", "/s/a/%252e%20b")).to.equal("200 hi");
-    expect(seen).to.deep.equal([{ path: "a/%2e b", writes: true }, { path: "a/%2e b", writes: false }]);
+    expect(seen).to.deep.equal([
+      { path: "a/%2e b", writes: true },
+      { path: "a/%2e b", writes: false },
+    ]);
   });
 
   it("rejects malformed headers, and stores nothing", async () => {
@@ -128,7 +132,11 @@ describe("durableStreams: validation and access control", () => {
     const site = new Site(node.client, { origins: ["https://app.test", "capacitor://localhost"] });
     await site.send("PUT", "log", TEXT);
     /** Sends a POST and a preflight. `allowed` is the origin that CORS allows, which must be the same for both. */
-    const expectAnswer = async (headers: Record<string, string>, status: number, allowed: string | null = null) => {
+    const expectAnswer = async (
+      headers: Record<string, string>,
+      status: number,
+      allowed: string | null = null,
+    ) => {
       const response = await site.send("POST", "log", { ...TEXT, ...headers }, "x");
       const preflight = await site.send("OPTIONS", "log", headers);
       const what = JSON.stringify(headers);
@@ -138,7 +146,11 @@ describe("durableStreams: validation and access control", () => {
     };
     await expectAnswer({ origin: "http://localhost" }, 204);
     await expectAnswer({ origin: "https://proxied.test", "sec-fetch-site": "same-origin" }, 204);
-    await expectAnswer({ origin: "https://app.test", "sec-fetch-site": "cross-site" }, 204, "https://app.test");
+    await expectAnswer(
+      { origin: "https://app.test", "sec-fetch-site": "cross-site" },
+      204,
+      "https://app.test",
+    );
     await expectAnswer({ origin: "capacitor://localhost" }, 204, "capacitor://localhost");
 
     await expectAnswer({ origin: "https://app.test.other.test" }, 403);
@@ -177,7 +189,10 @@ describe("durableStreams: validation and access control", () => {
       arrivals.emit("request", request);
     });
     const beginPost = () =>
-      httpRequest({ host: "127.0.0.1", port, method: "POST", path: "/log", headers: TEXT }).on("error", () => {});
+      httpRequest({ host: "127.0.0.1", port, method: "POST", path: "/log", headers: TEXT }).on(
+        "error",
+        () => {},
+      );
 
     const large = beginPost();
     large.write(Buffer.alloc(APPEND_BYTES_MAX + 1));

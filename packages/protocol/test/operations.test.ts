@@ -208,7 +208,12 @@ const replies: Record<string, [wire: WireReply, decoded: object]> = {
         sources: [Buffer.from("-a-"), Buffer.from("-b"), b, Buffer.alloc(100_000)],
         // Eight numbers for each entry: the start and end of its key and of its value in their sources, then
         // createRevision, modRevision, version and lease.
-        numbers: Float64Array.from([[1, 2, 1, 2, 1, 2 ** 40, 3, 4], [0, 1, 5, 5, 2, 3, 4, 0]].flat()),
+        numbers: Float64Array.from(
+          [
+            [1, 2, 1, 2, 1, 2 ** 40, 3, 4],
+            [0, 1, 5, 5, 2, 3, 4, 0],
+          ].flat(),
+        ),
       },
       more: false,
       count: 2,
@@ -386,7 +391,11 @@ describe("an invalid request is refused without failing its frame (C6, C7)", () 
       "the peer address",
     ],
     "a compaction to revision 0": [raw(Op.compact, 0), "INVALID_ARGUMENT", "the revision is 0"],
-    "a route of group 0": [raw(Op.catalogChange, 1, [[1, a, null, 0]]), "INVALID_ARGUMENT", "a route's group"],
+    "a route of group 0": [
+      raw(Op.catalogChange, 1, [[1, a, null, 0]]),
+      "INVALID_ARGUMENT",
+      "a route's group",
+    ],
     "a route of three fields": [raw(Op.catalogChange, 1, [[1, a, null]]), "INVALID_ARGUMENT", "a route is"],
     "a watch of nothing": [raw(Op.watch, 1, a, null, 0, 6), "INVALID_ARGUMENT", "would report nothing"],
     "watch flags of 16": [raw(Op.watch, 1, a, null, 0, 16), "INVALID_ARGUMENT", "the flags"],

@@ -61,7 +61,14 @@ describe("reply frames", () => {
   });
 
   describe("carry every error code that a node can send", () => {
-    const neverSent = ["CLOSED", "INVALID_VALUE", "TLS_FAILED", "MIXED_CLUSTERS", "STREAM_TRIMMED", "UNDO_CONFLICT"];
+    const neverSent = [
+      "CLOSED",
+      "INVALID_VALUE",
+      "TLS_FAILED",
+      "MIXED_CLUSTERS",
+      "STREAM_TRIMMED",
+      "UNDO_CONFLICT",
+    ];
     // APPEND_CONDITION has details of its own.
     const codes = Object.keys(ERRORS).filter(
       (code) => !neverSent.includes(code) && code !== "APPEND_CONDITION",

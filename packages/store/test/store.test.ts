@@ -161,7 +161,8 @@ describe("Store", () => {
     const reopened = await openWithGroup(ownDirectory, {}, disk);
     const lookupsToRead = (length: number): number =>
       disk.lookupsDuring(() => expect(reopened.get(Buffer.from(`${length}`))?.value.length).to.equal(length));
-    for (const length of lengths) expect(lookupsToRead(length), `first read of ${length} bytes`).to.be.above(0);
+    for (const length of lengths)
+      expect(lookupsToRead(length), `first read of ${length} bytes`).to.be.above(0);
     for (const length of lengths) expect(lookupsToRead(length), `second read of ${length} bytes`).to.equal(0);
     await reopened.close();
   });

@@ -45,7 +45,9 @@ async function expectStateAfterEntry(store: Store, model: Model, index: number):
   expect(store.keys).to.equal(entries.length);
 
   const latest = await store.changes(revision, NO_LIMIT);
-  expect(copied(latest.changes)).to.deep.equal(model.changes.filter((change) => change.revision === revision));
+  expect(copied(latest.changes)).to.deep.equal(
+    model.changes.filter((change) => change.revision === revision),
+  );
   expect(latest.nextRevision).to.equal(revision + 1);
 
   for (const key of KEYS) expect(store.get(key)).to.deep.equal(model.get(key, revision));

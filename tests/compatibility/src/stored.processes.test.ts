@@ -113,7 +113,14 @@ async function restoreAndStart(folder: string) {
   const member = ["--name", "r1", "--data-dir", dataDir, "--initial-cluster", `r1=${listenPeer}`];
   const answer = await TODAY.command([...restore, ...member]);
   expect(answer.exitCode, answer.stderr).to.equal(0);
-  const settings = { name: "r1", dataDir, listenClient, listenPeer, logLevel: "silent", walSegmentBytes: "1MiB" };
+  const settings = {
+    name: "r1",
+    dataDir,
+    listenClient,
+    listenPeer,
+    logLevel: "silent",
+    walSegmentBytes: "1MiB",
+  };
   const { startNode } = await TODAY.load("@raftkv/etcd/node");
   return startNode(parseNodeOptions(settings, {}));
 }
@@ -177,7 +184,12 @@ function storedTests(release: Release): void {
     });
 
     /** Resends the recorded frames of a write whose answer the release's client never confirmed. */
-    async function expectRetryAnsweredAsBefore({ path, hello, request, answer }: UnconfirmedWrite): Promise<void> {
+    async function expectRetryAnsweredAsBefore({
+      path,
+      hello,
+      request,
+      answer,
+    }: UnconfirmedWrite): Promise<void> {
       const endpoint = await ensureRunning();
       const frames = [hello, request].map((frame) => Buffer.from(frame, "hex"));
       const [, again = Buffer.alloc(0)] = await exchange({ endpoint, path }, frames);

@@ -15,7 +15,16 @@ import type { SystemCall } from "@raftkv/kit/harness/strace";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk } from "./disk.js";
 
-const WRITE_CALLS = ["write", "writev", "pwrite64", "pwritev", "pwritev2", "ftruncate", "truncate", "fallocate"];
+const WRITE_CALLS = [
+  "write",
+  "writev",
+  "pwrite64",
+  "pwritev",
+  "pwritev2",
+  "ftruncate",
+  "truncate",
+  "fallocate",
+];
 const NAME_CALLS = [
   "rename",
   "renameat",
@@ -29,7 +38,15 @@ const NAME_CALLS = [
   "rmdir",
 ];
 /** The shim cannot follow changes that are made with these calls. */
-const UNFOLLOWED_CALLS = ["sendfile", "copy_file_range", "splice", "io_uring_setup", "symlink", "symlinkat", "mmap"];
+const UNFOLLOWED_CALLS = [
+  "sendfile",
+  "copy_file_range",
+  "splice",
+  "io_uring_setup",
+  "symlink",
+  "symlinkat",
+  "mmap",
+];
 
 const show = ({ args, name }: SystemCall): string => `${name}(${args})`;
 

@@ -60,7 +60,8 @@ describe("PowerLossDisk", () => {
       env,
       encoding: "utf8",
     });
-    if (signal === null && status !== 0 && status !== CANNOT_TRACK) throw new Error(`the program failed: ${stderr}`);
+    if (signal === null && status !== 0 && status !== CANNOT_TRACK)
+      throw new Error(`the program failed: ${stderr}`);
     return { status, stderr };
   }
 
@@ -312,7 +313,9 @@ describe("PowerLossDisk", () => {
           const table = names().includes("table") ? "table" : "no table";
           return read("log").length > "start".length ? `${table}, grew` : `${table}, did not grow`;
         });
-      expect(outcomesOfCuts({ ordered: true })).to.include("table, grew").and.not.include("no table, grew");
+      expect(outcomesOfCuts({ ordered: true }))
+        .to.include("table, grew")
+        .and.not.include("no table, grew");
       expect(outcomesOfCuts({ ordered: false })).to.include("no table, grew");
     });
 

@@ -59,7 +59,8 @@ export function collectLists(
       appends.set(by, ownAppends);
       const earlierWriter = writers.get(element);
       const earlier = earlierWriter === undefined ? undefined : transactions[earlierWriter.by];
-      if (earlier === undefined || earlier.outcome === "fail") writers.set(element, { by, nth: ownAppends.length });
+      if (earlier === undefined || earlier.outcome === "fail")
+        writers.set(element, { by, nth: ownAppends.length });
       else if (transaction.outcome !== "fail")
         throw new HistoryError(
           `${JSON.stringify(element)} is appended twice to ${JSON.stringify(key)}, by process ${earlier.process} ` +
@@ -110,7 +111,8 @@ export function readsOf(
     views.set(key, view);
     return view;
   };
-  for (const [kind, key, element] of transaction.steps) if (kind === "append") viewOf(key).allAppends.add(element);
+  for (const [kind, key, element] of transaction.steps)
+    if (kind === "append") viewOf(key).allAppends.add(element);
 
   const reads: ListRead[] = [];
   const contradictions: SelfContradiction[] = [];

@@ -65,7 +65,12 @@ class ListCheck {
       else if (writer === undefined)
         this.#reportElement("phantom element", read, element, `nobody appended ${element}`);
       else if (this.#hasFailed(writer.by))
-        this.#reportElement("G1a", read, element, `${this.#name(writer.by)}, which appended ${element}, failed`);
+        this.#reportElement(
+          "G1a",
+          read,
+          element,
+          `${this.#name(writer.by)}, which appended ${element}, failed`,
+        );
     }
   }
 

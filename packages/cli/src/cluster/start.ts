@@ -118,7 +118,12 @@ function startUnderLock(
     const { nodes } = savedState ?? (await planCluster(wish));
     const env = withRememberedBackup(callerEnv, savedState?.backup);
     const draft: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
-    const { nodeEnv, plan, servesConsole, servesEtcd, tls } = await readSettings(directory, draft, env, logReader);
+    const { nodeEnv, plan, servesConsole, servesEtcd, tls } = await readSettings(
+      directory,
+      draft,
+      env,
+      logReader,
+    );
     await requireFreePorts(
       wantedPorts(plan.nodes),
       savedState === null ? CHOOSE_PORTS_ADVICE : RELEASE_PORTS_ADVICE,

@@ -130,7 +130,8 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     return await importLines(context, argv, lines, keysMax);
   } catch (error) {
     const isBadInput = error instanceof CliError && error.code === "BAD_INPUT";
-    if (isBadInput && argv.format === undefined && isUnrecognized(input)) error.message += formatHint(input.head);
+    if (isBadInput && argv.format === undefined && isUnrecognized(input))
+      error.message += formatHint(input.head);
     throw error;
   } finally {
     input.close();
@@ -146,7 +147,8 @@ async function handleEtcdRevision(
 ): Promise<void> {
   const bump = bumpOf(argv);
   if (bump !== null) {
-    if (!etcdRevision) throw usageError("--bump-revision needs a file with keys and etcd's revision", "BAD_INPUT");
+    if (!etcdRevision)
+      throw usageError("--bump-revision needs a file with keys and etcd's revision", "BAD_INPUT");
     await client.raiseRevision(floorBeyond(etcdRevision, bump));
   } else if (etcdRevision) {
     warn(

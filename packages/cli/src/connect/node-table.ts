@@ -120,7 +120,8 @@ interface Question {
 async function withHash(row: NodeRow, { hash = false, ...question }: Question): Promise<NodeRow> {
   const { endpoint: address, name, route, status } = row;
   if (status === null || hash === false) return row;
-  if (hash !== "quick") return rowOf({ address, name }, { route, probe: await statusAlong(route, hash, question) });
+  if (hash !== "quick")
+    return rowOf({ address, name }, { route, probe: await statusAlong(route, hash, question) });
   if (status.keys > QUICKLY_HASHED_KEYS) return row;
   const probe = await statusAlong(route, true, question);
   return probe.ok ? rowOf({ address, name }, { route, probe }) : row;

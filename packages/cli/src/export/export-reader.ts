@@ -66,7 +66,15 @@ export class ExportReader {
           this.count += 1;
           // Leases are not exported, and a lock that is imported without its lease would never expire.
           if (hasLease) this.withLease += 1;
-          else yield { kind: "entry", key, value, ttlMs, line: number, isRepeated: this.#isRepeated(key, number) };
+          else
+            yield {
+              kind: "entry",
+              key,
+              value,
+              ttlMs,
+              line: number,
+              isRepeated: this.#isRepeated(key, number),
+            };
           break;
         }
         case "stream":

@@ -71,7 +71,8 @@ function quotedValue(text: string, start: number, line: number): Value {
 function closingQuote(text: string, start: number): number | null {
   const quote = text.charAt(start);
   const lineEnd = endOfLine(text, start);
-  const endsLine = (at: number): boolean => at > start && COMMENT.test(text.slice(at + 1, endOfLine(text, at)));
+  const endsLine = (at: number): boolean =>
+    at > start && COMMENT.test(text.slice(at + 1, endOfLine(text, at)));
   const first = text.indexOf(quote, start + 1);
   let unescaped = first;
   while (text[unescaped - 1] === "\\") unescaped = text.indexOf(quote, unescaped + 1);

@@ -256,7 +256,8 @@ async function fetchInto(path: string, opened: OpenBackup, argv: BackupArguments
   const file = await open(path, "wx", 0o600);
   try {
     const snapshot = await node.fetchSnapshot(opened, work, (piece) => file.writeFile(piece));
-    if (isGuess && node.isCopyFor(snapshot.record, argv.own?.peer ?? "")) refuseOrWarnOfCopy(opened, argv, null);
+    if (isGuess && node.isCopyFor(snapshot.record, argv.own?.peer ?? ""))
+      refuseOrWarnOfCopy(opened, argv, null);
     return { ...snapshot, nextRevision: node.revisionAfter(clusters) };
   } finally {
     await file.close();
@@ -291,7 +292,9 @@ async function replayFile(context: Context, path: string, directory: string): Pr
   const input = createReadStream(path, { highWaterMark: READ_BYTES });
   return Replay.ofFile(path, input, { directory, onBytes })
     .catch((error: NodeJS.ErrnoException) => {
-      throw error.code === "SNAPSHOT_DAMAGED" ? new CliError(error.code, EXIT.negative, error.message) : error;
+      throw error.code === "SNAPSHOT_DAMAGED"
+        ? new CliError(error.code, EXIT.negative, error.message)
+        : error;
     })
     .finally(() => progress.end());
 }

@@ -72,7 +72,8 @@ function hintFor(command: string, unknown: string): string | null {
   const isForRange = !first.startsWith("-") || RANGE_OPTIONS.has(first.replace(/=.*$/s, ""));
   if (command === "raftkv kv get" && isForRange) return "; use `raftkv kv range` for that";
   const hasPositional = unknown.split(", ").some((argument) => !argument.startsWith("-"));
-  if (command === "raftkv lock" && hasPositional) return "; COMMAND goes after --: raftkv lock NAME -- COMMAND…";
+  if (command === "raftkv lock" && hasPositional)
+    return "; COMMAND goes after --: raftkv lock NAME -- COMMAND…";
   return null;
 }
 

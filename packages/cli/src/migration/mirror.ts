@@ -132,7 +132,11 @@ export class Mirror {
     };
     repeat(signal, async () => this.#save(), stop);
     repeat(signal, () => this.#fence.check(), stop);
-    repeat(signal, () => this.leases.renewDue(this.#phase === "comparing" ? ALLOW_OTHERS : REFUSE_OTHERS), stop);
+    repeat(
+      signal,
+      () => this.leases.renewDue(this.#phase === "comparing" ? ALLOW_OTHERS : REFUSE_OTHERS),
+      stop,
+    );
     try {
       while (this.#phase !== "done")
         this.#phase = await this.#step(this.#phase).catch((error: unknown) => this.#afterFailure(error));

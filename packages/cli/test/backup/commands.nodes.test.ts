@@ -39,11 +39,23 @@ async function setUp() {
   const thirdOrder = await client.put("orders/3", "jam");
   await client.compact(deletion.revision);
   await shipped(cluster);
-  const revisions = { secondOrder: secondOrder.revision, deletion: deletion.revision, last: thirdOrder.revision };
+  const revisions = {
+    secondOrder: secondOrder.revision,
+    deletion: deletion.revision,
+    last: thirdOrder.revision,
+  };
 
-  const backup = (command: string, ...more: string[]) => place.run("backup", command, place.location, ...more);
+  const backup = (command: string, ...more: string[]) =>
+    place.run("backup", command, place.location, ...more);
   const ordersInBackup = async (...point: string[]): Promise<string[]> => {
-    const { code, err, out } = await place.run("export", "--snapshot", place.location, ...point, "orders/", "--prefix");
+    const { code, err, out } = await place.run(
+      "export",
+      "--snapshot",
+      place.location,
+      ...point,
+      "orders/",
+      "--prefix",
+    );
     expect(code, err).to.equal(0);
     return valuesOf(out);
   };
@@ -121,7 +133,9 @@ describe("the commands on a continuous backup", () => {
       // Each restored cluster backs up to the same location, so the third restore takes the second one's last state.
       for (const point of [beforeDeletion, beforeDeletion, []]) {
         const next = await planCluster({ settings: place.settings });
-        const members = next.options.map(({ listenPeer, name }) => `${name}=127.0.0.1:${listenPeer.port}`).join();
+        const members = next.options
+          .map(({ listenPeer, name }) => `${name}=127.0.0.1:${listenPeer.port}`)
+          .join();
         for (const name of next.names) {
           const where = ["--name", name, "--data-dir", next.dataDir(name), "--initial-cluster", members];
           const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
@@ -147,7 +161,10 @@ describe("the commands on a continuous backup", () => {
     const addToNewerCluster = (kind: "log" | "snapshots"): void => {
       const folder = join(place.location, "f".repeat(32), kind);
       mkdirSync(folder, { recursive: true });
-      writeFileSync(join(folder, `0000000000000099-99-${RESTORED_REVISION}-${nowMs + 50_000}-1-00000000`), "");
+      writeFileSync(
+        join(folder, `0000000000000099-99-${RESTORED_REVISION}-${nowMs + 50_000}-1-00000000`),
+        "",
+      );
     };
     const expectFetchToSuggestOldCluster = async (...point: string[]): Promise<void> => {
       const { err } = await backup("fetch", "shop.snap", ...point);
@@ -161,7 +178,9 @@ describe("the commands on a continuous backup", () => {
     addToNewerCluster("snapshots");
     const betweenClusters = ["--at", new Date(nowMs + 1).toISOString()];
     await expectFetchToSuggestOldCluster(...betweenClusters);
-    expect(await ordersInBackup(...betweenClusters, "--cluster", oldId.slice(0, 8))).to.deep.equal(["orders/3=jam"]);
+    expect(await ordersInBackup(...betweenClusters, "--cluster", oldId.slice(0, 8))).to.deep.equal([
+      "orders/3=jam",
+    ]);
   });
 
   it("the backup holds no keys or values in plain text, and neither it nor the status holds its key", async () => {
@@ -215,10 +234,7 @@ describe("the commands on a continuous backup", () => {
     const { backup, ordersInBackup, place } = await setUp();
     rmSync(place.location, { recursive: true });
     mkdirSync(place.location);
-    await until(
-      "it can be restored",
-      async () => (await backup("verify")).code === 0,
-    );
+    await until("it can be restored", async () => (await backup("verify")).code === 0);
     expect(await ordersInBackup()).to.deep.equal(["orders/3=jam"]);
   });
 

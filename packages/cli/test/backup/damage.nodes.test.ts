@@ -138,7 +138,10 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     const paths = place.objects();
     for (const [at, path] of paths.slice(1).entries()) {
       const previous = paths[at] ?? "";
-      await expectDetected({ [path]: readFileSync(previous), [previous]: readFileSync(path) }, "BACKUP_DAMAGED");
+      await expectDetected(
+        { [path]: readFileSync(previous), [previous]: readFileSync(path) },
+        "BACKUP_DAMAGED",
+      );
     }
   });
 

@@ -33,7 +33,15 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     run("backup", "restore", place.location, "--config", config(dir), ...more);
   async function setup(dir: string, ...more: string[]) {
     const [clientPort, peerPort] = await freePorts(2);
-    return run("setup", `n1=127.0.0.1:${clientPort}:${peerPort}`, "--dir", dir, "--backup-to", place.location, ...more);
+    return run(
+      "setup",
+      `n1=127.0.0.1:${clientPort}:${peerPort}`,
+      "--dir",
+      dir,
+      "--backup-to",
+      place.location,
+      ...more,
+    );
   }
   async function start(dir: string, more = {}) {
     const raw = {
@@ -134,7 +142,8 @@ describe("the backup of a cluster from `raftkv setup`", () => {
       // Shop, and its twin, do not descend from staging.
       await run("backup", "fetch", backupTo, "copy.snap");
       cpSync(join(place.cwd, "shop"), join(place.cwd, "twin"), { recursive: true });
-      const restoreShopFrom = (...args: string[]) => run("backup", "restore", ...args, "--config", config("shop"));
+      const restoreShopFrom = (...args: string[]) =>
+        run("backup", "restore", ...args, "--config", config("shop"));
       for (const from of [backupTo, "copy.snap"])
         expect(await restoreShopFrom(from)).to.match(/^2: [^]*BACKUP_AMBIGUOUS/);
       expect(await restoreShopFrom("copy.snap", "--cluster", "other")).to.match(/^2: .*BACKUP_MISSING/);

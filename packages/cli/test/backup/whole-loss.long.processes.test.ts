@@ -59,7 +59,10 @@ async function killUnderLoad(cluster: S3BackedCluster, root: Client) {
     const revision = await cluster.backedUpRevision();
     return revision > firstRevision ? revision : null;
   });
-  await until("the cluster is well ahead of that", () => (acknowledged.at(-1)?.revision ?? 0) > backedUp + 500);
+  await until(
+    "the cluster is well ahead of that",
+    () => (acknowledged.at(-1)?.revision ?? 0) > backedUp + 500,
+  );
   await cluster.kill(...NAMES);
   await Promise.all([ann.close(), root.close(), load]);
   return { acknowledged, backedUp, lastLockToken };
@@ -74,7 +77,11 @@ async function restoreWithKillAt(cluster: S3BackedCluster, name: string, stage: 
 }
 
 /** No lost write may be older than a write that was kept, or than the revision `backedUp`. */
-async function expectOnlyLastWritesLost(ann: Client, writes: readonly Write[], backedUp: number): Promise<void> {
+async function expectOnlyLastWritesLost(
+  ann: Client,
+  writes: readonly Write[],
+  backedUp: number,
+): Promise<void> {
   const keys = new Set<string>();
   for await (const { key } of ann.range({ prefix: "orders/" })) keys.add(key);
   const kept = writes.filter(({ key }) => keys.has(key));
@@ -118,7 +125,10 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     // A lock's token is a revision. A restore skips at least 1e10 revisions, up to a multiple of 1e11 (B9).
     expect(await root.withLock("another job", (lock) => lock.token)).to.be.above(lastLockToken + 1e10);
 
-    await until("the new cluster has a backup of its own", async () => (await cluster.backedUpRevision()) > 1e11);
+    await until(
+      "the new cluster has a backup of its own",
+      async () => (await cluster.backedUpRevision()) > 1e11,
+    );
     const verdict = await cluster.run("backup", "verify", cluster.backupUrl, "--all");
     expect(verdict).to.contain(`${clusterIds.at(-1)} is intact`);
     const printed = cluster.everythingPrinted();

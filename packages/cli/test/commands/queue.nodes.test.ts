@@ -94,7 +94,13 @@ describe("raftkv queue", () => {
 
     const rows = (await must("queue jobs scan")).split("\n").slice(1, -1);
     const idsAndStates = rows.map((row) => row.split(/ +/, 2).join(" "));
-    expect(idsAndStates).to.deep.equal(["active active", "waiting waiting", "delayed delayed", "dead dead", "done done"]);
+    expect(idsAndStates).to.deep.equal([
+      "active active",
+      "waiting waiting",
+      "delayed delayed",
+      "dead dead",
+      "done done",
+    ]);
     expect(rows[0], "the worker's pid and the progress").to.match(new RegExp(`:${process.pid} 40$`));
     expect(await must("queue show scan")).to.match(/\n\nACTIVE +SINCE .*\nactive +\S+Z /);
     expect(await must("queue get scan done")).to.match(/^result +\{"pages":2\}$/m);

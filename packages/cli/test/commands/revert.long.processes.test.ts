@@ -60,7 +60,11 @@ async function setUp() {
  * Until `stop`, each round puts a random key as the good client, notes it in `wanted`, and adds two jobs. The good
  * client's job, in "mail", adds one to "shop/sent" when it runs. The bad client's job, in "idle", has no worker.
  */
-function startTraffic({ bad, good }: Record<"bad" | "good", Client>, wanted: Map<string, string>, random: Random) {
+function startTraffic(
+  { bad, good }: Record<"bad" | "good", Client>,
+  wanted: Map<string, string>,
+  random: Random,
+) {
   const mail = good.namespace("shop/").queue("mail");
   const worker = mail.work(async (_, tx) => {
     const sent = Number((await tx.get("sent"))?.text() ?? 0);
@@ -73,7 +77,11 @@ function startTraffic({ bad, good }: Record<"bad" | "good", Client>, wanted: Map
       rounds += 1;
       const key = random.pick(ALL_KEYS);
       const value = `new ${rounds}`;
-      await Promise.all([good.put(key, value), mail.add(rounds), bad.namespace("shop/").queue("idle").add(rounds)]);
+      await Promise.all([
+        good.put(key, value),
+        mail.add(rounds),
+        bad.namespace("shop/").queue("idle").add(rounds),
+      ]);
       wanted.set(key, value);
     }
     return rounds;
@@ -139,7 +147,10 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     const found = await readValues(good);
     const wrongKeys = [...ALL_KEYS, "shop/k/mended"].filter((key) => found.get(key) !== wanted.get(key));
     expect(wrongKeys.slice(0, 10)).to.deep.equal([]);
-    await until("each job has counted once", async () => (await good.get("shop/sent"))?.text() === `${rounds}`);
+    await until(
+      "each job has counted once",
+      async () => (await good.get("shop/sent"))?.text() === `${rounds}`,
+    );
     await traffic.worker.close();
     expect((await good.namespace("shop/").queue("idle").counts()).waiting).to.equal(rounds);
 

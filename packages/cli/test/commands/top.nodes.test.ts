@@ -87,7 +87,11 @@ describe("figuresOf", () => {
       [sample("n1", { atMs: 0, metrics: metricsOf({ puts: 100, gets: 50 }) })],
       [sample("n1", { atMs: 2_000, metrics: metricsOf({ puts: 300, gets: 150 }) })],
     );
-    expect(figures).to.include({ writesPerSecond: 200 / 2, readsPerSecond: 100 / 2, errorsPerSecond: 10 / 2 });
+    expect(figures).to.include({
+      writesPerSecond: 200 / 2,
+      readsPerSecond: 100 / 2,
+      errorsPerSecond: 10 / 2,
+    });
     expect(figures.writeP50Ms).to.be.closeTo(1, 1e-9);
     expect(figures.readP50Ms).to.equal(null);
   });
@@ -130,13 +134,17 @@ describe("Sampler", () => {
     let members: readonly object[] = [];
     const startMember = async (name: string) => {
       const node = await fakeNode((_, response) => answerJson(response, 200, statusOf({ name, members })));
-      members = [...members, { name, client: node.endpoint, serverId: "s", peer: "127.0.0.1:1", witness: false }];
+      members = [
+        ...members,
+        { name, client: node.endpoint, serverId: "s", peer: "127.0.0.1:1", witness: false },
+      ];
       return closeWithTest(node);
     };
     const [n1, n2, n3] = [await startMember("n1"), await startMember("n2"), await startMember("n3")];
     const given = [n1.endpoint, n2.endpoint];
     const sampler = new Sampler(parseEndpoints("--endpoints", given.join()), 15_000, null);
-    const sampledEndpoints = async (): Promise<string[]> => (await sampler.take()).map(({ row }) => row.endpoint);
+    const sampledEndpoints = async (): Promise<string[]> =>
+      (await sampler.take()).map(({ row }) => row.endpoint);
     expect(await sampledEndpoints()).to.have.members([...given, n3.endpoint]);
 
     members = members.slice(0, 1);

@@ -119,7 +119,9 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
     const untouched = [...remainingBefore].filter(([key]) => !writer.changed.has(key));
     expect([...remainingAfter.keys()].sort()).to.deep.equal(untouched.map(([key]) => key).sort());
     // At least the alarm's second has passed, so a key with more time left than that has had its due time renewed.
-    const renewed = untouched.filter(([key, beforeMs]) => (remainingAfter.get(key) ?? Infinity) > beforeMs - 1_000);
+    const renewed = untouched.filter(
+      ([key, beforeMs]) => (remainingAfter.get(key) ?? Infinity) > beforeMs - 1_000,
+    );
     expect(renewed.slice(0, 10)).to.deep.equal([]);
   });
 });

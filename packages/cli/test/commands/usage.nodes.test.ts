@@ -119,7 +119,11 @@ describe("raftkv top --clients", () => {
   it("adds up the members' rates, through a restart, and fits a small screen", () => {
     const sample = (name: string, given: { atMs: number; pid: number; writes: Record<string, number> }) => {
       const counts = { member: name, user: null, address: "::1", reads: 0, bytesIn: 0, bytesOut: 0 };
-      const value = Object.entries(given.writes).map(([client, writes]) => ({ ...counts, name: client, writes }));
+      const value = Object.entries(given.writes).map(([client, writes]) => ({
+        ...counts,
+        name: client,
+        writes,
+      }));
       const row = { name, endpoint: name, status: { pid: given.pid } };
       return { row, atMs: given.atMs, metrics: null, clients: { ok: true, value } } as unknown as NodeSample;
     };

@@ -88,7 +88,13 @@ describe("raftkv wal", () => {
       const checksumHex = bytes.readUInt32LE(frame.offset + 4).toString(16);
       expect(frame).to.include({ length, checksum: `0x${checksumHex.padStart(8, "0")}`, group: 1, term: 1 });
     }
-    expect(frames.map(({ type }) => type)).to.include.members(["hardState", "base", "noop", "seal", "command"]);
+    expect(frames.map(({ type }) => type)).to.include.members([
+      "hardState",
+      "base",
+      "noop",
+      "seal",
+      "command",
+    ]);
   });
 
   it("dump prints a stopped node's log in columns, honours --from, and changes no file", async () => {
@@ -96,7 +102,8 @@ describe("raftkv wal", () => {
     const node = await startNode();
     await putValues(12);
     await node.close();
-    const contents = (): string[] => segments().map((name) => `${name} ${readFileSync(join(walDir, name), "hex")}`);
+    const contents = (): string[] =>
+      segments().map((name) => `${name} ${readFileSync(join(walDir, name), "hex")}`);
     const contentsBefore = contents();
 
     const [heading, ...rows] = linesOf((await wal("dump", "d")).out);
@@ -138,7 +145,9 @@ describe("raftkv wal", () => {
     writeFileSync(firstPut.file, bytes);
     for (const command of ["verify", "dump"]) {
       const { code, err } = await wal(command, "d");
-      expect(err).to.match(/^error: .*\.wal is damaged at byte \d+: expected .*, found .* \(WAL_CORRUPT\)\n$/s);
+      expect(err).to.match(
+        /^error: .*\.wal is damaged at byte \d+: expected .*, found .* \(WAL_CORRUPT\)\n$/s,
+      );
       expect(err).to.contain(firstPut.file);
       const reportedOffset = Number(/at byte (\d+)/.exec(err)?.[1]);
       expect(reportedOffset).to.be.within(firstPut.offset - 200, firstPut.offset);
@@ -167,7 +176,9 @@ describe("raftkv wal", () => {
     const node = await startNode();
     await putValues(3);
     await node.close();
-    const piped = spawnSync("sh", ["-c", '"$@" wal dump d | head -1', "sh", process.execPath, ...RAFTKV], { cwd });
+    const piped = spawnSync("sh", ["-c", '"$@" wal dump d | head -1', "sh", process.execPath, ...RAFTKV], {
+      cwd,
+    });
     expect(piped.stdout.toString()).to.match(/^FILE/);
   });
 });

@@ -45,7 +45,8 @@ describe("raftkv stream serve", () => {
     expect(created.statusCode).to.equal(201);
     expect(created.headers["keep-alive"]).to.equal("timeout=75");
 
-    const statusOfPost = async (headers: Record<string, string>) => (await send(port, "POST", headers)).statusCode;
+    const statusOfPost = async (headers: Record<string, string>) =>
+      (await send(port, "POST", headers)).statusCode;
     expect(await statusOfPost({ host: `localhost:${port}` })).to.equal(204);
     expect(await statusOfPost({ host: `app.test:${port}` })).to.equal(204);
     expect(await statusOfPost({ origin: "https://app.test" })).to.equal(204);

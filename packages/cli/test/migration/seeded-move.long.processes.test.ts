@@ -39,7 +39,12 @@ function startEtcdClients(etcd: Side, random: Random): () => Promise<void> {
 }
 
 /** Launches an import that follows etcd. `current` is its latest process, because a fault may replace it. */
-function launchImport({ etcd, launch, nodes, server }: Move, client: Client, flags: string[], random: Random) {
+function launchImport(
+  { etcd, launch, nodes, server }: Move,
+  client: Client,
+  flags: string[],
+  random: Random,
+) {
   let program = launch(...flags);
   const restartEtcd = () => server.restart();
   const killAndStartNode = async (): Promise<void> => {
@@ -158,7 +163,8 @@ describe("a move from a real etcd and back, while either side or the import rest
     await importer.current().ended();
     await importer.launchAnother().printed(/OTHER_WRITER/);
     await stopEtcdClients();
-    for (const [key, revision] of revisions) expect((await client.get(key))?.modRevision, key).to.equal(revision);
+    for (const [key, revision] of revisions)
+      expect((await client.get(key))?.modRevision, key).to.equal(revision);
 
     await expectWayBack(move, client, random);
   });

@@ -64,7 +64,9 @@ describe("the life of a cluster from raftkv setup, in which no file is edited by
     for (const name of ["n2", "n3"]) await machines.run(`member remove ${name}`);
     await expectServing(REMAINING);
     const endpoints = REMAINING.map((name) => `https://${machines.clientAddress(name)}`).join();
-    expect(readFileSync(machines.path("raftkv-setup/clients/app/endpoints"), "utf8")).to.equal(`${endpoints}\n`);
+    expect(readFileSync(machines.path("raftkv-setup/clients/app/endpoints"), "utf8")).to.equal(
+      `${endpoints}\n`,
+    );
     expect(await machines.run("setup refresh")).to.contain("is up to date");
   });
 
@@ -109,7 +111,9 @@ describe("the life of a cluster from raftkv setup, in which no file is edited by
 
   it("reports a member that was restored alone, keeps its old data, and lets it rejoin empty", async () => {
     await machines.kill("n5");
-    const { err } = await machines.attempt(`snapshot restore backup.snap --config ${machines.configOf("n5")}`);
+    const { err } = await machines.attempt(
+      `snapshot restore backup.snap --config ${machines.configOf("n5")}`,
+    );
     const [, oldData = ""] = /is kept in (.+)/.exec(err) ?? [];
     expect(existsSync(join(oldData, "groups/1/checkpoint")), err).to.equal(true);
     await machines.start("n5", /restored from a backup, but n[14] runs in cluster/);

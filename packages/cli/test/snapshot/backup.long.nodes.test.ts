@@ -149,7 +149,9 @@ describe("a backup of a cluster (R23, S10)", () => {
     expect(await metricOf(restored.endpoint("n2"), "raftkv_snapshots_received_total")).to.equal(1);
     expect(await metricOf(restored.endpoint("n2"), "raftkv_raft_first_index")).to.be.greaterThan(index);
     const n2Client = await restored.connect({ endpoints: [restored.endpoint("n2")] });
-    expect(await n2Client.get("restored", { consistency: "serializable" })).to.include({ modRevision: revision });
+    expect(await n2Client.get("restored", { consistency: "serializable" })).to.include({
+      modRevision: revision,
+    });
     expect(
       (await n2Client.get("gone", { revision: revision + 1, consistency: "serializable" }))?.text(),
       "and the history",
@@ -166,7 +168,8 @@ describe("a backup of a cluster (R23, S10)", () => {
     await restored.launch("n1");
     await restored.launch("n2");
     // The old n3 starts at the new n3's address. The two new members must keep waiting for their third.
-    const { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer } = restored.option("n3");
+    const { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer } =
+      restored.option("n3");
     const place = { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer };
     await restored.launch("n3", { ...nodes.option("n3"), ...place });
     const [n1] = await restored.statuses();

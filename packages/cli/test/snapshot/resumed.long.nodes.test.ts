@@ -60,7 +60,8 @@ describe("raftkv snapshot save, over connections that drop", () => {
     expect(resumed.length).to.be.at.least(10);
 
     // The node resumes neither the finished save, from any offset, nor a save that it does not know.
-    const answerTo = async (path: string): Promise<string> => (await httpGet(cluster.endpoint("n1"), path)).body;
+    const answerTo = async (path: string): Promise<string> =>
+      (await httpGet(cluster.endpoint("n1"), path)).body;
     for (const offset of ["0", "-1", "1e9", "x"]) {
       const path = (resumed[0] ?? "").replace(/from=.*/, `from=${offset}`);
       expect(await answerTo(path), path).to.contain("cannot resume");

@@ -38,7 +38,10 @@ export async function setUpS3BackedCluster() {
 
   /** Runs a command as root and returns its stdout. Throws if it fails. */
   async function run(...args: string[]): Promise<string> {
-    const { code, err, out } = await raftkv(args, { cwd, env: { ...env, RAFTKV_CLIENT_DIR: ROOT_CLIENT_DIR } });
+    const { code, err, out } = await raftkv(args, {
+      cwd,
+      env: { ...env, RAFTKV_CLIENT_DIR: ROOT_CLIENT_DIR },
+    });
     commandOutputs.push(out.toString(), err);
     if (code !== 0) throw new Error(err);
     return out.toString();
@@ -71,7 +74,9 @@ export async function setUpS3BackedCluster() {
   }
 
   closeWithTest({ close: () => kill(...NAMES).then(() => rmSync(cwd, { recursive: true })) });
-  const places = members.map(({ name, clientPort, peerPort }) => `${name}=127.0.0.1:${clientPort}:${peerPort}`);
+  const places = members.map(
+    ({ name, clientPort, peerPort }) => `${name}=127.0.0.1:${clientPort}:${peerPort}`,
+  );
   await run("setup", ...places);
   return {
     backupUrl: s3.url,

@@ -58,7 +58,9 @@ export async function planMachines(names: readonly string[]) {
 
   /** Counts the cluster ids that any node has logged. A node logs the id before it can acknowledge writes. */
   function clustersEverFormed(): number {
-    const ids = everStarted.flatMap((node) => node.output().match(/(?<="clusterId":")\w+(?=.*has formed)/g) ?? []);
+    const ids = everStarted.flatMap(
+      (node) => node.output().match(/(?<="clusterId":")\w+(?=.*has formed)/g) ?? [],
+    );
     return new Set(ids).size;
   }
 

@@ -76,7 +76,9 @@ describe("HPACK decoding, compared with node:http2 (RFC 7541)", () => {
     // An entry that has no value of its own is sent with the literal value "0".
     const wholeEntry = (index: number): number[] => [0x80 | index];
     const nameWithZero = (index: number): number[] => [0x40 | index, 1, "0".charCodeAt(0)];
-    const block = entries.flatMap(({ index, value }) => (value === "" ? nameWithZero(index) : wholeEntry(index)));
+    const block = entries.flatMap(({ index, value }) =>
+      value === "" ? nameWithZero(index) : wholeEntry(index),
+    );
 
     const socket = wire([]);
     const server = createServer();

@@ -21,7 +21,14 @@ function firstEntryFrom(leader: string, leaderTerm: Term): Envelope {
   const [from, to] = [logIndex(1), logIndex(2)];
   return {
     bodies: [
-      { index: from, term: leaderTerm, kind: "command", text: `${leaderTerm}`, bytes: 40, configuration: null },
+      {
+        index: from,
+        term: leaderTerm,
+        kind: "command",
+        text: `${leaderTerm}`,
+        bytes: 40,
+        configuration: null,
+      },
     ],
     message: {
       kind: "appendRequest",
@@ -236,7 +243,9 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
         read();
       }
       expect(appends, "in three heartbeat intervals more").to.equal(1 + 3 * 2);
-      expect(a.grants, "b has confirmed each of them (R18)").to.have.length(1_000 + 3 * RARE_HEARTBEATS.heartbeatTicks);
+      expect(a.grants, "b has confirmed each of them (R18)").to.have.length(
+        1_000 + 3 * RARE_HEARTBEATS.heartbeatTicks,
+      );
     });
   }
 

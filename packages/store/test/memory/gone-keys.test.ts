@@ -98,8 +98,7 @@ describe("Store's in-memory key index and value cache", () => {
           expect(await indexBytes(store)).to.equal(empty);
           expect(store.get(keptKey)).to.include({ modRevision: putAt });
           expect(store.get(deletedKey)).to.equal(null);
-          if (!isCompacted)
-            expect(store.get(deletedKey, { revision: putAt })?.value).to.deep.equal(VALUE);
+          if (!isCompacted) expect(store.get(deletedKey, { revision: putAt })?.value).to.deep.equal(VALUE);
         }
       },
     );

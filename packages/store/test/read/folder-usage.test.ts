@@ -54,7 +54,12 @@ describe("Store.usage", () => {
     expect(await usage({ prefix: "a/" })).to.deep.equal({
       revision: 8,
       isEstimate: false,
-      total: { keys: 4, liveBytes: x.liveBytes + bytesOfPut("a/z") + bytesOfPut(longFolder), oldVersions: 3, oldBytes: x.oldBytes + deletedBytes },
+      total: {
+        keys: 4,
+        liveBytes: x.liveBytes + bytesOfPut("a/z") + bytesOfPut(longFolder),
+        oldVersions: 3,
+        oldBytes: x.oldBytes + deletedBytes,
+      },
       folders: [
         { name: "x/", keys: 2, liveBytes: x.liveBytes, oldVersions: 1, oldBytes: x.oldBytes },
         { name: "\xff/", keys: 0, liveBytes: 0, oldVersions: 2, oldBytes: deletedBytes },

@@ -319,7 +319,9 @@ describe("Store's range reads, leases and change listener", () => {
   it("C5: loadLease does not make a string of every key in the write queue", async () => {
     const store = await openWithGroup(await makeDirectory());
     const leaseOfKey: Record<number, number> = { 10: 5, 20: 5, 30: 6 };
-    const puts = Array.from({ length: 3_000 }, (_, i) => put(bytes(`key-${i}`), bytes("v"), leaseOfKey[i] ?? 0));
+    const puts = Array.from({ length: 3_000 }, (_, i) =>
+      put(bytes(`key-${i}`), bytes("v"), leaseOfKey[i] ?? 0),
+    );
     const detachFromLease = put(bytes("key-20"), bytes("v"));
     await applyTo(store, [...puts, detachFromLease], puts.length + 1);
     // `loadLease` searches the write queue before it returns its promise.

@@ -171,7 +171,8 @@ describe("A snapshot file (S10)", () => {
         const after = bytes.subarray(end);
         expectDamage(Buffer.concat([before, after]), start, `without chunk ${number}`);
         expectDamage(Buffer.concat([before, chunk, chunk, after]), end, `chunk ${number} twice`);
-        if (after.length > 0) expectDamage(Buffer.concat([before, after, chunk]), start, `chunk ${number} last`);
+        if (after.length > 0)
+          expectDamage(Buffer.concat([before, after, chunk]), start, `chunk ${number} last`);
       }
       expect((await inspectSnapshot(path)).keys, "undamaged").to.equal(60);
     });

@@ -125,7 +125,9 @@ describe("Installing a snapshot (S10)", () => {
     expect((await store.hash()).hash, what).to.equal(hashAt(LOG_LENGTH));
     await untilOldRemoved(target);
     await store.close({ checkpoint: durableNow });
-    expect(await readdir(target), what).to.have.length(2).and.to.include("checkpoint");
+    expect(await readdir(target), what)
+      .to.have.length(2)
+      .and.to.include("checkpoint");
   }
 
   it("makes the data durable, then writes checkpoint.incoming, and installs with one rename", async () => {

@@ -295,7 +295,11 @@ describe("A snapshot stream (S10)", () => {
       return { source, chunks, target, writer: await newWriter(target) };
     }
 
-    async function expectRefused(writer: SnapshotWriter, chunk: Buffer | undefined, words: RegExp): Promise<void> {
+    async function expectRefused(
+      writer: SnapshotWriter,
+      chunk: Buffer | undefined,
+      words: RegExp,
+    ): Promise<void> {
       const error = await failure(writer.add(chunk ?? NOTHING));
       expect(error).to.be.instanceOf(SnapshotDamagedError).with.property("code", "SNAPSHOT_DAMAGED");
       expect(error.message).to.match(words);
@@ -320,8 +324,10 @@ describe("A snapshot stream (S10)", () => {
       const { chunks, writer } = await setUp();
       await expectRefused(writer, chunks[1], /expected chunk 0, found chunk 1/);
       for (const [number, chunk] of chunks.entries()) {
-        if (number > 0) await expectRefused(writer, chunks[number - 1], new RegExp(`expected chunk ${number}, found`));
-        if (number + 2 < chunks.length) await expectRefused(writer, chunks[number + 2], /expected chunk \d+, found/);
+        if (number > 0)
+          await expectRefused(writer, chunks[number - 1], new RegExp(`expected chunk ${number}, found`));
+        if (number + 2 < chunks.length)
+          await expectRefused(writer, chunks[number + 2], /expected chunk \d+, found/);
         await writer.add(chunk);
         expect(writer.next).to.equal(number + 1);
       }
@@ -338,13 +344,21 @@ describe("A snapshot stream (S10)", () => {
 
       await writer.add(headOfLaterSnapshot);
       for (const chunk of chunks.slice(1, -1)) await writer.add(chunk);
-      await expectRefused(writer, chunks.at(-1), /expected \d+ records, SHA-256 [0-9a-f]{64}, found \d+ records, SHA-256/);
+      await expectRefused(
+        writer,
+        chunks.at(-1),
+        /expected \d+ records, SHA-256 [0-9a-f]{64}, found \d+ records, SHA-256/,
+      );
       expect(writer.complete).to.equal(false);
     });
 
     it("the writer rejects an invalid or misplaced head, and unknown, truncated or unordered records", async () => {
       const { chunks, target, writer } = await setUp();
-      await expectRefused(writer, encodeChunk("records", 0, NOTHING), /expected the head first, and nowhere else/);
+      await expectRefused(
+        writer,
+        encodeChunk("records", 0, NOTHING),
+        /expected the head first, and nowhere else/,
+      );
       // The head is parsed only when the next chunk shows that it is complete.
       await writer.add(encodeChunk("head", 0, Buffer.from("nothing")));
       await expectRefused(writer, encodeChunk("records", 1, NOTHING), /expected the head of a checkpoint/);
@@ -353,7 +367,11 @@ describe("A snapshot stream (S10)", () => {
       const second = await newWriter(target);
       await second.add(chunks[0] ?? NOTHING);
       await second.add(encodeChunk("records", 1, NOTHING));
-      await expectRefused(second, encodeChunk("head", 2, NOTHING), /expected the head first, and nowhere else/);
+      await expectRefused(
+        second,
+        encodeChunk("head", 2, NOTHING),
+        /expected the head first, and nowhere else/,
+      );
 
       const record = (key: string): Buffer => encodeRecord(Buffer.from(key), NOTHING);
       const ofUnknownKind = encodeChunk("records", 2, record("B"));

@@ -51,7 +51,9 @@ function randomQuery(random: Random, near: number, store: Store) {
 
 /** Shortens a result to the last characters of each key and its revision. */
 function summaryOf(entries: readonly { key: Uint8Array; modRevision: number }[]): string {
-  return entries.map(({ key, modRevision }) => `${Buffer.from(key).toString().slice(-5)}@${modRevision}`).join();
+  return entries
+    .map(({ key, modRevision }) => `${Buffer.from(key).toString().slice(-5)}@${modRevision}`)
+    .join();
 }
 
 /** Counts the entries of the tables that ranges step over. */
@@ -153,7 +155,9 @@ describe("A range over deleted keys", () => {
         for (let reads = 0; reads < 3; reads++) {
           const query = randomQuery(random, near, store);
           const expected = summaryOf(model.range(query).slice(0, query.limit || Infinity));
-          running.push(store.range(query).then(({ entries }) => expect(summaryOf(entries)).to.equal(expected)));
+          running.push(
+            store.range(query).then(({ entries }) => expect(summaryOf(entries)).to.equal(expected)),
+          );
         }
         if (random.chance(0.7)) await Promise.all(running.splice(0));
       }

@@ -57,7 +57,11 @@ async function flushTable(tables: SortedTables, model: TablesModel, shape: Table
 }
 
 /** Writes one new table of removals, and takes its keys out of the model. */
-async function flushRemovals(tables: SortedTables, model: TablesModel, keys: readonly Buffer[]): Promise<void> {
+async function flushRemovals(
+  tables: SortedTables,
+  model: TablesModel,
+  keys: readonly Buffer[],
+): Promise<void> {
   const batch = tables.batch();
   for (const key of keys) {
     batch.del(key);
@@ -142,27 +146,30 @@ describe("SortedTables, merges and files", () => {
     await tables.close();
   });
 
-  itLong("C5: small tables are merged during a large merge, and writers do not wait for its end", async () => {
-    const largeMerge = new SlowFirstMerge();
-    const { location, tables, model } = await setUp(largeMerge.fileSystem);
-    for (let i = 0; i < 8; i++)
-      await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
-    await until("the large merge writes", () => largeMerge.writesAsked > 0);
+  itLong(
+    "C5: small tables are merged during a large merge, and writers do not wait for its end",
+    async () => {
+      const largeMerge = new SlowFirstMerge();
+      const { location, tables, model } = await setUp(largeMerge.fileSystem);
+      for (let i = 0; i < 8; i++)
+        await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
+      await until("the large merge writes", () => largeMerge.writesAsked > 0);
 
-    for (let flush = 0; flush < 60; flush += 1) {
-      await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: flush });
-      await until("the large merge goes on", () => largeMerge.hasEnded || largeMerge.writesAsked > flush);
-      // There are eight large tables, some small ones, and those that are being written.
-      expect((await tableNames(location)).length, `flush ${flush}`).to.be.below(40);
-      expect(largeMerge.hasEnded, `flush ${flush}`).to.equal(false);
-      largeMerge.writesAllowed += 1;
-    }
+      for (let flush = 0; flush < 60; flush += 1) {
+        await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: flush });
+        await until("the large merge goes on", () => largeMerge.hasEnded || largeMerge.writesAsked > flush);
+        // There are eight large tables, some small ones, and those that are being written.
+        expect((await tableNames(location)).length, `flush ${flush}`).to.be.below(40);
+        expect(largeMerge.hasEnded, `flush ${flush}`).to.equal(false);
+        largeMerge.writesAllowed += 1;
+      }
 
-    largeMerge.writesAllowed = Infinity;
-    await until("the large merge ends", () => largeMerge.hasEnded);
-    await expectSame(tables, model, new Random(1));
-    await tables.close();
-  });
+      largeMerge.writesAllowed = Infinity;
+      await until("the large merge ends", () => largeMerge.hasEnded);
+      await expectSame(tables, model, new Random(1));
+      await tables.close();
+    },
+  );
 
   it("S3: a merge keeps removals while an older table has the keys", async () => {
     const { location, tables, model } = await setUp();

@@ -16,7 +16,9 @@ function hashOf(text: string): number {
 }
 
 /** Awaits `work`, and counts the event-loop turns that pass meanwhile. */
-async function countingTurns<Result>(work: () => Promise<Result>): Promise<{ result: Result; turns: number }> {
+async function countingTurns<Result>(
+  work: () => Promise<Result>,
+): Promise<{ result: Result; turns: number }> {
   let turns = 0;
   const count = (): void => {
     turns += 1;

@@ -114,7 +114,8 @@ describe("SortedTables", () => {
 
       for (let i = 0; i < 30; i++) await writeRandom(tables, model, random, true);
 
-      for (let some = await scan.nextv(50); some.length > 0; some = await scan.nextv(50)) scanned.push(...some);
+      for (let some = await scan.nextv(50); some.length > 0; some = await scan.nextv(50))
+        scanned.push(...some);
       const scannedByHex = scanned.map(([key, value]) => [key.toString("hex"), value]);
       expectEqual(scannedByHex, atStart);
       const valuesAtStart = atStart.map(([, value]) => value);

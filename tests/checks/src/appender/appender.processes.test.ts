@@ -84,7 +84,9 @@ describe("Appender, against a real cluster (C3, C4)", () => {
         if (depth < depthMax) await appendNested(depth + 1);
       });
     };
-    const fillers = ["a", "b", "c"].map((name) => appender.append([put("outer", name)], () => calledBack.push(name)));
+    const fillers = ["a", "b", "c"].map((name) =>
+      appender.append([put("outer", name)], () => calledBack.push(name)),
+    );
     await appendNested(0);
     await Promise.all(fillers);
     await until("all callbacks have run", () => calledBack.length === fillers.length + depthMax + 1);

@@ -94,6 +94,8 @@ describe("clients that misbehave (C5, C6, C7)", () => {
   });
 
   it("are refused beyond the limit on connections", async () => {
-    await expectWithstood(ofOwnProtocol(CONNECTIONS_MAX + 50).filter(({ name }) => name === "too many connections"));
+    await expectWithstood(
+      ofOwnProtocol(CONNECTIONS_MAX + 50).filter(({ name }) => name === "too many connections"),
+    );
   });
 });

@@ -32,7 +32,10 @@ describe("forceNewCluster, for a cluster that lost its majority for good (R21, R
     await addVoter(nodes, oldClient, "n3");
     for (let at = 0; at < 50; at += 1) await oldClient.put(`k${at}`, "v");
     const { revision } = await oldClient.put("last", "v");
-    await until("n3 has it all", async () => (await nodes.running.get("n3")?.status())?.revision === revision);
+    await until(
+      "n3 has it all",
+      async () => (await nodes.running.get("n3")?.status())?.revision === revision,
+    );
     const { clusterId } = await nodes.leader();
     const { settings } = await oldClient.leaderLeases.on({ marginPercent: 30 });
     // The other two nodes can commit the setting without n3, so wait until n3 has it.
@@ -102,7 +105,9 @@ describe("forceNewCluster, for a cluster that lost its majority for good (R21, R
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     markNode(dataDir, { unfinished: true });
-    expect(await startNode(nodes.option("n1")).catch((error: unknown) => exitCodeOf(error))).to.equal(EXIT.usage);
+    expect(await startNode(nodes.option("n1")).catch((error: unknown) => exitCodeOf(error))).to.equal(
+      EXIT.usage,
+    );
     expect(await forceNewCluster(dataDir, confirm)).to.deep.include({ name: "n1" });
     await nodes.launch("n1");
     await nodes.leader();

@@ -93,7 +93,9 @@ describe("the members of a live cluster (§4)", () => {
     const error = await failureOf(nodes, "n3");
     expect(error?.message).to.contain("n3 was removed");
     expect(exitCodeOf(error)).to.equal(EXIT.removed);
-    expect(await startNode(nodes.option("n3")).catch((failure: unknown) => exitCodeOf(failure))).to.equal(EXIT.removed);
+    expect(await startNode(nodes.option("n3")).catch((failure: unknown) => exitCodeOf(failure))).to.equal(
+      EXIT.removed,
+    );
     expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
     const peer = await joiner(nodes, "n3", { dataDir: `${nodes.dir}/n3-again` });
     await client.members.add("n3", { peer });

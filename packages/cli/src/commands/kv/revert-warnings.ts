@@ -35,15 +35,19 @@ export async function* writesAround(
   if (revisionBefore !== undefined) {
     const [write] = await newestClientWrites({ limit: 1, toRevision: revisionBefore });
     if (write?.time)
-      yield `${authorText(write.author)} also wrote just before the period, at ${shownMoment(write.time)}: ` +
-        "if that was bad too, revert with an earlier --since";
+      yield (
+        `${authorText(write.author)} also wrote just before the period, at ${shownMoment(write.time)}: ` +
+          "if that was bad too, revert with an earlier --since"
+      );
   }
 
   if (toRevision !== undefined) {
     const writes = await newestClientWrites({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
     const write = writes.find(({ author, revision }) => revision > toRevision && author?.client !== ownName);
     if (write !== undefined)
-      yield `${authorText(write.author)} also wrote after the period: ` +
-        "if that is the bad release, stop it and revert again";
+      yield (
+        `${authorText(write.author)} also wrote after the period: ` +
+          "if that is the bad release, stop it and revert again"
+      );
   }
 }

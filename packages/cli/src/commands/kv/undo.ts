@@ -100,7 +100,10 @@ async function withAdvice(error: CliError, keysDone: number, continuation: () =>
   const advice = mayHaveWritten
     ? `some keys may be reverted already, and ${continuation()} reverts the rest`
     : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
-  const problem = error.message.replace(WORDING.compactedRevision, "the state before the change is compacted");
+  const problem = error.message.replace(
+    WORDING.compactedRevision,
+    "the state before the change is compacted",
+  );
   return new CliError(error.code, error.exitCode, `${problem}; ${advice}`);
 }
 

@@ -134,7 +134,12 @@ async function currentRevision(client: Client, { name }: Queue): Promise<number>
   return page.revision;
 }
 
-function unpurgeCommand(context: Context, argv: QueueArguments, { name }: Queue, revisions: number[]): string {
+function unpurgeCommand(
+  context: Context,
+  argv: QueueArguments,
+  { name }: Queue,
+  revisions: number[],
+): string {
   const namespace =
     argv.namespace === undefined ? [] : ["--namespace", nonEmptyText("--namespace", argv.namespace)];
   return suggested(context, argv, ["queue", "unpurge", ...namespace], [name, ...revisions.map(String)]);

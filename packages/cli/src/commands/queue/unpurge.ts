@@ -90,7 +90,9 @@ async function restoreJobs(purge: Purge, session: Session): Promise<number> {
       if (!previous || !(isPurgedJob || accompaniesJob)) continue;
       // A key gets back the TTL that it had left.
       const isOlderThanPurge = previous.modRevision < fromRevision;
-      const lifetimes = isOlderThanPurge ? lifetimesBeforePurge : await lifetimesAt(session, name, revision - 1);
+      const lifetimes = isOlderThanPurge
+        ? lifetimesBeforePurge
+        : await lifetimesAt(session, name, revision - 1);
       const entry = importEntry(name, previous.value, lifetimes);
       const isAccepted = await jobs.add(entry);
       if (!isPurgedJob) continue;

@@ -101,7 +101,11 @@ function warnIfBinaryFile(context: Context, firstLine: Buffer | undefined): void
     context.err.write(`warning: standard input is appended line by line, although it is ${kind.says}\n`);
 }
 
-async function beginReading(context: Context, input: Readable, { verbatim }: AppendArguments): Promise<Ahead> {
+async function beginReading(
+  context: Context,
+  input: Readable,
+  { verbatim }: AppendArguments,
+): Promise<Ahead> {
   if ((input as { isTTY?: boolean }).isTTY === true)
     context.err.write("each line is a record; finish with Ctrl-D\n");
   const ahead = await readAhead(input, verbatim);

@@ -18,7 +18,11 @@ function randomKey(random: Random): Buffer {
   return Buffer.from(Array.from({ length: random.between(1, 2) }, () => random.pick(KEY_BYTES)));
 }
 
-async function open(Kind: typeof RealLevel, location: string, { create }: { create: boolean }): Promise<Database> {
+async function open(
+  Kind: typeof RealLevel,
+  location: string,
+  { create }: { create: boolean },
+): Promise<Database> {
   const encodings = { keyEncoding: "buffer", valueEncoding: "buffer" };
   const options = { ...encodings, createIfMissing: create, errorIfExists: create };
   const level = new Kind<Buffer, Buffer>(location, options);
