@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { MemberLane } from "../../dist/peer/member-lane.js";
 import { WaitingNode } from "../support/waiting-node.js";
+import { FakeMember } from "./fake-member.js";
 
 const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
 const nowhere = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
@@ -63,6 +64,17 @@ describe("MemberLane after a change of address (R21)", () => {
     old.cut();
     await until("it is connected again", () => lane.up && met.length === 2);
     expect(met).to.deep.equal([old.peer, old.peer]);
+  });
+
+  it("goes on dialling the new address after it has reconnected to the old one", async () => {
+    const next = await FakeMember.listen("n2");
+    next.answer = "silence";
+    lane.move(next.address);
+    old.cut();
+    await until("it is connected again", () => met.length === 2 && next.hellos.length === 1);
+    next.answer = "welcome";
+    next.cutAll();
+    await until("it has moved", () => met.at(-1) === next.address);
   });
 
   it("stays with the old address when the change is reverted", async () => {

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";
-import type { WriteCall } from "../../dist/service/forward/call.js";
+import type { RequestCall, WriteCall } from "../../dist/service/forward/call.js";
 import type { PathRead } from "../../dist/service/reads/read-path.js";
 import { LoadLedger } from "../../dist/service/vitals/load-ledger.js";
 import { ANN, twoUsers } from "../auth/two-users.js";
@@ -14,10 +14,11 @@ import { standIn } from "../support/stand-in.js";
 // statistics.
 
 /** Connects the user ann. `takeActions` returns what the node's parts and the client have seen since its last call. */
-function connect({ isServing = true, hasRoom = true } = {}) {
+function connect({ isServing = true, hasRoom = true, prepared = put("k") as object } = {}) {
   const actions: string[] = [];
   const note = (action: string) => () => void actions.push(action);
   const writes: WriteCall[] = [];
+  const forwarded: RequestCall[] = [];
   const reads: PathRead[] = [];
   const audited: string[] = [];
   const window = {
@@ -37,10 +38,16 @@ function connect({ isServing = true, hasRoom = true } = {}) {
       audited.push(isCertain ? "changed" : "perhaps changed"),
   };
   const options = {
-    authority: { enabled: true, users: twoUsers, audit, prepare: () => put("k") },
+    authority: { enabled: true, users: twoUsers, audit, prepare: () => prepared },
     budget: { reserve: (call: WriteCall) => writes.push(call), give() {} },
     commandLimits: { keyBytesMax: 5, valueBytesMax: 5 },
-    forwarder: { add: note("forward"), answered: { revision: 3, whenApplied: note("await own writes") } },
+    forwarder: {
+      add(call: RequestCall) {
+        forwarded.push(call);
+        actions.push("forward");
+      },
+      answered: { revision: 3, whenApplied: note("await own writes") },
+    },
     readPath: { serve: (read: PathRead) => reads.push(read), disconnected: note("disconnected") },
     watches: {
       publishedRevision: 3,
@@ -64,6 +71,7 @@ function connect({ isServing = true, hasRoom = true } = {}) {
     audited,
     client,
     connection,
+    forwarded,
     reads,
     window,
     writes,
@@ -149,6 +157,27 @@ describe("Connection", () => {
     expect(watch()).to.include({ code: "TOO_LARGE", limit: 1 });
   });
 
+  it("counts the leader's reply as a read, and audits no refusal", () => {
+    const { ask, audited, forwarded, takeActions } = connect();
+    ask();
+    forwarded[0]?.succeed(standIn({ op: Op.memberList }));
+    expect(takeActions()).to.equal("forward, read, reply");
+    expect(audited).to.deep.equal([]);
+  });
+
+  it("audits a query of the users only if it is refused", async () => {
+    for (const { view, expected } of [
+      { view: { users: [] }, expected: [] },
+      { view: { code: "PERMISSION_DENIED" }, expected: ["refused"] },
+    ]) {
+      const { audited, connection, reads } = connect();
+      const querying = connection.queryAuth({ kind: "users" });
+      reads[0]?.send(view);
+      expect(await querying).to.equal(view);
+      expect(audited).to.deep.equal(expected);
+    }
+  });
+
   describe("changeAuth", () => {
     /** Changes the users with a write whose result in the log is `result`. */
     async function changeWithResult(result: object) {
@@ -158,6 +187,14 @@ describe("Connection", () => {
       writes[0]?.succeed(standIn(result));
       return { audited, outcome: await changing };
     }
+
+    it("audits a change that the user may not make, and writes nothing (A2)", async () => {
+      const denial = { code: "PERMISSION_DENIED", message: "only root may" };
+      const { audited, connection, writes } = connect({ prepared: denial });
+      expect(await connection.changeAuth(standIn({}))).to.equal(denial);
+      expect(audited).to.deep.equal(["refused"]);
+      expect(writes).to.deep.equal([]);
+    });
 
     it("audits a change that was applied", async () => {
       const { audited, outcome } = await changeWithResult({ authRevision: 2 });

@@ -1,11 +1,13 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
 import { pino } from "pino";
 import { hashWith } from "../../dist/auth/passwords/scrypt.js";
 import { RootReset, prepareRootReset } from "../../dist/service/root-reset.js";
+import type { WriteCall } from "../../dist/service/forward/call.js";
 import { checkedJson } from "../../dist/data-dir/checked-json.js";
+import { standIn } from "../support/stand-in.js";
 
 const OLD_SETTING = `$scrypt$ln=2,r=8,p=1$${"A".repeat(22)}$`;
 
@@ -37,6 +39,63 @@ describe("resetting root's password (A8)", () => {
     for (const { logged, proposed } of ["", "\0"].map(startWith)) {
       expect(proposed).to.equal(0);
       expect(logged).to.contain("its password is empty");
+    }
+  });
+});
+
+describe("RootReset (A8)", () => {
+  const RETRY_MS = 500;
+  const VALID_RESET = { hash: hashWith(OLD_SETTING, Buffer.from("new password")) };
+
+  /** Starts on a data directory whose reset file has these fields, or that has no such file. */
+  function setUp(fields: object | null) {
+    const dataDir = temporaryDirectory();
+    const file = join(dataDir, "root-reset.json");
+    if (fields !== null) writeFileSync(file, checkedJson({ ...fields }));
+    const attempts: WriteCall[] = [];
+    const lines: string[] = [];
+    const logger = pino({}, { write: (line) => void lines.push(line) });
+    const reset = new RootReset(dataDir, { add: (call) => void attempts.push(call as WriteCall) }, logger);
+    reset.tick(0);
+    const answer = (result: object) => attempts.at(-1)?.succeed(standIn(result));
+    return { answer, attempts, file, lines, reset };
+  }
+
+  it("makes one attempt at a time, and another half a second after one that was refused", () => {
+    const { answer, attempts, file, reset } = setUp(VALID_RESET);
+    reset.tick(1);
+    answer({ kind: "refused", code: "OVERLOADED" });
+    reset.tick(RETRY_MS - 1);
+    expect(attempts).to.have.length(1);
+    reset.tick(RETRY_MS);
+    expect(attempts).to.have.length(2);
+    expect(existsSync(file)).to.equal(true);
+  });
+
+  for (const { result, line } of [
+    { result: { kind: "authChange" }, line: "gave root a new password" },
+    { result: { kind: "refused", code: "USER_NOT_FOUND" }, line: "changed nothing" },
+  ])
+    it(`deletes the file and stops once the reset ${line}`, () => {
+      const { answer, attempts, file, lines, reset } = setUp(VALID_RESET);
+      answer(result);
+      reset.tick(RETRY_MS);
+      expect(attempts).to.have.length(1);
+      expect(existsSync(file)).to.equal(false);
+      expect(lines.join()).to.contain(line);
+    });
+
+  it("does and logs nothing without a reset file", () => {
+    const { attempts, lines } = setUp(null);
+    expect(attempts).to.deep.equal([]);
+    expect(lines).to.deep.equal([]);
+  });
+
+  it("reports a file without a hash as damaged", () => {
+    for (const fields of [{ other: 1 }, { hash: 5 }]) {
+      const { attempts, lines } = setUp(fields);
+      expect(attempts).to.deep.equal([]);
+      expect(lines.join()).to.contain("is ignored (it is damaged)");
     }
   });
 });

@@ -82,6 +82,40 @@ describe("parseNodeOptions", () => {
     expect(failureOf({ etcdApi: "of" }).allowed).to.equal("on or off");
   });
 
+  it("accepts several spellings of on, and of a read-only console", () => {
+    for (const etcdApi of ["on", " ON", true, "1"]) expect(parse({ etcdApi }).etcdApi).to.equal("on");
+    for (const console of ["read-only", " ReadOnly "])
+      expect(parse({ console }).console).to.equal("read-only");
+    expect(parse({ console: "on" }).console).to.equal("on");
+  });
+
+  it("accepts settings that exactly meet the constraints between them", () => {
+    expect(parse({ tickMs: "50", heartbeatMs: "50" }).heartbeatMs).to.equal(50);
+    expect(parse({ heartbeatMs: "50", electionTimeoutMs: "150" }).electionTimeoutMs).to.equal(150);
+    expect(parse({ minTtlMs: "5000", maxTtlMs: "5000" }).maxTtlMs).to.equal(5_000);
+  });
+
+  it("keeps the default for values if a frame exactly fits the largest put and a sixteenth", () => {
+    const { maxKeyBytes, maxValueBytes } = parse();
+    const leastFrameBytes = ((maxKeyBytes + maxValueBytes) * 17) / 16;
+    expect(parse({ maxFrameBytes: String(leastFrameBytes) }).maxValueBytes).to.equal(maxValueBytes);
+    expect(parse({ maxFrameBytes: String(leastFrameBytes - 1) }).maxValueBytes).to.equal(1_048_576);
+  });
+
+  it("has a metrics address only if one is given", () => {
+    expect(parse()).not.to.have.property("listenMetrics");
+    const { listenMetrics } = parse({ listenMetrics: "127.0.0.1:7601" });
+    expect(listenMetrics).to.deep.equal({ host: "127.0.0.1", port: 7601 });
+  });
+
+  it("lets the member list decide how a node with --auto starts, unless a flag does", () => {
+    const auto = { auto: true, init: undefined };
+    expect(parse(auto).start).to.equal("init");
+    expect(parse({ ...auto, name: "unlisted" }).start).to.equal("join");
+    expect(parse({ ...auto, join: true }).start).to.equal("join");
+    expect(failureOf({ ...auto, initialCluster: undefined }).setting).to.equal("--initial-cluster");
+  });
+
   it("makes the data directory absolute, since the working directory may change", () => {
     expect(parse({ dataDir: "data/n1" }).dataDir).to.equal(`${process.cwd()}/data/n1`);
   });
@@ -113,6 +147,7 @@ describe("parseNodeOptions", () => {
     [{ listenClient: "127.0.0.1:65536" }, "--listen-client", /1 to 65535/],
     [{ listenPeer: "127.0.0.1:7401" }, "--listen-peer", /another address than --listen-client/],
     [{ initialCluster: "n1" }, "--initial-cluster", /NAME=HOST:PORT/],
+    [{ initialCluster: "n1=127.0.0.1:7501,n 2=127.0.0.1:7502" }, "--initial-cluster", /NAME=HOST:PORT/],
     [{ initialCluster: "n1=127.0.0.1:7501,n1=127.0.0.1:7502" }, "--initial-cluster", /each name/],
     [{ initialCluster: "n1=127.0.0.1:7501,n2=127.0.0.1:7501" }, "--initial-cluster", /each address once/],
     [{ initialCluster: "n1=127.0.0.1:7501,n2=0.0.0.0:7502" }, "--initial-cluster", /none of them 0\.0\.0\.0/],

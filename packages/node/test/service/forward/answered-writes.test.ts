@@ -90,3 +90,43 @@ describe("AnsweredWrites.whenApplied (C10)", () => {
     expect(told).to.deep.equal(["applied"]);
   });
 });
+
+describe("AnsweredWrites, after a restart (C10)", () => {
+  /** Returns a member that has applied index 4. It may have acknowledged writes up to `firstReadIndex` before. */
+  function restarted(fields: { firstReadIndex: number | null; hasData?: boolean }) {
+    const group = { hasData: true, leader: LEADER, appliedIndex: 4, willRead: () => undefined, ...fields };
+    return { answered: new AnsweredWrites(() => ({ group }) as never), group };
+  }
+
+  function servesAtOnce(answered: AnsweredWrites): boolean {
+    let isServed = false;
+    answered.whenApplied(
+      EXPIRES_AT_MS,
+      () => (isServed = true),
+      () => undefined,
+    );
+    return isServed;
+  }
+
+  it("waits until it has a first read index and has applied it", async () => {
+    const { answered, group } = restarted({ firstReadIndex: null });
+    expect(servesAtOnce(answered)).to.equal(false);
+    group.firstReadIndex = 5;
+    const replay = answered.replay(EXPIRES_AT_MS);
+    expect(replay).to.be.instanceOf(Promise);
+    group.appliedIndex = 5;
+    answered.look();
+    expect(await replay).to.equal(null);
+  });
+
+  it("does not wait once it has caught up, as a witness, or without a group", () => {
+    for (const answered of [
+      restarted({ firstReadIndex: 4 }).answered,
+      restarted({ firstReadIndex: null, hasData: false }).answered,
+      new AnsweredWrites(() => null),
+    ]) {
+      expect(servesAtOnce(answered)).to.equal(true);
+      expect(answered.replay(EXPIRES_AT_MS)).to.equal(null);
+    }
+  });
+});

@@ -17,13 +17,10 @@ const FORMAT_AT = 4;
  * Returns the frame in which a follower forwards one write. `id` matches the call with its reply, and `number` is its
  * place in the follower's session. A light client is one with few requests in progress.
  */
-function frameOf(command: Command, hasLightClients = false): PackedFrame {
+function frameOf(command: Command, { hasLightClients = false, number = 3, session = 7 } = {}): PackedFrame {
   const from = { expiresAtMs: 100 } as ConstructorParameters<typeof WriteCall>[1];
-  const call = Object.assign(new WriteCall(command, from), {
-    id: 9,
-    number: 3,
-  });
-  return callsFrame([call], { hasLightClients, session: 7, answeredBelow: 2 }, 0);
+  const call = Object.assign(new WriteCall(command, from), { id: 9, number });
+  return callsFrame([call], { hasLightClients, session, answeredBelow: 2 }, 0);
 }
 
 describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", () => {
@@ -54,7 +51,7 @@ describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", ()
     member.received(frameOf(put("k")));
     expect(proposals[0]?.envelope).to.include({ session: 7, number: 3, answeredBelow: 2, predecessor: 0 });
     expect(lightClients).to.equal(0);
-    member.received(frameOf(put("k"), true));
+    member.received(frameOf(put("k"), { hasLightClients: true }));
     expect(lightClients).to.equal(1);
   });
 
@@ -84,5 +81,23 @@ describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", ()
     member.received(frameOf({ kind: "hashCheck" }));
     member.flush();
     expect(sent).to.have.length(1);
+  });
+
+  it("proposes a write without a number outside the member's session, whether or not there is one", () => {
+    for (const session of [0, 7]) {
+      member.received(frameOf(put("k"), { number: 0, session }));
+      expect(proposals.pop()?.envelope).to.include({ session: 0, number: 0, answeredBelow: 0 });
+    }
+  });
+
+  it("throws for a write that has a number but no session", () => {
+    expect(() => member.received(frameOf(put("k"), { session: 0 }))).to.throw("no session");
+  });
+
+  it("throws for a damaged command, instead of taking it for one of a newer format", () => {
+    const calls = decodeForwardCalls(frameOf(put("k")));
+    calls.writes.fill(0xff, FORMAT_AT + 1);
+    expect(() => member.received(encodeForwardCalls(calls))).to.throw();
+    expect(refusals()).to.deep.equal([]);
   });
 });

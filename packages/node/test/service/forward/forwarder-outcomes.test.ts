@@ -191,6 +191,55 @@ describe("Forwarder's outcomes (C1, C10)", () => {
     expect(await member.takeSentFrames()).to.have.length(1);
   });
 
+  it("gives a request the leader's reply", async () => {
+    const member = new ForwardingMember();
+    const request = await member.sendRequest(Op.memberList);
+    member.forwarder.reply(standIn({ op: Op.memberList, requestId: request.id }));
+    expect(member.outcome).to.equal("reply");
+  });
+
+  it("holds a call while no leader is known, and says so at its deadline", async () => {
+    const member = new ForwardingMember();
+    member.forwarder.leaderChanged(null);
+    const call = member.addWrite();
+    const messages: string[] = [];
+    call.refused = ({ message }) => void messages.push(message);
+    expect(await member.takeSentFrames()).to.deep.equal([]);
+    member.forwarder.tick(EXPIRES_AT_MS);
+    expect(messages).to.deep.equal(["no leader is known"]);
+  });
+
+  it("keeps a write waiting for another session if the first was not opened in time", async () => {
+    const member = new ForwardingMember();
+    const writeThatOutlastsIt = Object.assign(member.addWrite(), { expiresAtMs: 10 * EXPIRES_AT_MS });
+    // The session is opened with the deadline of the last waiting write.
+    member.addWrite();
+    await member.takeSentFrames();
+    member.forwarder.tick(EXPIRES_AT_MS);
+    await member.takeSentFrames();
+    member.answer({ id: SESSION_OPEN_CALL.id + 1 }, { kind: "sessionOpen", session: 8 });
+    await member.takeSentFrames();
+    expect(member.outcomes, "only the second write has failed").to.deep.equal(["UNAVAILABLE"]);
+    expect(writeThatOutlastsIt).to.include({ session: 8, number: 1 });
+  });
+
+  it("opens the session as a member if any waiting write has a user (A5)", async () => {
+    const member = new ForwardingMember();
+    member.group.leads = true;
+    member.addWrite({ user: 0 });
+    member.addWrite({ user: 5 });
+    await member.takeSentFrames();
+    expect(member.proposals[0]?.envelope).to.include({ user: MEMBER_USER });
+  });
+
+  it("proposes a renewal outside its session as the leader", async () => {
+    const member = new ForwardingMember();
+    member.answer(await member.sendFirstWrite(), { kind: "put" });
+    member.group.leads = true;
+    member.addWrite({ command: { kind: "leaseKeepAlive", leases: [1] } });
+    expect(member.proposals[0]?.envelope).to.include({ session: 0, number: 0, answeredBelow: 0 });
+  });
+
   for (const ability of ["isOpen", "takes"] as const)
     it(`keeps a call until the lane ${ability === "takes" ? "takes it" : "is open"}`, async () => {
       const member = new ForwardingMember();
@@ -207,8 +256,10 @@ describe("Forwarder's outcomes (C1, C10)", () => {
     await member.sendFirstWrite();
     member.addWrite().commandBytes = 1024 * 1024;
     member.addWrite();
-    member.addWrite();
     expect(await member.takeSentFrames()).to.have.length(2);
+    member.addWrite();
+    member.addWrite();
+    expect(await member.takeSentFrames()).to.have.length(1);
   });
 
   // A light client has only few and small requests in progress.

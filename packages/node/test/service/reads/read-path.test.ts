@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { setImmediate } from "node:timers/promises";
-import { CompactedError } from "@raftkv/store";
+import { CompactedError, StoreClosedError } from "@raftkv/store";
 import { ReadPath } from "../../../dist/service/reads/read-path.js";
 import type { ReadRequest } from "../../../dist/group/reads/pending-reads.js";
 import type { Reader } from "../../../dist/service/reads/read-path.js";
@@ -17,9 +17,11 @@ function newNode() {
   const events: string[] = [];
   const unconfirmed: ReadRequest[] = [];
   const reader = { closed: false, isBehind: false, largeAnswerAtMs: -Infinity } satisfies Reader;
+  const counts = { short: 0, long: 0, timed: 0 };
+  const node = { hasFailed: false };
   const group = {
     hasData: true,
-    activity: { noteRead: ignore, noteLongRead: ignore },
+    activity: { noteRead: () => (counts.short += 1), noteLongRead: () => (counts.long += 1) },
     willRead: ignore,
     read: (read: ReadRequest) => unconfirmed.push(read),
     readByMajority: () => events.push("asked majority"),
@@ -27,9 +29,9 @@ function newNode() {
   const serving = { group, store: {}, data: { replica: { machine: {} } } };
   const path = new ReadPath({
     waitingMax: 9,
-    serving: () => standIn(serving),
+    serving: () => (node.hasFailed ? null : standIn(serving)),
     whyNot: () => "",
-    timings: standIn({ read: { observe: ignore } }),
+    timings: standIn({ read: { observe: () => (counts.timed += 1) } }),
     onFailed: () => events.push("failed"),
   });
 
@@ -54,7 +56,7 @@ function newNode() {
       expiresAtMs,
     );
   }
-  return { events, group, reader, serve, serving, unconfirmed };
+  return { counts, events, group, node, reader, serve, serving, unconfirmed };
 }
 
 describe("ReadPath", () => {
@@ -129,5 +131,99 @@ describe("ReadPath", () => {
       },
     });
     expect(events).to.deep.equal(["failed"]);
+  });
+
+  it("refuses a read whose store was closed under it, without failing the node", async () => {
+    const { events, serve } = newNode();
+    serve({ run: () => Promise.reject(new StoreClosedError()) });
+    await setImmediate();
+    expect(events).to.deep.equal(["UNAVAILABLE"]);
+  });
+
+  it("refuses a read at once on a witness, and on a node that has failed", () => {
+    const { events, group, node, serve } = newNode();
+    group.hasData = false;
+    serve({ linearizable: true });
+    node.hasFailed = true;
+    serve({ linearizable: true });
+    expect(events).to.deep.equal(["UNAVAILABLE", "UNAVAILABLE"]);
+  });
+
+  it("refuses a read that must be confirmed again if the node has failed meanwhile", () => {
+    const { events, node, serve, unconfirmed } = newNode();
+    function failWhileReading(): number {
+      node.hasFailed = true;
+      return 1;
+    }
+    serve({ linearizable: true, run: failWhileReading });
+    unconfirmed[0]?.granted(standIn({ isValid: () => false }));
+    expect(events).to.deep.equal(["UNAVAILABLE"]);
+  });
+
+  it("times a read once, even if it is confirmed twice", () => {
+    const { counts, serve, unconfirmed } = newNode();
+    serve({ linearizable: true });
+    for (const isValid of [false, true]) unconfirmed[0]?.granted(standIn({ isValid: () => isValid }));
+    expect(counts.timed).to.equal(1);
+  });
+
+  it("tells the group whether a read is short or long", () => {
+    const { counts, serve } = newNode();
+    for (const isLarge of [true, true, false]) serve({ isLarge });
+    expect(counts).to.include({ long: 2, short: 1 });
+  });
+
+  describe("while eight large reads are running (C5, C7)", () => {
+    /** `finish` ends the eight reads, which add nothing to `events`, and lets the queued reads run. */
+    function busyNode() {
+      const parts = newNode();
+      const finishers: (() => void)[] = [];
+      const run = () => new Promise<void>((resolve) => finishers.push(resolve));
+      for (let started = 0; started < 8; started += 1) parts.serve({ isLarge: true, run, send: () => 1 });
+      async function finish(): Promise<void> {
+        for (const finishRead of finishers) finishRead();
+        await setImmediate();
+      }
+      return { ...parts, finish };
+    }
+
+    it("queues another large read", async () => {
+      const { events, finish, serve } = busyNode();
+      serve({ isLarge: true });
+      expect(events).to.deep.equal([]);
+      await finish();
+      expect(events).to.deep.equal(["sent"]);
+    });
+
+    it("queues a new client's read, unless its reply is always small", () => {
+      const { events, reader, serve } = busyNode();
+      Object.assign(reader, { largeAnswerAtMs: null });
+      serve();
+      expect(events).to.deep.equal([]);
+      serve({ isAlwaysSmall: true });
+      expect(events).to.deep.equal(["sent"]);
+    });
+
+    for (const { what, state, expected } of [
+      { what: "has left", state: { closed: true }, expected: [] },
+      { what: "has stopped reading its replies", state: { isBehind: true }, expected: ["OVERLOADED"] },
+    ])
+      it(`does not run a queued read whose client ${what}`, async () => {
+        const { events, finish, reader, serve } = busyNode();
+        serve({ isLarge: true });
+        Object.assign(reader, state);
+        await finish();
+        expect(events).to.deep.equal(expected);
+      });
+  });
+
+  it("sends a large reply in every turn while only large reads arrive (C5)", async () => {
+    const { events, serve } = newNode();
+    const wholeTurn = { isLarge: true, run: () => 512 * 1024 };
+    serve(wholeTurn);
+    serve(wholeTurn);
+    expect(events).to.deep.equal(["sent"]);
+    await setImmediate();
+    expect(events).to.deep.equal(["sent", "sent"]);
   });
 });

@@ -108,6 +108,16 @@ describe("VitalsExchange's polls", () => {
     expect((await asked)?.samples[0]?.second).to.be.closeTo(100, 60);
   });
 
+  it("says why it does not serve only while it does not", async () => {
+    async function ownReasonWith(serving: object | null): Promise<unknown> {
+      const { exchange } = member(null, { serving: () => serving, authority: { forAnybody: String } });
+      const [own] = await exchange.gather(0);
+      return own?.state === "answered" ? own.vitals.whyNotServing : "no answer";
+    }
+    expect(await ownReasonWith(null)).to.equal("forming");
+    expect(await ownReasonWith({ log: { stats: () => ({ bytes: 1 }) } })).to.equal(null);
+  });
+
   it("counts no store of a witness, or of a healing or failed member, as intact", async () => {
     for (const [status, indexes] of [
       [{}, [1, 2]],

@@ -102,6 +102,13 @@ describe("CatchingUp's replay (F6)", () => {
     expect(await replay()).to.deep.equal(["compacted", "3 4 5 live"]);
   });
 
+  it("ends a watcher below the floor, but not one that may start at the floor", async () => {
+    const { replay, watchFrom } = setUp();
+    watchFrom(FLOOR - 1, { takesFloor: true });
+    watchFrom(FLOOR, { takesFloor: true });
+    expect(await replay()).to.deep.equal(["compacted", "3 4 5 live"]);
+  });
+
   it("ends a watcher at the floor if an older version has discarded that revision", async () => {
     const { replay, watchFrom } = setUp({ readError: new CompactedError(FLOOR, FLOOR) });
     watchFrom(FLOOR, { takesFloor: true });

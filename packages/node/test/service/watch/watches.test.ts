@@ -4,6 +4,7 @@ import type { Change } from "@raftkv/store";
 import { Watches } from "../../../dist/service/watch/watches.js";
 import { ANN, NOBODY, twoUsers } from "../../auth/two-users.js";
 import { ScriptedStore } from "../../support/watched-store.js";
+import type { Write } from "../../support/watched-store.js";
 import { standIn } from "../../support/stand-in.js";
 
 // `Watches` serves all watches of a node. A watch is "blocked" when its client (the `sink`) has too much unread, and
@@ -16,10 +17,11 @@ const ALL_KEYS = { start: Buffer.from("a"), end: null };
 function node() {
   const store = new ScriptedStore();
   const users = { ...twoUsers({ enabled: false, rights: { toRead: () => null } }), changes: 0 };
+  const host = { hasStore: true };
   const watches = new Watches({
     unsentBytesMax: 10,
     progressMs: 1_000,
-    store: () => store,
+    store: () => (host.hasStore ? store : null),
     users: () => users,
     whyNot: () => null,
     onDenied() {},
@@ -27,25 +29,28 @@ function node() {
       throw error;
     },
   });
-  function watch({ fromRevision = 0, watchId = 1, sink = { unsentBytes: 0, login: ANN } } = {}) {
+  function watch({
+    fromRevision = 0,
+    progress = false,
+    watchId = 1,
+    sink = { unsentBytes: 0, login: ANN },
+  } = {}) {
     const seen: unknown[] = [];
     const form = {
       eventOf: ({ revision }: Change) => revision,
       bytesOf: () => 1,
       tell: (events: number[]) => seen.push(...events),
+      progress: (revision: number) => seen.push(`progress ${revision}`),
       denied: () => seen.push("denied"),
     };
-    return {
-      seen,
-      sink,
-      watcher: watches.begin(standIn({ watchId, fromRevision, range: ALL_KEYS }), sink, standIn(form)),
-    };
+    const request = { watchId, fromRevision, progress, range: ALL_KEYS };
+    return { seen, sink, watcher: watches.begin(standIn(request), sink, standIn(form)) };
   }
   function write(): void {
     store.apply([[["k", null]]]);
     store.tell();
   }
-  return { store, users, watch, watches, write };
+  return { host, store, users, watch, watches, write };
 }
 
 async function replay(): Promise<void> {
@@ -99,5 +104,74 @@ describe("Watches (F6)", () => {
     watches.disconnected(sink);
     watches.cancel(1, sink);
     expect([watches.size, watches.openAt(sink), store.onChanges]).to.deep.equal([0, undefined, null]);
+  });
+
+  it("lets a client go that has no watch", () => {
+    expect(() => node().watches.disconnected({ unsentBytes: 0 })).not.to.throw();
+  });
+
+  it("repeats no event when it replays a snapshot's changes", async () => {
+    const { store, watch, watches, write } = node();
+    const { seen } = watch();
+    write();
+    expect(watches.isDelivering).to.equal(false);
+    store.apply([[["k", null]]]);
+    watches.applied();
+    await replay();
+    expect(seen).to.deep.equal([1, 2]);
+  });
+
+  it("keeps a watch live that starts right after a batch that nobody was watching", () => {
+    const { watch, write } = node();
+    write();
+    const { seen } = watch({ fromRevision: 2 });
+    write();
+    expect(seen).to.deep.equal([2]);
+  });
+
+  it("marks the end of a replay only for a watch that wants progress", async () => {
+    const { store, watch, watches } = node();
+    const keyOutsideTheRange = "0";
+    store.apply([[[keyOutsideTheRange, null]]]);
+    watches.applied();
+    const all = [true, false].map((progress) => watch({ fromRevision: 1, progress }));
+    await replay();
+    expect(all.map(({ seen }) => seen)).to.deep.equal([["progress 1"], []]);
+  });
+
+  it("delivers 4,096 events of a batch at once, and the rest from the store (C5)", async () => {
+    const { store, watch } = node();
+    const { seen } = watch();
+    store.apply(Array.from({ length: 4_097 }, (): Write[] => [["k", null]]));
+    store.tell();
+    expect(seen).to.have.length(4_096);
+    await replay();
+    expect(seen.slice(4_095)).to.deep.equal([4_096, 4_097]);
+  });
+
+  it("opens a watch while a snapshot is installed, and serves it afterwards (S10)", () => {
+    const { host, watch, watches, write } = node();
+    host.hasStore = false;
+    const { seen } = watch();
+    watches.applied();
+    host.hasStore = true;
+    watches.applied();
+    write();
+    expect(seen).to.deep.equal([1]);
+  });
+
+  it("denies a new watch to a client without permission (A2)", () => {
+    const { users, watches } = node();
+    Object.assign(users, { enabled: true });
+    expect(watches.denialOf(ALL_KEYS, ANN)).to.equal(null);
+    expect(watches.denialOf(ALL_KEYS, NOBODY)).to.include({ code: "UNAUTHENTICATED" });
+  });
+
+  it("refuses a watch only if its keys exceed the client's memory limit (C7)", () => {
+    const { watches } = node();
+    const refusalIf = (why: string | null) =>
+      watches.whyNoRoom(ALL_KEYS, standIn({ kept: { whyNoRoom: () => why, bytesMax: 7 } }));
+    expect(refusalIf(null)).to.equal(null);
+    expect(refusalIf("it is full")).to.deep.equal({ code: "TOO_LARGE", message: "it is full", limit: 7 });
   });
 });

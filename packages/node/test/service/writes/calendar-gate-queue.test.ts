@@ -43,4 +43,31 @@ describe("CalendarGate's queue (F11)", () => {
     gate.pass(write());
     expect([outcomes(), gate.isWaiting]).to.deep.equal(["OVERLOADED, OVERLOADED", true]);
   });
+
+  it("holds a put or a transaction only if some put in it has a TTL", () => {
+    const bytes = Buffer.from("k");
+    const putFor = (ttlMs: number) => ({ kind: "put", key: bytes, value: bytes, extra: { ttlMs } });
+    const txn = (branches: object) => ({ kind: "txn", compares: [], then: [], else: [], ...branches });
+    const [lasting, expiring] = [putFor(0), putFor(5)];
+    function isHeld(command: object): boolean {
+      const { gate, write } = gateOf();
+      gate.pass(write({ command }));
+      return gate.isWaiting;
+    }
+    expect(isHeld(lasting)).to.equal(false);
+    expect(isHeld(expiring)).to.equal(true);
+    expect(isHeld(txn({ then: [lasting] }))).to.equal(false);
+    expect(isHeld(txn({ else: [lasting] }))).to.equal(false);
+    expect(isHeld(txn({ then: [lasting, expiring] }))).to.equal(true);
+    expect(isHeld(txn({ else: [lasting, expiring] }))).to.equal(true);
+  });
+
+  it("stamps a change of a stream with the cluster's time (F1)", () => {
+    const { gate, write } = gateOf({ ...NEW_LEADER, time: { isSettled: true, nowMs: () => 7 } });
+    const change = { kind: "trim", seq: 1 };
+    const command = { kind: "streamChange", name: Buffer.from("s"), change, nowMs: 0 };
+    const proposal = write({ command });
+    gate.pass(proposal);
+    expect(proposal.command).to.deep.equal({ ...command, nowMs: 7 });
+  });
 });

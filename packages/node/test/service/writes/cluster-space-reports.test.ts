@@ -9,6 +9,7 @@ import { standIn } from "../../support/stand-in.js";
 // `room` falls from all `writes` to `deletes` to mere `upkeep`. "Headroom" is the number of bytes left for writes.
 
 const ROOMY = { room: ROOM.writes, headroomBytes: 1_000 };
+const FULL = { room: ROOM.deletes, headroomBytes: -1 };
 
 /** Builds the leader A. A follower without a report runs an earlier release, and answers polls with `older.vitals`. */
 function leader(followers: Record<string, object | null>, roles = {}) {
@@ -16,7 +17,10 @@ function leader(followers: Record<string, object | null>, roles = {}) {
   const reported: number[] = [];
   const losses = { count: 0 };
   const older = { polls: 0, vitals: null as object | null };
+  const unreachable = new Set(["A"]);
   const disk = {
+    admits: true,
+    shortage: "no bytes are free",
     room: ROOM.writes as number,
     headroomBytes: 160,
     neededBytes: 100,
@@ -33,10 +37,11 @@ function leader(followers: Record<string, object | null>, roles = {}) {
       disk,
       segmentBytes: 10,
       inflightBytes: () => 0,
+      nameOf: (id: string) => id.toLowerCase(),
       onLess: () => (losses.count += 1),
       peers: {
         rooms: new Map(Object.entries(followers).filter(([, report]) => report !== null)),
-        reaches: (id: string) => id !== "A",
+        reaches: (id: string) => !unreachable.has(id),
         reportRoom: ({ headroomBytes }: RoomReport) => reported.push(headroomBytes),
       },
       async vitalsOf() {
@@ -50,7 +55,7 @@ function leader(followers: Record<string, object | null>, roles = {}) {
     await nextTurn();
     space.count(standIn(group));
   }
-  return { disk, group, losses, older, reported, space, tick };
+  return { disk, group, losses, older, reported, space, tick, unreachable };
 }
 
 describe("ClusterSpace's reports (W14)", () => {
@@ -135,5 +140,54 @@ describe("ClusterSpace's reports (W14)", () => {
       await tick();
     }
     expect(losses.count).to.equal(1);
+  });
+
+  it("reports a change of its store's size", () => {
+    const { group, reported, space } = leader({});
+    for (const storeBytes of [NaN, NaN, 5, 5]) space.tick(0, standIn(group), storeBytes);
+    expect(reported).to.have.length(2);
+  });
+
+  it("names the full disks: its own, or else those that deny it a majority", async () => {
+    const { disk, space, tick } = leader({ B: FULL, C: FULL });
+    await tick();
+    expect(space.shortage).to.equal("no majority has room, because the disk is full on b and c");
+    disk.admits = false;
+    expect(space.shortage).to.equal("the leader's disk is full: no bytes are free");
+  });
+
+  it("names no better leader once it has stopped leading", async () => {
+    const { disk, group, space, tick } = leader({ B: ROOMY, C: ROOMY });
+    disk.room = ROOM.deletes;
+    await tick();
+    group.leads = false;
+    expect(space.betterLeader(standIn(group))).to.equal(null);
+  });
+
+  it("does not count on the room of a member that it cannot reach", async () => {
+    const { space, tick, unreachable } = leader({ B: ROOMY, C: FULL });
+    await tick();
+    expect(space.room).to.equal(ROOM.writes);
+    unreachable.add("B");
+    await tick();
+    expect(space.room).to.equal(ROOM.deletes);
+  });
+
+  for (const [member, report] of Object.entries({ "a member": ROOMY, "an older member": null }))
+    it(`stops counting on ${member} that lags for 500 ms, but still counts a full one`, async () => {
+      const { group, space, tick } = leader({ B: report, C: FULL });
+      // Both followers have only index 1.
+      group.status.commitIndex = 2;
+      await tick(0);
+      await tick(499);
+      expect(space.room).to.equal(ROOM.writes);
+      await tick(500);
+      expect(space.room).to.equal(ROOM.deletes);
+    });
+
+  it("does not poll a member that reports by itself", async () => {
+    const { older, tick } = leader({ B: ROOMY });
+    await tick();
+    expect(older.polls).to.equal(0);
   });
 });

@@ -29,6 +29,13 @@ describe("FormatGate's queue (F10)", () => {
     expect(outcomes()).to.equal("OVERLOADED");
   });
 
+  it("admits a write that every version understands, even while the queue is full", () => {
+    const { gate, outcomes, write } = gateOf(null);
+    gate.pass(write({ bytes: QUEUE_BYTES + 1 }));
+    gate.pass(write({ command: { kind: "put" }, envelope: {} }));
+    expect(outcomes()).to.equal("put");
+  });
+
   it("refuses a write at once on a leader without a store", () => {
     const { gate, outcomes, write } = gateOf(null, { store: null });
     gate.pass(write());

@@ -1,0 +1,118 @@
+// `CatchingUp` reads history in chunks, and shares each chunk among the watchers whose positions are in it. Here a
+// chunk is one revision, all of whose changes are to the key "k". `reads` lists the revisions that were read.
+import { until } from "@raftkv/kit";
+import { nextTurn } from "@raftkv/protocol/timers";
+import type { Change } from "@raftkv/store";
+import { expect } from "chai";
+import { CatchingUp } from "../../../dist/service/watch/catching-up.js";
+import { Watcher } from "../../../dist/service/watch/watcher.js";
+import { standIn } from "../../support/stand-in.js";
+
+const KEY = Buffer.from("k");
+const LAST_REVISION = 8;
+const FROM_KEY_ON = { start: KEY, end: null };
+const OTHER_RANGE = { start: Buffer.from("x"), end: null };
+const OTHER_KEY = { start: Buffer.from("x"), end: Buffer.from("x\0") };
+
+function setUp({ changesPerRevision = 1, onCaughtUp = (_watcher: Watcher): unknown => null } = {}) {
+  const reads: number[] = [];
+  /** The events of all watchers, each as its revision and its place within that. */
+  const events: string[] = [];
+  async function changes(revision: number) {
+    reads.push(revision);
+    const change = (_: unknown, sub: number) => ({ kind: "put", key: KEY, revision, sub });
+    return { changes: Array.from({ length: changesPerRevision }, change), nextRevision: revision + 1 };
+  }
+  const catchingUp = new CatchingUp(
+    standIn({
+      store: () => ({ changes }),
+      publishedRevision: () => LAST_REVISION,
+      onCaughtUp,
+      onDelivered() {},
+    }),
+  );
+
+  function watchFrom(fromRevision: number, range: object = FROM_KEY_ON): Watcher {
+    const form = {
+      eventOf: ({ revision, sub }: Change) => `${revision}.${sub}`,
+      bytesOf: () => 1,
+      tell: (told: string[]) => events.push(...told),
+    };
+    const sink = { unsentBytes: 0 };
+    const watcher = new Watcher(standIn({ fromRevision, range }), sink, standIn(form), Infinity);
+    catchingUp.add(watcher);
+    return watcher;
+  }
+
+  async function replay(): Promise<void> {
+    catchingUp.start();
+    await until("all have caught up", () => catchingUp.size === 0);
+  }
+  return { catchingUp, events, reads, replay, watchFrom };
+}
+
+describe("CatchingUp's reads (F6)", () => {
+  it("reads each chunk once, however often it is started", async () => {
+    const { catchingUp, events, reads, replay, watchFrom } = setUp();
+    watchFrom(7);
+    catchingUp.start();
+    await replay();
+    expect(reads).to.deep.equal([7, 8]);
+    expect(events).to.deep.equal(["7.0", "8.0"]);
+  });
+
+  it("gives every second read to the watcher that is furthest behind", async () => {
+    const { reads, replay, watchFrom } = setUp();
+    for (const revision of [7, 5, 1]) watchFrom(revision);
+    await replay();
+    expect(reads.slice(0, 4)).to.deep.equal([7, 1, 5, 2]);
+  });
+
+  it("keeps the place of a watcher that is in the middle of the revision after the chunk", async () => {
+    const { events, replay, watchFrom } = setUp({ changesPerRevision: 2 });
+    watchFrom(7, OTHER_KEY);
+    watchFrom(8).seenBefore(8, 1);
+    await replay();
+    expect(events).to.deep.equal(["8.1"]);
+  });
+
+  it("does not report a watcher as caught up that was removed after its chunk was read", async () => {
+    const caughtUp: Watcher[] = [];
+    const { catchingUp, replay, watchFrom } = setUp({
+      onCaughtUp(watcher) {
+        caughtUp.push(watcher);
+        catchingUp.remove(second);
+      },
+    });
+    watchFrom(LAST_REVISION, OTHER_KEY);
+    const second: Watcher = watchFrom(LAST_REVISION, OTHER_KEY);
+    await replay();
+    expect(caughtUp).to.have.length(1);
+  });
+
+  it("delivers at most 1,024 events in one turn of the event loop (C5)", async () => {
+    const { catchingUp, events, watchFrom } = setUp({ changesPerRevision: 1_024 });
+    watchFrom(LAST_REVISION);
+    watchFrom(LAST_REVISION);
+    catchingUp.start();
+    const eventsPerTurn: number[] = [];
+    for (let turn = 0; turn < 20; turn += 1) {
+      await nextTurn();
+      if (events.length > 0) eventsPerTurn.push(events.splice(0).length);
+    }
+    expect(eventsPerTurn).to.deep.equal([1_024, 1_024]);
+  });
+
+  // The limit is 4,096 × 1,024 pairs of a change and a range watcher that might match it.
+  for (const { kind, range, count, readCount } of [
+    { kind: "range", range: OTHER_RANGE, count: 1_024, readCount: 1 },
+    { kind: "range", range: OTHER_RANGE, count: 1_025, readCount: 2 },
+    { kind: "single-key", range: OTHER_KEY, count: 1_025, readCount: 1 },
+  ])
+    it(`serves 4,096 changes to ${count} ${kind} watchers in ${readCount} of its reads (C7)`, async () => {
+      const { reads, replay, watchFrom } = setUp({ changesPerRevision: 4_096 });
+      for (let added = 0; added < count; added += 1) watchFrom(LAST_REVISION, range);
+      await replay();
+      expect(reads).to.have.length(readCount);
+    });
+});
