@@ -1,9 +1,13 @@
-import { closeWithTest, codeOf } from "@raftkv/kit";
-import { ByNumber, Op, REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { closeWithTest, codeOf, stoppedClock } from "@raftkv/kit";
+import { ByNumber, ERRORS, Op, REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
+import type { ErrorCode } from "@raftkv/protocol";
 import { expect } from "chai";
+import { Chain } from "../../dist/requests/chain.js";
 import { Dispatcher } from "../../dist/requests/dispatcher.js";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
 import type { Connection } from "../../dist/transport/connection.js";
+import { holdTimers, settle, track } from "../support/held-timers.js";
 
 // `Dispatcher` sends a client's requests, retries them if that is safe, and settles each once. It is told when a
 // connection breaks (`lost`), when another node leads (`superseded`), and when the cluster was replaced (`gone`).
@@ -25,6 +29,7 @@ function recordingConnection(sentIds: number[]): Connection {
     isOpen: true,
     isWritable: true,
     flush() {},
+    leaveSession() {},
     send(request: PendingRequest) {
       request.connection = connection;
       inFlight.set(request.id, request);
@@ -115,5 +120,190 @@ describe("Dispatcher", () => {
     expect(await afterWhoami(FAILING_LOGINS, { enabled: false, user: null })).to.equal(SUCCESS);
     expect(await afterWhoami(FAILING_LOGINS, { enabled: true, user: "root" })).to.equal(SUCCESS);
     expect(await afterWhoami(null, { enabled: true, user: null })).to.equal(SUCCESS);
+  });
+});
+
+const TIMEOUT_MS = 10_000;
+/** The session lasts so long that no keep-alive is due within a test. */
+const SESSION_OPENED = { op: Op.sessionOpen, session: 1, ttlMs: 600_000 };
+
+/** Returns a dispatcher whose writes use a session, and a node that answers when the test says so. */
+async function setUp(logins: object | null = null) {
+  const timers = await holdTimers();
+  const sentIds: number[] = [];
+  const connection = recordingConnection(sentIds);
+  const finder = {
+    limits: null,
+    reports: [],
+    otherClusters: { gone: null },
+    connectionFor: () => connection,
+    seek() {},
+  };
+  const settings = { sessions: true, sessionTtlMs: SESSION_OPENED.ttlMs, timeoutMs: TIMEOUT_MS };
+  const dispatcher = new Dispatcher(finder as never, settings as never, logins as never);
+  closeWithTest({ close: () => dispatcher.close() });
+
+  function reply(requestId: number, fields: object): Promise<void> {
+    dispatcher.replied(connection, [{ requestId, ...fields } as never]);
+    return settle();
+  }
+
+  /** Sends a call, and opens the session if the call waits for one. */
+  async function send(kind: object, chain: Chain | null = null) {
+    const call = { op: Op.put, route: "write", fault: () => null, resultOf: () => "done", ...kind };
+    const outcome = track(dispatcher.submit(call as never, TIMEOUT_MS, null, chain));
+    await settle();
+    if (dispatcher.wantsSession) await reply(sentIds.pop()!, SESSION_OPENED);
+    const request = connection.inFlight.get(sentIds.at(-1)!)!;
+    function refuse(code: ErrorCode, facts: object = {}): Promise<void> {
+      const { retryable } = ERRORS[code];
+      const refusal = { op: REPLY_ERROR, code, retryable, retryAfterMs: null, revision: null };
+      return reply(request.id, { ...refusal, ...facts });
+    }
+    return { outcome, refuse, request, answer: () => reply(request.id, { op: call.op }) };
+  }
+
+  return { connection, dispatcher, send, sentIds, timers };
+}
+
+describe("Dispatcher, with sessions", () => {
+  const clock = stoppedClock();
+  /** This is longer than the backoff after a request's first refusals. */
+  const BACKOFF_MS = 100;
+
+  it("publishes a request on the diagnostics channel", async () => {
+    const { send } = await setUp();
+    const messages: unknown[] = [];
+    const collect = (message: unknown) => void messages.push(message);
+    subscribe("raftkv:request:start", collect);
+    closeWithTest({ close: () => unsubscribe("raftkv:request:start", collect) });
+    await send(READ);
+    expect(messages).to.deep.equal([{ operation: "put", error: undefined }]);
+  });
+
+  it("checks no limit before it knows the cluster's", async () => {
+    const { dispatcher } = await setUp();
+    expect(() => dispatcher.check({ fault: () => DOWN } as never)).not.to.throw();
+  });
+
+  it("paces callers while a lease is held, even failing ones, but not the lease's own renewals", async () => {
+    const { dispatcher, send } = await setUp();
+    let pacedCallers = 0;
+    dispatcher.resumptions.keepUp = () => (pacedCallers += 1);
+    await (await send({ ...READ, op: Op.leaseKeepAlive })).answer();
+    expect(pacedCallers).to.equal(0);
+    await (await send(READ)).refuse("PERMISSION_DENIED");
+    expect(pacedCallers).to.equal(1);
+  });
+
+  describe("after a refusal", () => {
+    it("repeats an idempotent write whose outcome is unknown", async () => {
+      const { send, sentIds, timers } = await setUp();
+      await (await send(IDEMPOTENT_WRITE)).refuse("OUTCOME_UNKNOWN");
+      clock.nowMs += BACKOFF_MS;
+      await timers.fire();
+      expect(sentIds).to.have.length(2);
+    });
+
+    it("ends a read with its last real refusal, and never with an unknown outcome", async () => {
+      const { send, timers } = await setUp();
+      const read = await send(READ);
+      await read.refuse("OVERLOADED");
+      clock.nowMs += BACKOFF_MS;
+      await timers.fire();
+      await read.refuse("OUTCOME_UNKNOWN");
+      clock.nowMs = TIMEOUT_MS;
+      await timers.fire();
+      expect(read.outcome.state).to.equal("OVERLOADED");
+    });
+
+    it("repeats a write under a new id, but a batch under the id that its successor names (F3)", async () => {
+      async function distinctIdsOf(chain: Chain | null): Promise<number> {
+        const { send, sentIds, timers } = await setUp();
+        await (await send(WRITE, chain)).refuse("OVERLOADED");
+        clock.nowMs += BACKOFF_MS;
+        await timers.fire();
+        expect(sentIds).to.have.length(2);
+        return new Set(sentIds).size;
+      }
+      expect(await distinctIdsOf(null)).to.equal(2);
+      expect(await distinctIdsOf(new Chain())).to.equal(1);
+    });
+
+    for (const { code, leftMs, isRepeated } of [
+      { code: "NO_SPACE", leftMs: 5_000, isRepeated: true },
+      { code: "NO_SPACE", leftMs: 500, isRepeated: false },
+      { code: "OVERLOADED", leftMs: 500, isRepeated: true },
+    ] as const)
+      it(`${isRepeated ? "repeats" : "does not repeat"} a write after ${code} with ${leftMs} ms left (C1)`, async () => {
+        const { send, sentIds, timers } = await setUp();
+        const write = await send(WRITE);
+        clock.nowMs = TIMEOUT_MS - leftMs;
+        await write.refuse(code);
+        clock.nowMs += BACKOFF_MS;
+        await timers.fire();
+        expect(sentIds).to.have.length(isRepeated ? 2 : 1);
+      });
+
+    it("logs in only for UNAUTHENTICATED, and repeats the request at once the first time", async () => {
+      const { send, sentIds } = await setUp({ logIn: async () => null });
+      const denied = await send(READ);
+      await denied.refuse("PERMISSION_DENIED");
+      expect(denied.outcome.state).to.equal("PERMISSION_DENIED");
+      const read = await send(READ);
+      const copies = () => sentIds.filter((id) => id === read.request.id).length;
+      await read.refuse("UNAUTHENTICATED");
+      expect(copies()).to.equal(2);
+      await read.refuse("UNAUTHENTICATED");
+      expect(copies()).to.equal(2);
+    });
+
+    it("passes on UNAUTHENTICATED if it has no credentials", async () => {
+      const read = await (await setUp()).send(READ);
+      await read.refuse("UNAUTHENTICATED");
+      expect(read.outcome.state).to.equal("UNAUTHENTICATED");
+    });
+  });
+
+  describe("with two batches of an appender (F3)", () => {
+    async function setUpBatches() {
+      const scene = await setUp();
+      const chain = new Chain();
+      const first = await scene.send(WRITE, chain);
+      const second = await scene.send(WRITE, chain);
+      return { ...scene, chain, first, second };
+    }
+
+    it("repeats a batch that came out of order as soon as no earlier one is unsettled", async () => {
+      const { first, second, sentIds } = await setUpBatches();
+      const [firstId, secondId] = sentIds.splice(0);
+      await second.refuse("OUT_OF_ORDER");
+      await first.refuse("OUT_OF_ORDER");
+      expect(sentIds.splice(0)).to.deep.equal([firstId]);
+      await first.answer();
+      await second.refuse("OUT_OF_ORDER");
+      expect(sentIds).to.deep.equal([secondId, secondId]);
+    });
+
+    it("keeps the first one's error as the reason why the appender has failed", async () => {
+      const { chain, first } = await setUpBatches();
+      await first.refuse("LEASE_NOT_FOUND");
+      expect(chain.failure?.code).to.equal("LEASE_NOT_FOUND");
+    });
+
+    it("leaves the second's outcome unknown only if the first's is, and one of its own replies was lost", async () => {
+      async function outcomeOfSecond(codeOfFirst: ErrorCode, { hasLostReply }: { hasLostReply: boolean }) {
+        const { connection, dispatcher, first, second } = await setUpBatches();
+        if (hasLostReply) dispatcher.lost(connection, DOWN);
+        await settle();
+        // With a revision, even OUTCOME_UNKNOWN is final.
+        await first.refuse(codeOfFirst, { revision: 7 });
+        await second.refuse("PREDECESSOR_FAILED");
+        return second.outcome.state;
+      }
+      expect(await outcomeOfSecond("OUTCOME_UNKNOWN", { hasLostReply: true })).to.equal("OUTCOME_UNKNOWN");
+      expect(await outcomeOfSecond("OUTCOME_UNKNOWN", { hasLostReply: false })).to.equal("CLOSED");
+      expect(await outcomeOfSecond("LEASE_NOT_FOUND", { hasLostReply: true })).to.equal("CLOSED");
+    });
   });
 });

@@ -2,6 +2,7 @@ import { closeWithTest } from "@raftkv/kit";
 import { Op, REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Logins } from "../../dist/requests/logins.js";
+import { holdTimers, settle, track } from "../support/held-timers.js";
 
 // `Logins` authenticates a client's connections, here as "ann". From cheapest to dearest, the proofs are the
 // connection's existing login, a ticket from an earlier login, and the password.
@@ -118,5 +119,46 @@ describe("Logins", () => {
     const connection = connectionAnswering([{ op: Op.put }]);
     await newLogins().logIn(connection as never);
     expect(connection.hasFailed).to.equal(true);
+  });
+
+  it("does not wait for another connection's password if it has a ticket to try", async () => {
+    const passwords = [Promise.resolve(Buffer.from("password"))];
+    await holdTimers();
+    const logins = newLogins({ password: () => passwords.shift() ?? new Promise(() => {}) });
+    await logins.logIn(connectionAnswering([ACCEPTED]) as never);
+    // This node refuses the ticket, and the password for it never arrives.
+    void logins.logIn(connectionAnswering([REFUSED]) as never);
+    await settle();
+    const login = track(logins.logIn(connectionAnswering([ACCEPTED]) as never));
+    await settle();
+    expect(login.state).to.equal("resolved");
+  });
+
+  it("sends the password if an older node without users may take it for the certificate's user (A5)", async () => {
+    const logins = newLogins({ hasTls: true });
+    await logins.logIn(connectionAnswering([ACCEPTED]) as never);
+    const connection = connectionAnswering([{ ...NOBODY, enabled: false }, ACCEPTED], { version: 4 });
+    await logins.logIn(connection as never);
+    expect(connection.proofs).to.deep.equal(["ticket", "password"]);
+  });
+
+  it("keeps trying to renew its ticket while it has no connection, but not after a refusal", async () => {
+    const timers = await holdTimers();
+    const logins = newLogins();
+    await logins.logIn(connectionAnswering([ACCEPTED]) as never);
+    await timers.fire();
+    expect(timers.delays()).to.have.length(1);
+    await logins.logIn(connectionAnswering([REFUSED, REFUSED]) as never);
+    await timers.fire();
+    expect(timers.delays()).to.deep.equal([]);
+  });
+
+  it("sets no timer for a ticket that arrives after it is closed (C4)", async () => {
+    const timers = await holdTimers();
+    const logins = newLogins();
+    const login = logins.logIn(connectionAnswering([ACCEPTED]) as never);
+    logins.close();
+    await login;
+    expect(timers.delays()).to.deep.equal([]);
   });
 });

@@ -1,6 +1,7 @@
 import { until } from "@raftkv/kit";
 import { Op, encodeReplies, getReply, putReply } from "@raftkv/protocol";
 import { expect } from "chai";
+import { expired, notUpgraded } from "../../dist/requests/outcome.js";
 import { FakeNode, keyOf, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
 import { cleanUp, connected, failure, standStill } from "../support/help.js";
@@ -220,4 +221,38 @@ describe("the outcome of a request without a session (C1)", () => {
       expect(node.dialled).to.equal(2);
     });
   }
+});
+
+describe("notUpgraded", () => {
+  const errorOf = (call: object, { hasLostReply = false } = {}) =>
+    notUpgraded({ call, hasLostReply } as never, "n1:1");
+
+  it("names the feature that the node is too old for", () => {
+    expect(errorOf({ isOfVersion3: true }).message).to.include("streams");
+    expect(errorOf({ isOfVersion5: true }).message).to.include("undo");
+    expect(errorOf({ isOfVersion6: true }).message).to.include("revert");
+  });
+
+  it("leaves the outcome unknown if a newer node may have applied an earlier copy (C1)", () => {
+    expect(errorOf({}).code).to.equal("NOT_UPGRADED");
+    expect(errorOf({}, { hasLostReply: true }).code).to.equal("OUTCOME_UNKNOWN");
+  });
+});
+
+describe("expired", () => {
+  /** Returns the code for a request that is not in flight at its deadline. */
+  function codeAfter(lastRefusal: string | null, { isConnected = true } = {}): string {
+    const refusal = lastRefusal === null ? null : { reply: { code: lastRefusal }, address: "n1:1" };
+    const request = { call: { route: "write" }, connection: null, hasLostReply: false, refusal };
+    const connectionFor = () => (isConnected ? {} : null);
+    const finder = { connectionFor, otherClusters: { gone: null }, reports: [] };
+    return expired(request as never, null, finder as never).code;
+  }
+
+  it("tells a cluster without capacity from an unavailable one, and both from a congested connection", () => {
+    expect(codeAfter("OVERLOADED")).to.equal("OVERLOADED");
+    expect(codeAfter("NOT_LEADER")).to.equal("UNAVAILABLE");
+    expect(codeAfter(null, { isConnected: false })).to.equal("UNAVAILABLE");
+    expect(codeAfter(null)).to.equal("TIMEOUT");
+  });
 });

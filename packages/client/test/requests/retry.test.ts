@@ -2,7 +2,7 @@ import { ERRORS } from "@raftkv/protocol";
 import type { ErrorCode, ErrorReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { wantedWaitMs } from "../../dist/base/backoff.js";
-import { afterRefusal } from "../../dist/requests/retry.js";
+import { afterLoginMs, afterRefusal } from "../../dist/requests/retry.js";
 import type { RetryState } from "../../dist/requests/retry.js";
 
 const READ: RetryState = {
@@ -65,6 +65,7 @@ describe("afterRefusal and wantedWaitMs (C1)", () => {
   it("open a new session after SESSION_EXPIRED, except after a lost reply and for an appender (F3)", () => {
     expect(verdictOn("SESSION_EXPIRED", IN_SESSION)).to.equal("new session");
     expect(verdictOn("SESSION_EXPIRED", { ...IN_SESSION, hasLostReply: true })).to.equal("unknown");
+    expect(verdictOn("SESSION_EXPIRED", { ...READ, inSession: true })).to.equal("give up");
     expect(verdictOn("SESSION_EXPIRED", BATCH)).to.equal("give up");
     expect(verdictOn("SESSION_EXPIRED", { ...BATCH, hasLostReply: true })).to.equal("unknown");
   });
@@ -99,5 +100,12 @@ describe("afterRefusal and wantedWaitMs (C1)", () => {
     expect(delay(0)).to.be.within(5, 16);
     expect(delay(3)).to.be.within(40, 80);
     expect(delay(1_000_000)).to.be.within(250, 504);
+  });
+});
+
+describe("afterLoginMs", () => {
+  it("resends at once after the first login, and backs off after later ones", () => {
+    expect(afterLoginMs(1)).to.equal(0);
+    expect(afterLoginMs(2)).to.be.within(5, 16);
   });
 });

@@ -1,5 +1,9 @@
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
+import { closeWithTest, pemFile, until } from "@raftkv/kit";
 import {
   DEFAULT_LIMITS,
   Op,
@@ -7,10 +11,15 @@ import {
   answerHello,
   decodeClientFrame,
   decodeHello,
+  encodeLeaderNotice,
+  encodeMembersNotice,
+  encodeReplies,
+  putReply,
   requestBytes,
 } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocketServer } from "ws";
+import type { WebSocket } from "ws";
 import { Connection } from "../../dist/transport/connection.js";
 
 // `Connection` is a client's WebSocket to one node. It sends a hello, is open after the node's welcome, and packs
@@ -148,5 +157,129 @@ describe("Connection", () => {
     const session = { header: { session: 1, answeredBelow: 1 } };
     const frames = await framesFor([read(1), write(2, session), write(3, session), read(4), write(5, null)]);
     expect(frames).to.deep.equal([4, 1]);
+  });
+});
+
+const pem = (name: string): Buffer => readFileSync(pemFile(name));
+const LOGIN_ID = 2;
+
+interface SceneOptions {
+  readonly isRelayed?: boolean;
+  readonly needsLogin?: boolean;
+  readonly maxBufferedBytes?: number;
+  /** The client's TLS options. Without them, TLS is off. */
+  readonly tls?: object;
+}
+
+/**
+ * Returns a welcomed connection, and the `node`'s end of its socket. `events` collects what the connection
+ * tells its listeners.
+ */
+async function setUp(options: SceneOptions = {}) {
+  const { isRelayed = false, needsLogin = false, maxBufferedBytes = 1e6, tls } = options;
+  const http =
+    tls === undefined ? createServer() : createTlsServer({ cert: pem("server"), key: pem("server-key") });
+  const server = new WebSocketServer({ server: http });
+  closeWithTest({
+    close() {
+      for (const client of server.clients) client.terminate();
+      return new Promise((resolve) => http.close(resolve));
+    },
+  });
+  await once(http.listen(0, "127.0.0.1"), "listening");
+  const requestsPerFrame = welcomeNextClient(server, VERSION_OF_STREAMS, {});
+  const events: string[] = [];
+  const topology = {
+    opened: () => void events.push("opened"),
+    leaderChanged: () => events.push("leader"),
+    membersChanged: () => events.push("members"),
+    down: (_: unknown, { message }: Error) => events.push(message),
+  };
+  const requester = {
+    ticket: () => null,
+    logIn: needsLogin ? (on: Connection) => on.logIn(LOGIN_ID, WIRE) : null,
+    roomAgain: () => events.push("room"),
+  };
+  const address = `127.0.0.1:${(http.address() as AddressInfo).port}`;
+  const settings = { ...SETTINGS, maxBufferedBytes, secureDial: tls === undefined ? null : () => tls };
+  const target = { address, clusterId: null, isRelayed };
+  const connection = new Connection(target, settings as never, topology as never, requester as never);
+  closeWithTest(connection);
+  await until("it is welcomed", () => connection.welcome !== null);
+  const [node] = [...server.clients] as [WebSocket];
+  return {
+    connection,
+    events,
+    node,
+    requestsPerFrame,
+    answer: (id: number) => node.send(encodeReplies([putReply(id, 1)], DEFAULT_LIMITS.frameBytes)[0]!),
+    /** Resolves once the connection has handled all that the node has sent. */
+    async roundTrip(): Promise<void> {
+      node.ping();
+      await once(node, "pong");
+    },
+  };
+}
+
+describe("Connection, after the welcome", () => {
+  it("opens only with the reply to its login, and holds back news and frames until then", async () => {
+    const scene = await setUp({ needsLogin: true });
+    const { answer, connection, events, node, requestsPerFrame, roundTrip } = scene;
+    node.send(encodeLeaderNotice(null));
+    node.send(encodeMembersNotice([]));
+    answer(LOGIN_ID + 2);
+    connection.cancelWatch(1, 6);
+    connection.leaveSession({ header: { session: 1, answeredBelow: 1 } }, 8);
+    connection.flush();
+    await roundTrip();
+    expect(connection.isOpen).to.equal(false);
+    expect(events).to.deep.equal([]);
+    expect(requestsPerFrame, "only the login").to.deep.equal([1]);
+    answer(LOGIN_ID);
+    await until("it is open", () => connection.isOpen);
+    expect(events).to.deep.equal(["opened", "leader", "members"]);
+  });
+
+  it("tells its listeners nothing if it is closed during the login", async () => {
+    const { connection, events, node, roundTrip } = await setUp({ needsLogin: true });
+    node.send(encodeLeaderNotice(null));
+    await roundTrip();
+    await connection.close();
+    expect(events).to.deep.equal([]);
+  });
+
+  it("fails if the node sends text", async () => {
+    const { events, node } = await setUp();
+    node.send("hello");
+    await until("it has failed", () => events.length > 1);
+    expect(events[1]).to.include("the node sent text");
+  });
+
+  it("stays congested and answers no ping while its buffer is at the limit (C7)", async () => {
+    // With a limit of 0, even an empty buffer is at the limit.
+    const { connection, events, node } = await setUp({ maxBufferedBytes: 0 });
+    node.on("pong", () => events.push("pong"));
+    connection.cancelWatch(1, 2);
+    node.ping();
+    node.send(encodeLeaderNotice(null));
+    await until("the ping has arrived", () => events.includes("leader"));
+    expect(connection.congested).to.equal(true);
+    await connection.close();
+    expect(events).to.deep.equal(["opened", "leader"]);
+  });
+
+  it("is direct to its address only if it is not relayed", async () => {
+    for (const isRelayed of [false, true]) {
+      const { connection } = await setUp({ isRelayed });
+      expect(connection.isDirectTo(connection.address)).to.equal(!isRelayed);
+    }
+  });
+
+  it("knows whether it has a certificate, and assumes one if its socket cannot tell (A5)", async () => {
+    const hasCertificate = async (options: SceneOptions) => (await setUp(options)).connection.hasCertificate;
+    const ca = pem("ca");
+    expect(await hasCertificate({ tls: { ca } })).to.equal(false);
+    expect(await hasCertificate({ tls: { ca, cert: pem("client"), key: pem("client-key") } })).to.equal(true);
+    expect(await hasCertificate({})).to.equal(true);
   });
 });
