@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { setImmediate } from "node:timers/promises";
+import { StoreClosedError } from "@raftkv/store";
 import type { ServerId } from "raft-ts";
 import { SpaceRecovery } from "../../dist/group/space-recovery.js";
 import { ROOM } from "../../dist/base/room.js";
@@ -18,12 +19,20 @@ interface Situation {
   readonly lacksRoom?: boolean;
   /** The applied indexes of the other members. */
   readonly othersApplied?: number[];
+  /** Whether the snapshot finds room while the other members are asked for their indexes. */
+  readonly findsRoom?: boolean;
   /** Overrides fields of the Raft core's status. */
   readonly status?: object;
 }
 
 /** Builds a follower of "L" with a store of 100 bytes, 20 free bytes and a log that ends at 10. */
-function member({ isDiskFull = false, lacksRoom = false, othersApplied = [11, 11], status = {} }: Situation) {
+function member({
+  isDiskFull = false,
+  lacksRoom = false,
+  findsRoom = false,
+  othersApplied = [11, 11],
+  status = {},
+}: Situation) {
   const actions: string[] = [];
   const reports = new Map<string, RoomReport>();
   const store = {
@@ -50,7 +59,10 @@ function member({ isDiskFull = false, lacksRoom = false, othersApplied = [11, 11
   const recovery = new SpaceRecovery(
     standIn({ admits: !isDiskFull, headroomBytes: 20 }),
     reports,
-    async () => othersApplied,
+    async () => {
+      if (findsRoom) group.data.snapshots.lacksRoom = false;
+      return othersApplied;
+    },
     () => actions.push("failed"),
   );
   let nowMs = 0;
@@ -143,6 +155,10 @@ describe("SpaceRecovery (W15)", () => {
       expect(await nextAction({}, { leaderBytes: 100 + 20 })).to.equal("");
     });
 
+    it("keeps its store if the snapshot finds room at the last moment", async () => {
+      expect(await nextAction({ findsRoom: true })).to.equal("");
+    });
+
     it("keeps its store unless the snapshot is newer than its log", async () => {
       expect(await nextAction({ status: { incomingSnapshot: { index: 10 } } })).to.equal("");
       expect(await nextAction({ status: { incomingSnapshot: null } })).to.equal("");
@@ -161,5 +177,11 @@ describe("SpaceRecovery (W15)", () => {
     const { store, tick } = member({ isDiskFull: true });
     store.sizes = () => Promise.reject(new Error("unexpected"));
     expect([await tick(), await tick()]).to.deep.equal(["failed", "failed"]);
+  });
+
+  it("does not fail if the store is closed while it is measured", async () => {
+    const { store, tick } = member({ isDiskFull: true });
+    store.sizes = () => Promise.reject(new StoreClosedError());
+    expect(await tick()).to.equal("");
   });
 });

@@ -1,8 +1,8 @@
-import { EventEmitter } from "node:events";
 import { failure } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { ResumableSaves } from "../../dist/http/resumable-saves.js";
+import { FakeResponse } from "./fake-response.js";
 
 // A "save" is the download of a snapshot over HTTP. `ResumableSaves` lets a client continue one at a byte offset after
 // losing its connection.
@@ -12,39 +12,7 @@ const CONNECTION_LOST = Symbol("the connection is lost");
 /** A step of a save is a piece to send, an error to throw, or the loss of the connection. */
 type Step = string | Buffer | Error | typeof CONNECTION_LOST;
 
-class FakeResponse extends EventEmitter {
-  readonly req = { socket: new EventEmitter() };
-  readonly pieces: Uint8Array[] = [];
-  headersSent = false;
-  writableEnded = false;
-  destroyed = false;
-  status = 0;
-  id = "";
-
-  get text(): string {
-    return Buffer.concat(this.pieces).toString();
-  }
-
-  writeHead(status: number, headers: Record<string, string>): this {
-    return Object.assign(this, { status, headersSent: true, id: headers["raftkv-save-id"] ?? "" });
-  }
-
-  write(bytes: Uint8Array): boolean {
-    this.pieces.push(bytes);
-    return true;
-  }
-
-  end(): void {
-    this.writableEnded = true;
-  }
-
-  destroy(): void {
-    this.destroyed = true;
-    this.emit("close");
-  }
-}
-
-/** Starts a save, and returns its response once nothing more happens. */
+/** Starts a save, and returns its response and `id` once nothing more happens. */
 async function start(saves: ResumableSaves, ...steps: Step[]) {
   const response = new FakeResponse();
   void saves.send(response as never, async (take) => {
@@ -56,7 +24,7 @@ async function start(saves: ResumableSaves, ...steps: Step[]) {
     return null;
   });
   await nextTurn();
-  return response;
+  return Object.assign(response, { id: String(response.headers["raftkv-save-id"]) });
 }
 
 /** Returns the response that continues a save at the byte `from`, or null if that is refused. */

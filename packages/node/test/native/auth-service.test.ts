@@ -4,6 +4,7 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Login } from "../../dist/auth/login.js";
 import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "../../dist/auth/refusals.js";
+import type { WriteOrigin } from "../../dist/group/writes/client-proposal.js";
 import { AuthService } from "../../dist/native/auth-service.js";
 
 // `AuthService` serves logins and changes of users. A login's "proof" is a password, a ticket from an earlier login, or
@@ -16,6 +17,7 @@ const DEADLINE_MS = 10;
 interface Overrides {
   readonly authority?: object;
   readonly group?: object;
+  readonly isServing?: boolean;
 }
 
 /** Returns the service of a leader whose authority accepts no proof. `events` records what the client is told. */
@@ -25,6 +27,7 @@ function setUp(overrides: Overrides = {}) {
     login: new Login("", 0),
     closed: false,
     answer: () => events.push("answered"),
+    applied: () => events.push("applied"),
     refused: (_: number, { code }: { code: string }) => events.push(code),
   };
   const authority = {
@@ -52,7 +55,7 @@ function setUp(overrides: Overrides = {}) {
   };
   const service = new AuthService({
     authority,
-    serving: () => ({ group, store: { applied: { term: 1 } } }),
+    serving: () => (overrides.isServing === false ? null : { group, store: { applied: { term: 1 } } }),
     onFailed: (error: unknown) => events.push(error),
   } as never);
   const logIn = (proof: object) => {
@@ -81,6 +84,22 @@ describe("AuthService", () => {
     expect(requester.login.proof).to.equal(0);
     await logIn({ ...PASSWORD, name: "ann" });
     expect(requester.login.proof).to.equal("ann");
+  });
+
+  it("neither drops nor forgets a certificate's user when the client asks who it is (A5)", async () => {
+    const { logIn, requester } = setUp({ authority: { catchUp() {}, isVoid: () => false } });
+    requester.login = new Login("", 0, "ann");
+    await logIn({ kind: "connection" });
+    expect(requester.login.proof).to.equal("ann");
+    for (const proof of [PASSWORD, { kind: "connection" }, { ...PASSWORD, name: "ann" }]) await logIn(proof);
+    expect(requester.login.proof).to.equal("ann");
+  });
+
+  it("checks no proof on a node that does not know the users", async () => {
+    const authority = { users: () => null, noUsers: () => ({ code: "UNAVAILABLE" }) };
+    const { events, logIn } = setUp({ authority });
+    await logIn(PASSWORD);
+    expect(events).to.deep.equal(["UNAVAILABLE"]);
   });
 
   async function eventsOfLogin(kind: "ticket" | "connection", authority: object = {}): Promise<unknown[]> {
@@ -130,6 +149,33 @@ describe("AuthService", () => {
     service.change({} as never, requester as never, () => events.push("proposed"));
     expect(events).to.deep.equal(["NOT_LEADER"]);
   });
+
+  it("proposes no change that the authority refuses", async () => {
+    const authority = { prepare: async () => ({ code: "DENIED" }) };
+    const { events, requester, service } = setUp({ authority });
+    service.change({} as never, requester as never, () => events.push("proposed"));
+    await nextTurn();
+    expect(events).to.deep.equal(["DENIED"]);
+  });
+
+  it("writes a change to the audit log only if it has, or may have, taken effect", async () => {
+    const auditOf = async (end: (origin: WriteOrigin) => void) => {
+      const lines: string[] = [];
+      const changed = (_actor: unknown, _change: unknown, isCertain: boolean) =>
+        lines.push(isCertain ? "changed" : "may have changed");
+      const authority = { prepare: async () => ({}), audit: { actor() {}, changed } };
+      const { requester, service } = setUp({ authority });
+      service.change({} as never, requester as never, (_command, origin) => end(origin));
+      await nextTurn();
+      return lines.join();
+    };
+    const appliedAs = (kind: string) => auditOf((origin) => origin.applied(1, { kind } as never));
+    const refusedWith = (code: string) => auditOf((origin) => origin.refused(1, { code } as never));
+    expect(await appliedAs("authChange")).to.equal("changed");
+    expect(await appliedAs("refused")).to.equal("");
+    expect(await refusedWith("OUTCOME_UNKNOWN")).to.equal("may have changed");
+    expect(await refusedWith("OVERLOADED")).to.equal("");
+  });
 });
 
 describe("AuthService.guard, for requests about the cluster", () => {
@@ -161,5 +207,9 @@ describe("AuthService.guard, for requests about the cluster", () => {
     expect(eventsOf(Op.leaderLeasesShow, { group })).to.deep.equal(["DENIED"]);
     const [refusal] = eventsOf(Op.memberChange, { group: { ...group, hasData: false } });
     expect(refusal).to.be.oneOf(["NOT_LEADER", "UNAVAILABLE"]);
+  });
+
+  it("passes a request on while the node does not serve, so that the client learns why", () => {
+    expect(eventsOf(Op.memberChange, { isServing: false })).to.deep.equal(["served"]);
   });
 });

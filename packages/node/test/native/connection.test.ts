@@ -4,11 +4,18 @@ import {
   CLOSE_REFUSED,
   CLOSE_TRY_LATER,
   DEFAULT_LIMITS,
+  EncodedEvent,
+  VERSION_OF_SHARED_EVENTS,
   VERSION_OF_WARNINGS,
   encodeHello,
   encodeLeaderNotice,
+  encodeRequests,
+  getRequest,
+  putRequest,
 } from "@raftkv/protocol";
 import { expect } from "chai";
+import { WebSocket } from "ws";
+import { Login } from "../../dist/auth/login.js";
 import { ClientConnection } from "../../dist/native/connection.js";
 
 // `ClientConnection` is the node's side of a client's WebSocket. `greet` sends the client's hello, with its newest
@@ -16,6 +23,9 @@ import { ClientConnection } from "../../dist/native/connection.js";
 
 const sockets: EventEmitter[] = [];
 const ignore = () => {};
+const KEY = Buffer.from("k");
+const VALUE = Buffer.alloc(1_000, "v");
+const ENTRY = { key: KEY, value: VALUE, createRevision: 1, modRevision: 1, version: 1, lease: 0 };
 
 /** A collaborator whose methods all do nothing. */
 const INERT: object = new Proxy({}, { get: () => () => INERT });
@@ -29,6 +39,7 @@ function accepted() {
     bufferedAmount: 0,
     pause: note("pause"),
     resume: ignore,
+    ping: note("ping"),
     pong: note("pong"),
     terminate: note("terminate"),
     close: (code: number) => acts.push(`close ${code}`),
@@ -40,32 +51,56 @@ function accepted() {
     limits: DEFAULT_LIMITS,
     members: [],
   });
+  // The account holds the client's memory, and the window its share of the requests in progress.
+  const account = { whyNoRoom: (): string | null => null, take: ignore, give: ignore };
+  const window = {
+    hasRoom: true,
+    began: ignore,
+    frameReceived: ignore,
+    beginThrottling: ignore,
+    waitForThrottle: ignore,
+    close: ignore,
+  };
   const host = {
-    address: { kept: INERT, lines: INERT, sent: ignore, limits: { handshakeMs: 60_000, unreadBytes: 100 } },
-    dispatcher: { limits: DEFAULT_LIMITS, identity, disconnected: ignore },
-    scheduler: INERT,
+    address: {
+      kept: { account: () => account },
+      lines: INERT,
+      sent: ignore,
+      limits: { handshakeMs: 60_000, unreadBytes: 100 },
+    },
+    dispatcher: {
+      limits: DEFAULT_LIMITS,
+      identity,
+      serve: ({ requestId }: { requestId: number }) => acts.push(`serve ${requestId}`),
+      disconnected: ignore,
+    },
+    scheduler: { window: () => window },
     traffic: INERT,
     ledger: INERT,
     onGreeted: () => true,
     onReplies: note("schedule"),
   };
+  const written: Buffer[] = [];
+  const write = (bytes: Buffer) => {
+    written.push(bytes);
+    acts.push("write");
+  };
+  const socket = { on: ignore, write, bytesRead: 0 };
   const connection = new ClientConnection(
     webSocket as never,
-    { on: ignore, write: note("write"), bytesRead: 0 } as never,
+    socket as never,
     { address: "127.0.0.1", port: 1, commonName: null } as never,
     host as never,
   );
   sockets.push(webSocket);
   const take = () => acts.splice(0);
-  const greet = (versionMax: number = VERSION_OF_WARNINGS, clusterId = "own") => {
-    webSocket.emit(
-      "message",
-      encodeHello({ versionMin: 1, versionMax, clusterId, clientName: "test" }),
-      true,
-    );
+  const receive = (frame: Uint8Array) => {
+    webSocket.emit("message", frame, true);
     return take();
   };
-  return { connection, greet, host, take, webSocket };
+  const greet = (versionMax: number = VERSION_OF_WARNINGS, clusterId = "own") =>
+    receive(encodeHello({ versionMin: 1, versionMax, clusterId, clientName: "test" }));
+  return { account, connection, greet, host, receive, socket, take, webSocket, window, written };
 }
 
 describe("ClientConnection", () => {
@@ -148,5 +183,86 @@ describe("ClientConnection", () => {
     expect(lookAt(1e9)).to.deep.equal(["pause", "pong"]);
     connection.hold(false);
     expect(lookAt(2e9)).to.deep.equal(["terminate"]);
+  });
+
+  it("leaves a client alone that has not been silent for long", () => {
+    const { connection, greet, take } = accepted();
+    greet();
+    connection.look(0, false, 100);
+    expect(take()).to.deep.equal([]);
+  });
+
+  it("takes the login from a valid ticket in the hello", () => {
+    const { connection, host, receive } = accepted();
+    const login = new Login("127.0.0.1", 5);
+    Object.assign(host.dispatcher, { authority: { ofTicketAtOnce: () => login } });
+    const versionMax = VERSION_OF_WARNINGS;
+    receive(encodeHello({ versionMin: 1, versionMax, clusterId: null, clientName: "test", ticket: "valid" }));
+    expect(connection.login).to.equal(login);
+  });
+
+  it("refuses a read in a large frame if the client has no memory left for a copy of it (C7)", () => {
+    const { account, greet, receive } = accepted();
+    greet();
+    account.whyNoRoom = () => "full";
+    const get = getRequest(1, 0, KEY, true);
+    const largePut = putRequest(2, 0, KEY, Buffer.alloc(128 * 1024));
+    expect(receive(encodeRequests([get]))).to.deep.equal(["serve 1"]);
+    expect(receive(encodeRequests([get, largePut]))).to.deep.equal(["schedule", "serve 2"]);
+  });
+
+  it("stops reading while requests are queued, and does not blame the client for the unread bytes", () => {
+    const { connection, greet, receive, socket, window } = accepted();
+    greet();
+    socket.bytesRead += 10;
+    expect(connection.partialBytes).to.equal(10);
+    window.hasRoom = false;
+    expect(receive(encodeRequests([getRequest(1, 0, KEY, true)]))).to.deep.equal(["pause"]);
+    socket.bytesRead += 10;
+    expect(connection.partialBytes).to.equal(0);
+  });
+
+  it("answers a ping at the end of the turn", () => {
+    const { connection, take, webSocket } = accepted();
+    webSocket.emit("ping", Buffer.alloc(0));
+    connection.turnEnded();
+    expect(take()).to.deep.equal(["schedule", "pong"]);
+  });
+
+  it("closes the connection after more than 100 pings, or pongs that it did not ask for (C5)", () => {
+    for (const event of ["ping", "pong"]) {
+      const { connection, webSocket } = accepted();
+      for (let count = 0; count < 100; count += 1) webSocket.emit(event, Buffer.alloc(0));
+      expect(connection.closed, event).to.equal(false);
+      webSocket.emit(event, Buffer.alloc(0));
+      expect(connection.closed, event).to.equal(true);
+    }
+  });
+
+  it("counts the previous value in a put's reply among the unsent bytes", () => {
+    const { connection } = accepted();
+    connection.applied(1, { kind: "put", revision: 2, previous: ENTRY } as never);
+    expect(connection.unsentBytes).to.be.at.least(VALUE.length);
+  });
+
+  it("sends one copy of an event for two watches only to a client that can read such a frame", () => {
+    const copiesFor = (version: number) => {
+      const { connection, greet, written } = accepted();
+      greet(version);
+      const event = new EncodedEvent({ kind: "put", ...ENTRY, previous: null });
+      for (const watchId of [1, 2]) connection.tell(watchId, [event], false);
+      connection.turnEnded();
+      return Buffer.concat(written).toString("latin1").split(VALUE.toString()).length - 1;
+    };
+    expect(copiesFor(VERSION_OF_SHARED_EVENTS)).to.equal(1);
+    expect(copiesFor(VERSION_OF_SHARED_EVENTS - 1)).to.equal(2);
+  });
+
+  it("writes no frame once the WebSocket has begun to close", () => {
+    const { connection, greet, take, webSocket } = accepted();
+    greet();
+    webSocket.readyState = WebSocket.CLOSING;
+    connection.reportLeader(null);
+    expect(take()).to.deep.equal([]);
   });
 });

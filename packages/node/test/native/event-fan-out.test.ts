@@ -93,6 +93,28 @@ describe("EventFanOut (F6)", () => {
     expect(fanOut.bytes).to.equal(0);
   });
 
+  it("shares no frame between watches whose events only begin alike", () => {
+    const fanOut = fanOutOf({ isShared: true });
+    const first = event(1);
+    fanOut.add(1, [first, event(2)], REVISION_ENDS);
+    fanOut.add(2, [first, event(3)], REVISION_ENDS);
+    expect(decoded(fanOut.take()).map(({ revision }) => revision)).to.deep.equal([2, 3]);
+  });
+
+  it("fills a frame with watches exactly up to its limit", () => {
+    const shared = event(1);
+    const fanOut = new EventFanOut(eventsFrameBytes(2, shared.wire.bytes.length));
+    fanOut.isShared = true;
+    for (const watchId of [1, 2, 3]) fanOut.add(watchId, [shared], REVISION_ENDS);
+    expect(decoded(fanOut.take()).map(({ watchIds }) => watchIds)).to.deep.equal([[1, 2], [3]]);
+  });
+
+  it("keeps nothing for a watch without events", () => {
+    const fanOut = fanOutOf({ isShared: true });
+    fanOut.add(1, [], REVISION_ENDS);
+    expect(fanOut.isEmpty).to.equal(true);
+  });
+
   it("sends a frame per watch to a client of protocol version 1, which cannot read shared frames", () => {
     const fanOut = fanOutOf({ isShared: false });
     const a = event(1);

@@ -65,4 +65,14 @@ describe("KeptRequests (C7)", () => {
     frame.fill(0);
     expect(request.range.start.toString()).to.equal("key");
   });
+
+  it("charges a transaction only if it writes nothing", () => {
+    const { account, kept } = setUp();
+    const keepTxnWith = (kind: string) =>
+      kept.keep({ op: Op.txn, requestId: 1, then: [{ kind, key: Buffer.alloc(3) }], else: [] } as never);
+    keepTxnWith("put");
+    expect(account.usedBytes).to.equal(0);
+    keepTxnWith("get");
+    expect(account.usedBytes).to.equal(3);
+  });
 });

@@ -5,7 +5,7 @@ import { LeaderLeaseService } from "../../dist/native/leader-lease-service.js";
 // `LeaderLeaseService` shows and changes the settings of leader leases. A null `group` is a node that is still
 // starting.
 
-/** Serves a request, and returns the codes of the refusals and the lease settings that were proposed. */
+/** Serves a request, and returns its outcome and the lease settings that were proposed. */
 function effectsOf(request: object, group: object | null): unknown[] {
   const effects: unknown[] = [];
   const defaults = {
@@ -19,7 +19,10 @@ function effectsOf(request: object, group: object | null): unknown[] {
   } as never);
   service.serve(
     { requestId: 1, deadlineMs: 5, ...request } as never,
-    { refused: (_: number, { code }: { code: string }) => effects.push(code) } as never,
+    {
+      answer: () => effects.push("answered"),
+      refused: (_: number, { code }: { code: string }) => effects.push(code),
+    } as never,
   );
   return effects;
 }
@@ -44,5 +47,13 @@ describe("LeaderLeaseService (R19)", () => {
     expect(
       [null, { leads: false }, deposed].flatMap((group) => effectsOf({ op: Op.leaderLeasesShow }, group)),
     ).to.deep.equal(["UNAVAILABLE", "NOT_LEADER", "NOT_LEADER"]);
+  });
+
+  it("shows the settings once a majority has answered, and times out if none does", () => {
+    const leaderLeases = { settings: null, remainingMs: 0 };
+    const showWhen = (readByMajority: (read: { granted(): void; refused(isLate: boolean): void }) => void) =>
+      effectsOf({ op: Op.leaderLeasesShow }, { leads: true, leaderLeases, readByMajority });
+    expect(showWhen((read) => read.granted())).to.deep.equal(["answered"]);
+    expect(showWhen((read) => read.refused(true))).to.deep.equal(["TIMEOUT"]);
   });
 });

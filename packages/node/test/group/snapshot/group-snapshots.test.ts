@@ -1,4 +1,5 @@
-import { stoppedClock } from "@raftkv/kit";
+import { closeWithTest, stoppedClock } from "@raftkv/kit";
+import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { logIndex, serverId } from "raft-ts";
 import { GroupSnapshots } from "../../../dist/group/snapshot/group-snapshots.js";
@@ -89,5 +90,94 @@ describe("GroupSnapshots (R23, S10)", () => {
     expect(await Promise.all([save(), save()])).to.deep.equal([true, false]);
     expect(await save()).to.equal(true);
     expect(actions).to.deep.equal(["close", "close"]);
+  });
+});
+
+describe("GroupSnapshots, towards members and clients", () => {
+  stoppedClock();
+  const directory = scratchDirectory();
+  const IDLE_MS = 5_000;
+  const PEER = serverId("b");
+
+  /** The member's snapshot has one chunk. `actions` lists what happens to it, and `frames` what peers are sent. */
+  function setUp({ isLeader = false, isQuiet = false, hasStore = true } = {}) {
+    const actions: string[] = [];
+    const frames: unknown[] = [];
+    const reader = {
+      position: { index: 10, term: 1 },
+      chunk: async (number: number) => (number === 0 ? Buffer.from("chunk") : null),
+      release() {},
+      close: async () => actions.push("close"),
+    };
+    const replica = {
+      directory: directory.path,
+      appliedIndex: 10,
+      store: hasStore ? { sizes: async () => undefined } : null,
+      async openSnapshot() {
+        actions.push("open");
+        return reader;
+      },
+    };
+    const base = { ...BASE, term: 1 };
+    const snapshots = new GroupSnapshots(
+      standIn({
+        group: 1,
+        replica,
+        savesMax: 1,
+        idleMs: IDLE_MS,
+        bytesPerSecond: 2 ** 30,
+        logger: SILENT,
+        raft: { isLeader, status: () => ({ base }), baseAt: () => base, expectsSnapshot: () => true },
+        activity: { isQuiet: () => isQuiet, tick() {} },
+        hasRoom: () => true,
+        sendBytes: (_to: string, frame: unknown) => frames.push(frame),
+      }),
+    );
+    closeWithTest({ close: () => snapshots.stop() });
+    const askToHeal = () => {
+      snapshots.message(PEER, standIn({ kind: "healRequest", term: HEALING_TERM, leastIndex: 10 }));
+      return nextTurn();
+    };
+    return { actions, askToHeal, frames, snapshots };
+  }
+
+  it("opens no snapshot for a damaged member while it has no store itself (R26)", async () => {
+    const { actions, askToHeal } = setUp({ hasStore: false });
+    await askToHeal();
+    expect(actions).to.deep.equal([]);
+  });
+
+  it("adds a notice that the cluster is quiet only as a leader without active clients", async () => {
+    const framesSent = async (member: { isLeader: boolean; isQuiet: boolean }) => {
+      const { askToHeal, frames } = setUp(member);
+      await askToHeal();
+      return frames.length;
+    };
+    const withoutNotice = await framesSent({ isLeader: false, isQuiet: false });
+    expect(await framesSent({ isLeader: true, isQuiet: true })).to.equal(withoutNotice + 1);
+    expect(await framesSent({ isLeader: true, isQuiet: false })).to.equal(withoutNotice);
+    expect(await framesSent({ isLeader: false, isQuiet: true })).to.equal(withoutNotice);
+  });
+
+  it("asks the members to keep their logs only until the arriving snapshot stalls (R35)", () => {
+    const { frames, snapshots } = setUp();
+    snapshots.task(standIn({ kind: "receive", from: LEADER, term: 1, base: BASE }));
+    snapshots.message(LEADER, standIn({ kind: "begin", term: 1, transfer: 1, base: BASE }));
+    // The receiver repeats no fetch while its files are being created, so a tick sends only those requests.
+    const framesAt = (nowMs: number) => {
+      frames.length = 0;
+      snapshots.tick(nowMs);
+      return frames.length;
+    };
+    expect(framesAt(0)).to.equal(1);
+    expect(framesAt(IDLE_MS)).to.equal(0);
+  });
+
+  it("keeps an allowed save open until it is sent", async () => {
+    const { actions, snapshots } = setUp();
+    const take = async () => void actions.push("piece");
+    await snapshots.save(standIn({}), take, async () => true, {});
+    // The file's header is a piece of its own.
+    expect(actions).to.deep.equal(["open", "piece", "piece", "close"]);
   });
 });

@@ -56,4 +56,8 @@ describe("HealingSender (R26)", () => {
     healing.sender.tick(5_000);
     expect(await done()).to.equal("close, declined");
   });
+
+  it("sends a snapshot to a member that takes any index", async () => {
+    expect(await member().ask(0)).to.equal("begin 1");
+  });
 });

@@ -1,11 +1,12 @@
 import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { readdirSync, rmSync } from "node:fs";
-import { temporaryDirectory } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { Store } from "@raftkv/store";
 import { serverId } from "raft-ts";
 import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
 import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
+import { manualTimers } from "../../support/manual-timers.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
@@ -35,23 +36,33 @@ describe("SnapshotReceiver (R23, S10)", () => {
   afterEach(() => receiver.stop());
   const directory = scratchDirectory();
   const actions: string[] = [];
-  const node = { hasRoom: true, expects: true };
+  // `beforeWrite` runs just before a chunk is written, and `pausesAsked` counts the questions to the CPU throttle.
+  const node = { hasRoom: true, expects: true, beforeWrite: () => {}, pauseMs: 0, pausesAsked: 0 };
   let chunks: Buffer[];
   let receiver: SnapshotReceiver;
 
   before(async () => void (chunks = await chunksOfEmptyStore()));
   // Each test starts after "a", the leader of term 1, has announced a snapshot of index 10.
   beforeEach(() => {
-    node.hasRoom = node.expects = true;
+    Object.assign(node, { hasRoom: true, expects: true, beforeWrite() {}, pauseMs: 0, pausesAsked: 0 });
     receiver = new SnapshotReceiver({
       directory: directory.path,
       storeOptions: {},
       idleMs: IDLE_MS,
       logger: SILENT,
       expects: () => node.expects,
-      hasRoom: () => node.hasRoom,
-      isQuiet: () => false,
-      cpuThrottle: standIn({ pauseMs: () => 0, hurry: () => actions.push("hurry") }),
+      hasRoom(bytes) {
+        if (bytes > 0) node.beforeWrite();
+        return node.hasRoom;
+      },
+      isQuiet: () => true,
+      cpuThrottle: standIn({
+        pauseMs() {
+          node.pausesAsked += 1;
+          return node.pauseMs;
+        },
+        hurry: () => actions.push("hurry"),
+      }),
       send: (to, { kind }) => actions.push(`${kind} to ${to}`),
       onReceived: ({ term }) => actions.push(`offer in term ${term}`),
     });
@@ -69,6 +80,8 @@ describe("SnapshotReceiver (R23, S10)", () => {
       standIn({ kind: "chunk", term, transfer, number, bytes: chunks[number] }),
       nowMs,
     );
+  const hear = (kind: string, fields = {}) =>
+    receiver.message(serverId("a"), standIn({ kind, term: 1, transfer: 1, ...fields }), 0);
 
   /** Waits for the disk, and returns what the receiver has done since the last call. */
   async function done(): Promise<string[]> {
@@ -119,6 +132,7 @@ describe("SnapshotReceiver (R23, S10)", () => {
   });
 
   it("lacks room only while it wants a snapshot and none is arriving (W12)", () => {
+    expect(receiver.lacksRoom).to.equal(false);
     node.hasRoom = false;
     receiver.tick(500);
     expect(receiver.lacksRoom).to.equal(true);
@@ -187,6 +201,7 @@ describe("SnapshotReceiver (R23, S10)", () => {
     announce();
     begin({ transfer: 2 });
     await done();
+    await receiver.stop();
     expect(readdirSync(directory.path)).to.deep.equal(files);
   });
 
@@ -204,5 +219,108 @@ describe("SnapshotReceiver (R23, S10)", () => {
     receiver.release(0);
     expect(receiver.arrival).to.equal(null);
     expect(await done()).to.deep.equal(["healRequest to a"]);
+  });
+
+  it("has a base for the healing once such a snapshot is complete (R26)", async () => {
+    announce({ term: HEALING_TERM });
+    begin({ term: HEALING_TERM });
+    for (const number of chunks.keys()) chunk(number, { term: HEALING_TERM });
+    expect(receiver.healingBase).to.equal(null);
+    await done();
+    expect(receiver.healingBase).to.deep.equal({ index: 10 });
+  });
+
+  it("tells only its sender of an installation in the same term", async () => {
+    begin();
+    for (const number of chunks.keys()) chunk(number);
+    await done();
+    await receiver.install(async () => true);
+    expect(await done()).to.deep.equal(["done to a"]);
+  });
+
+  it("notes the size that the sender estimates", () => {
+    begin();
+    hear("size", { bytes: 1_234 });
+    expect(receiver.arrival?.estimatedBytes).to.equal(1_234);
+  });
+
+  it("keeps the leader's stream through a repeated announcement and a long silence", async () => {
+    begin();
+    await done();
+    announce();
+    receiver.tick(IDLE_MS);
+    expect(receiver.arriving).not.to.equal(null);
+  });
+
+  it("takes no chunk while the core does not expect the snapshot", async () => {
+    begin();
+    node.expects = false;
+    chunk(0);
+    expect(await done()).to.deep.equal([]);
+  });
+
+  it("does not blame a deposed leader for silence while its chunks wait for the disk, or have all come", async () => {
+    begin();
+    receiver.release(0);
+    announce({ from: "b", term: 2 });
+    // The core does not take the snapshot yet, so it stays with the receiver once it is complete.
+    node.expects = false;
+    for (const number of chunks.keys()) chunk(number);
+    receiver.tick(IDLE_MS);
+    expect(receiver.arriving, "while it writes").not.to.equal(null);
+    await done();
+    receiver.tick(2 * IDLE_MS);
+    expect(receiver.arriving, "when it is complete").not.to.equal(null);
+  });
+
+  it("writes no queued chunk of a stream that it has dropped", async () => {
+    begin();
+    chunk(0);
+    await receiver.stop();
+    expect(receiver.receivedBytes).to.equal(0);
+  });
+
+  it("does not acknowledge a chunk whose stream is dropped during the write", async () => {
+    node.beforeWrite = () => receiver.discard();
+    begin();
+    chunk(0);
+    await until("the chunk is written", () => receiver.receivedBytes > 0);
+    expect(await done()).to.deep.equal([]);
+  });
+
+  it("keeps a new stream when a write of its predecessor fails", async () => {
+    node.beforeWrite = () => begin({ transfer: 2, index: 20 });
+    begin();
+    hear("chunk", { number: 0, bytes: Buffer.from("not a chunk") });
+    await done();
+    expect(receiver.arriving?.base.index).to.equal(20);
+  });
+
+  describe("on a busy machine without clients of its own", () => {
+    const passMs = manualTimers();
+
+    it("pauses as long as the throttle asks before it acknowledges a chunk", async () => {
+      node.pauseMs = 100;
+      begin();
+      chunk(0);
+      while (node.pausesAsked === 0) await nextTurn();
+      const duringPause = [...actions];
+      node.pauseMs = 0;
+      passMs(100);
+      expect(await done()).to.deep.equal(["ack to a"]);
+      expect(duringPause).to.deep.equal([]);
+    });
+
+    it("skips the throttle only for a chunk before which the sender has said that it is quiet too", async () => {
+      begin();
+      hear("quiet");
+      chunk(0);
+      await done();
+      expect(node.pausesAsked).to.equal(0);
+      hear("keepLog");
+      chunk(1);
+      await done();
+      expect(node.pausesAsked).to.be.above(0);
+    });
   });
 });

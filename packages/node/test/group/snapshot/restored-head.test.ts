@@ -23,6 +23,14 @@ describe("changedHead (R23)", () => {
     expect(await bumped(5, true)).to.include({ revision: 15, floor: 15 });
   });
 
+  it("records in the state that expiry is suspended only on request", async () => {
+    const stateless = { ...HEAD, state: new Map() };
+    const restored = (holdExpiry: boolean) =>
+      changedHead(stateless, { bumpRevision: 0, markCompacted: false, holdExpiry });
+    expect((await restored(true)).state.size).to.be.above(0);
+    expect((await restored(false)).state.size).to.equal(0);
+  });
+
   it("raises the revision to at most 2^52", async () => {
     expect(await bumped(2 ** 52 - 10)).to.include({ revision: 2 ** 52 });
     expect((await failure(bumped(2 ** 52 - 9))).message).to.include("--bump-revision");

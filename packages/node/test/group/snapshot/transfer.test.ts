@@ -64,4 +64,17 @@ describe("Transfer (S10)", () => {
       expect(failures).to.have.length(isOpen ? 1 : 0);
     }
   });
+
+  it("reads each chunk once, even if acknowledgements arrive during the read", async () => {
+    const read: number[] = [];
+    const { sent, transfer } = stream(async (number) => {
+      read.push(number);
+      return Buffer.alloc(1);
+    });
+    await sent();
+    transfer.acknowledged(1, 0);
+    transfer.acknowledged(2, 0);
+    await sent();
+    expect(read.join("")).to.equal("0123456789");
+  });
 });

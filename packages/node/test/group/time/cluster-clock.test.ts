@@ -17,7 +17,11 @@ class Members {
   readonly down = new Set<string>();
   /** The members that run a version without clock requests. */
   readonly older = new Set<string>();
-  readonly asked = new Set<string>();
+  /** The members that are connected, but whose responses get lost. */
+  readonly silent = new Set<string>();
+  /** The receiver of each clock request. */
+  readonly asked: string[] = [];
+  readonly infos: string[] = [];
   readonly warnings: string[] = [];
   readonly clock: ClusterClock;
   #answers: (() => void)[] = [];
@@ -39,10 +43,14 @@ class Members {
       nameOf: (name) => name,
       send: (name, { sentMs }) => {
         const wallMs = this.wallMs(name);
-        this.asked.add(name);
+        this.asked.push(name);
+        if (this.silent.has(name)) return;
         this.#answers.push(() => this.clock.answered(name, sentMs, wallMs));
       },
-      logger: { info: () => {}, warn: (_: unknown, text: string) => void this.warnings.push(text) } as never,
+      logger: {
+        info: (_: unknown, text: string) => void this.infos.push(text),
+        warn: (_: unknown, text: string) => void this.warnings.push(text),
+      } as never,
       wallMs: () => this.wallMs("a"),
       monotonicMs: () => this.nowMs - this.suspendedMs,
       uptimeMs: () => this.nowMs,
@@ -86,10 +94,13 @@ describe("ClusterClock (F11)", () => {
       new RegExp(`^the clock of ${name} is .* ${direction} the cluster's time$`),
     );
     expect(members.warnings).to.have.length(1);
+    expect(members.infos).to.deep.equal([]);
 
     members.wallErrorMs[name] = 0;
     expect(members.advanceMs(3_000).worstErrorMs).to.be.at.most(10);
     expect(members.clock.alarm).to.equal(null);
+    expect(members.warnings).to.have.length(1);
+    expect(members.infos).to.deep.equal(["the members' clocks agree again"]);
   }
 
   for (const errorMs of [YEAR_MS, -YEAR_MS, 3_600_000, -5_000]) {
@@ -181,7 +192,7 @@ describe("ClusterClock (F11)", () => {
     const members = new Members("abc");
     members.older.add("b").add("c");
     expect(members.advanceMs(3_000).worstErrorMs).to.equal(0);
-    expect([members.isAgreed, members.asked.size]).to.deep.equal([true, 0]);
+    expect([members.isAgreed, members.asked.length]).to.deep.equal([true, 0]);
   });
 
   it("does not fall back on the leader's clock for an older voter if a newer one contradicts it", () => {
@@ -210,6 +221,52 @@ describe("ClusterClock (F11)", () => {
     expect([members.isAgreed, members.warnings]).to.deep.equal([true, []]);
     members.advanceMs(1_000);
     expect(members.isAgreed).to.equal(false);
+  });
+
+  it("asks again every 100 ms while no majority responds, and gives up after two rounds", () => {
+    const members = new Members("abc");
+    members.silent.add("b").add("c");
+    members.advanceMs(250);
+    expect(members.asked.join("")).to.equal("bc".repeat(3));
+    members.advanceMs(1_500);
+    expect(members.clock.isSettled).to.equal(false);
+    members.advanceMs(500);
+    expect(members.clock.isSettled).to.equal(true);
+  });
+
+  it("agrees as soon as a majority has responded, and does not ask the others again", () => {
+    const members = new Members("abc");
+    members.silent.add("c");
+    members.advanceMs(500);
+    expect(members.isAgreed).to.equal(true);
+    expect(members.asked).to.deep.equal(["b", "c"]);
+  });
+
+  it("ignores a response to the previous round", () => {
+    const members = new Members("abc");
+    members.silent.add("b").add("c");
+    members.advanceMs(1_100);
+    members.clock.answered("b" as ServerId, members.nowMs - 500, members.wallMs("b"));
+    expect(members.isAgreed).to.equal(false);
+  });
+
+  it("follows a majority against the leader's clock, although a voter is too old to be asked", () => {
+    const members = new Members("abcde");
+    members.older.add("e");
+    members.wallErrorMs["a"] = YEAR_MS;
+    members.advanceMs(3_000);
+    expect(members.isAgreed).to.equal(true);
+    expect(members.clusterErrorMs()).to.be.within(-10, 0);
+  });
+
+  it("lets the only voter that can be asked veto the leader's clock", () => {
+    const members = new Members("abcde");
+    members.older.add("c").add("d").add("e");
+    members.wallErrorMs["a"] = YEAR_MS;
+    members.advanceMs(10);
+    expect(members.clock.isSettled, "before the response").to.equal(false);
+    members.advanceMs(10);
+    expect([members.clock.isSettled, members.isAgreed]).to.deep.equal([true, false]);
   });
 
   describe("in a cluster of one", () => {

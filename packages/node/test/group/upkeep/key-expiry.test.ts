@@ -39,7 +39,7 @@ function setUp() {
     await nextTurn();
     return expiry.next(nowMs, appliedMs);
   }
-  return { index, proposed };
+  return { expiry, index, proposed };
 }
 
 describe("KeyExpiry (F9)", () => {
@@ -95,5 +95,20 @@ describe("KeyExpiry (F9)", () => {
         kind: "expire",
         keys: [Buffer.from("k")],
       });
+  });
+
+  it("expires a key in the very millisecond in which it is due", async () => {
+    const { index, proposed } = setUp();
+    index.keys = [{ key: Buffer.from("k"), dueMs: 100 }];
+    expect(await proposed({ nowMs: 100, appliedMs: 100 })).to.include({ kind: "expire" });
+  });
+
+  it("starts no scan while another runs", () => {
+    const { expiry, index } = setUp();
+    let scans = 0;
+    index.between = () => new Promise(() => (scans += 1));
+    expiry.next(100, 100);
+    expiry.next(101, 100);
+    expect(scans).to.equal(1);
   });
 });

@@ -66,6 +66,12 @@ describe("ArrivingWrites", () => {
     expect(leader.propose()).to.equal(null);
   });
 
+  it("proposes writes of exactly 128 MiB together", () => {
+    const leader = new Leader();
+    leader.receive(2, { bytes: 64 * MIB });
+    expect(leader.propose()).to.equal(2);
+  });
+
   it("keeps a write that is added while an expired one is being refused (C2)", () => {
     const leader = new Leader();
     leader.receive(1, { expiresAtMs: leader.nowMs, refused: () => leader.receive(1) });
@@ -136,6 +142,18 @@ describe("ArrivingWrites", () => {
       expect(proposedAfter({ lastBatch: [7, 8], next: 7 })).to.equal(null);
     });
 
+    it("lingers for a session whose writes name no predecessor, since they come from separate callers", () => {
+      const leader = new Leader();
+      const unordered = { envelope: { ...NO_SESSION, session: 7 } };
+      leader.receive(16, unordered);
+      leader.propose();
+      leader.answerBatch();
+      leader.receive(1, unordered);
+      const proposed = leader.propose();
+      leader.writes.abandon();
+      expect(proposed).to.equal(null);
+    });
+
     it("lingers if the last batch came from another pipelining session", () => {
       expect(proposedAfter({ lastBatch: [7], next: 8 })).to.equal(null);
     });
@@ -162,7 +180,8 @@ describe("ArrivingWrites", () => {
       expect(leader.propose({ unanswered: 16 })).to.equal(1);
     });
 
-    it("does not wait for a batch of fewer than eight", () => {
+    it("waits for a batch of eight, but not for a smaller one", () => {
+      expect(withWriteBehindBatchOf(8).propose({ unanswered: 8 })).to.equal(null);
       expect(withWriteBehindBatchOf(7).propose({ unanswered: 7 })).to.equal(1);
     });
 

@@ -1,7 +1,9 @@
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import type { Frame } from "raft-ts";
-import { EntryBodies } from "../../../dist/group/writes/entry-bodies.js";
+import { BadEntriesError, EntryBodies } from "../../../dist/group/writes/entry-bodies.js";
+
+// `EntryBodies` holds new entries until the log takes them. A "run" is a range of entries of one term.
 
 const group = groupId(1);
 
@@ -70,5 +72,37 @@ describe("EntryBodies.collect", () => {
     expect(() => bodies.collect([run(1, 5, 11)])).to.throw("entry 10 of term 1 is staged");
     expect(() => bodies.collect([run(2, 5, 6)])).to.throw("entry 5 of term 2 is staged");
     expect(() => bodies.collect([run(1, 4, 6)])).to.throw("entry 4 of term 1 is staged");
+  });
+
+  it("returns only the requested part of a single append", () => {
+    const bodies = received([1, 5, 8, "a"]);
+    expect(shown(bodies.collect([run(1, 6, 8)]))).to.equal("1/a6 1/a7");
+    expect(shown(bodies.collect([run(1, 5, 7)]))).to.equal("1/a5 1/a6");
+    expect(() => bodies.collect([run(1, 5, 8), run(2, 8, 9)])).to.throw("entry 8 of term 2 is staged");
+  });
+});
+
+describe("EntryBodies.receive", () => {
+  const receiveFrom5 = (...appends: Buffer[]) =>
+    new EntryBodies(group).receive(logIndex(5), Buffer.concat(appends));
+
+  it("describes the entries as one run for each term", () => {
+    const { runs } = receiveFrom5(append(1, 5, 8, "a"), append(2, 8, 10, "a"));
+    expect(runs).to.deep.equal([run(1, 5, 8), run(2, 8, 10)]);
+  });
+
+  it("rejects a gap, a falling term and the entries of another group (C6)", () => {
+    expect(() => receiveFrom5(append(1, 5, 6, "a"), append(1, 7, 8, "a"))).to.throw(BadEntriesError);
+    expect(() => receiveFrom5(append(2, 5, 6, "a"), append(1, 6, 7, "a"))).to.throw(BadEntriesError);
+    const otherGroup = new EntryBodies(groupId(2));
+    expect(() => otherGroup.receive(logIndex(5), append(1, 5, 6, "a"))).to.throw(BadEntriesError);
+  });
+});
+
+describe("EntryBodies.encode", () => {
+  it("gives a new leader's no-op an empty body", () => {
+    const bodies = new EntryBodies(group);
+    bodies.encode({ kind: "noop", term: 1, firstIndex: 5, proposals: [], configuration: null } as never, 0);
+    expect(shown(bodies.collect([run(1, 5, 6)]))).to.equal("1/");
   });
 });

@@ -30,4 +30,15 @@ describe("LogWrites", () => {
     waiting.shift()?.(null);
     expect(ticks(1_000)).to.equal(false);
   });
+
+  it("appends a vote or a new base even without entries, and nothing for an empty write (R1)", () => {
+    const appended: object[] = [];
+    const log = { append: (batch: object) => appended.push(batch), durability: { wait() {} } };
+    const writes = new LogWrites({ log, bodies: { collect: () => [] } } as never);
+    const [hardState, base] = [{ term: 2 }, { index: 10 }];
+    for (const part of [{ hardState }, {}, { base }]) writes.write({ ...write, ...part } as never);
+    expect(appended).to.have.length(2);
+    expect(appended[0]).to.include({ hardState });
+    expect(appended[1]).to.include({ base });
+  });
 });

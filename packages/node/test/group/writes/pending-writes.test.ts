@@ -54,4 +54,20 @@ describe("PendingWrites (C1)", () => {
     pending.abandon();
     expect(answers).to.deep.equal([1, 2, 3].map((id) => `${id} OUTCOME_UNKNOWN`));
   });
+
+  it("keeps a write that takes over an index while the older writes are being given up", () => {
+    const { answers, origin } = told();
+    const pending = new PendingWrites();
+    // A refusal frees budget, which lets the waiting write 3 into the log, at the index of write 2.
+    const admitWaiting = () =>
+      pending.add(standIn({ firstIndex: 2, term: 2, proposals: [proposalOf(origin, 3)] }));
+    const proposals = [
+      proposalOf({ ...origin, refused: admitWaiting }, 1, { expiresAtMs: 100 }),
+      proposalOf(origin, 2, { expiresAtMs: 100 }),
+    ];
+    pending.add(standIn({ firstIndex: 1, term: 1, proposals }));
+    pending.tick(100);
+    pending.applied(logIndex(2), term(2), standIn({}), () => answers.push("lost"));
+    expect(answers).to.deep.equal(["2 OUTCOME_UNKNOWN", "3 applied"]);
+  });
 });

@@ -17,17 +17,19 @@ interface ListOptions {
   /** Returns the user's rights, or null once the login has ended. */
   readonly rightsOf?: () => object | null;
   readonly isWanted?: boolean;
+  readonly onScan?: () => void;
 }
 
 /** Lists keys of which the one at position N has N milliseconds to live. */
 function list(
   keys: Buffer[],
-  { after = null, rightsOf = () => RIGHTS, isWanted = true }: ListOptions,
+  { after = null, rightsOf = () => RIGHTS, isWanted = true, onScan }: ListOptions,
 ): Promise<unknown> {
   const all = keys.map((key, at) => ({ key, dueMs: NOW_MS + at }));
-  const between = async (from: { dueMs: number }, _: number, limit: number) => ({
-    keys: all.filter(({ dueMs }) => dueMs >= from.dueMs).slice(0, limit),
-  });
+  const between = async (from: { dueMs: number }, _: number, limit: number) => {
+    onScan?.();
+    return { keys: all.filter(({ dueMs }) => dueMs >= from.dueMs).slice(0, limit) };
+  };
   const data = {
     group: { logTimeMs: LOG_TIME_MS },
     machine: { users: { rightsOf }, calendar: { skippedMs: SKIPPED_MS }, expiring: { between } },
@@ -82,5 +84,40 @@ describe("listingReply, for the keys that expire", () => {
 
   it("stops when the answer is no longer wanted", async () => {
     expect(await list([SHOWN], { isWanted: false })).to.equal(TOO_LATE);
+  });
+
+  it("scans no further once the page is full", async () => {
+    let scans = 0;
+    await list(times(3_000, SHOWN), { onScan: () => void (scans += 1) });
+    expect(scans).to.equal(1);
+  });
+});
+
+describe("listingReply, for the streams", () => {
+  /** Returns the answer, and the limit and the names with which the state machine made the page. */
+  async function listStreams(rights: object | null, requestedLimit = 0) {
+    const page = { limit: 0, names: [] as Buffer[] };
+    const streams = {
+      list({ isShown, limit }: { isShown: (name: Buffer) => boolean; limit: number }) {
+        Object.assign(page, { limit, names: [SHOWN, HIDDEN].filter(isShown) });
+        return { more: false, streams: [] };
+      },
+    };
+    const data = { store: {}, machine: { users: { rightsOf: () => rights }, streams } };
+    const request = { op: Op.streamList, limit: requestedLimit };
+    const answer = await listingReply(request as never, data as never, undefined, {} as never);
+    return { answer, ...page };
+  }
+  const USER = { isRoot: false, toReadStream: (name: Buffer) => (name === HIDDEN ? "denied" : null) };
+
+  it("shows root every stream, a user the readable ones, and nothing without a login (A3)", async () => {
+    expect((await listStreams({ ...USER, isRoot: true })).names).to.deep.equal([SHOWN, HIDDEN]);
+    expect((await listStreams(USER)).names).to.deep.equal([SHOWN]);
+    expect((await listStreams(null)).answer).to.equal(NO_LOGIN);
+  });
+
+  it("puts 1,000 streams on a page, unless the client asks for fewer", async () => {
+    const pages = await Promise.all([0, 5, 1_001].map((limit) => listStreams(USER, limit)));
+    expect(pages.map(({ limit }) => limit)).to.deep.equal([1_000, 5, 1_000]);
   });
 });

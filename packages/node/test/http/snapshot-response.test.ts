@@ -1,0 +1,62 @@
+import { EventEmitter } from "node:events";
+import { failure } from "@raftkv/kit";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { expect } from "chai";
+import { sendSaved } from "../../dist/http/snapshot-response.js";
+import { manualTimers } from "../support/manual-timers.js";
+import { FakeResponse } from "./fake-response.js";
+
+// `sendSaved` streams the pieces of a snapshot to an HTTP client, and drops a client that stops reading.
+
+const IDLE_MS = 4_000;
+
+/** Sends a snapshot of the pieces "ab" and "cd". */
+function sendTo(response: FakeResponse): Promise<unknown> {
+  return sendSaved(response as never, IDLE_MS, async (take) => {
+    for (const piece of ["ab", "cd"]) await take(Buffer.from(piece));
+    return null;
+  });
+}
+
+describe("sendSaved (C7)", () => {
+  manualTimers();
+
+  it("sends the pieces in one response", async () => {
+    const response = new FakeResponse();
+    expect(await sendTo(response)).to.equal(null);
+    expect(response).to.include({ status: 200, text: "abcd", writableEnded: true, destroyed: false });
+  });
+
+  it("leaves a refusal or a failure before the first piece to the caller", async () => {
+    const response = new FakeResponse();
+    expect(await sendSaved(response as never, IDLE_MS, async () => "busy")).to.equal("busy");
+    const error = new Error("unreadable");
+    expect(await failure(sendSaved(response as never, IDLE_MS, () => Promise.reject(error)))).to.equal(error);
+    expect(response).to.include({ headersSent: false, writableEnded: false, destroyed: false });
+  });
+
+  it("sends nothing over a connection that has closed", async () => {
+    const response = new FakeResponse(Object.assign(new EventEmitter(), { destroyed: true }));
+    await sendTo(response);
+    expect(response).to.include({ text: "", destroyed: true });
+  });
+
+  it("sends the next piece only when the client has taken the last", async () => {
+    const response = Object.assign(new FakeResponse(), { isFull: true });
+    const sending = sendTo(response);
+    await nextTurn();
+    expect(response.text).to.equal("ab");
+    response.isFull = false;
+    response.emit("drain");
+    await sending;
+    expect(response).to.include({ text: "abcd", writableEnded: true });
+  });
+
+  it("aborts a response that fails while it waits for the client", async () => {
+    const response = Object.assign(new FakeResponse(), { isFull: true });
+    const sending = sendTo(response);
+    response.emit("error", new Error("reset"));
+    await sending;
+    expect(response).to.include({ text: "ab", destroyed: true });
+  });
+});

@@ -1,0 +1,20 @@
+import { Duplex } from "node:stream";
+import { closeWithTest } from "@raftkv/kit";
+
+/** A client's socket that is destroyed after the test. `push` delivers the client's bytes. */
+export class FakeSocket extends Duplex {
+  /** All that the node has written. */
+  text = "";
+
+  constructor() {
+    super();
+    closeWithTest({ close: () => void this.destroy() });
+  }
+
+  override _read(): void {}
+
+  override _write(bytes: Buffer, _encoding: string, done: () => void): void {
+    this.text += bytes.toString("latin1");
+    done();
+  }
+}

@@ -1,0 +1,48 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { RelayedPages } from "../../dist/native/relayed-pages.js";
+import { standIn } from "../support/stand-in.js";
+import { FakeSocket } from "./fake-socket.js";
+
+// `RelayedPages` serves one HTTP request for a "page", such as `/health`, through an upgraded connection.
+
+/** Opens a connection. `served` lists the pages that the node was asked for. */
+function setUp({ hasRoom = true } = {}) {
+  const served: unknown[] = [];
+  const address = {
+    limits: { handshakeMs: 60_000 },
+    admit: () => hasRoom,
+    page({ url }: IncomingMessage, response: ServerResponse) {
+      served.push(url);
+      response.end();
+    },
+  };
+  const socket = new FakeSocket();
+  new RelayedPages(standIn(address), standIn({ vouch() {} })).serve(standIn(socket), standIn({}));
+  /** Sends the requests at once, and waits for the end of the connection. */
+  async function get(...paths: string[]): Promise<void> {
+    socket.push(paths.map((path) => `GET ${path} HTTP/1.1\r\nhost: node\r\n\r\n`).join(""));
+    await until("the connection ends", () => socket.writableEnded || socket.destroyed);
+  }
+  return { get, served, socket };
+}
+
+describe("RelayedPages (C13)", () => {
+  it("serves only the first request of a connection", async () => {
+    const { get, served } = setUp();
+    await get("/v1/status?hash=true", "/health");
+    expect(served).to.deep.equal(["/v1/status?hash=true"]);
+  });
+
+  it("does not serve the console", async () => {
+    const { get, served, socket } = setUp();
+    await get("/console");
+    expect(socket.text).to.include("HTTP/1.1 404");
+    expect(served).to.deep.equal([]);
+  });
+
+  it("closes the connection if the node has too many clients (C7)", () => {
+    expect(setUp({ hasRoom: false }).socket).to.include({ destroyed: true, text: "" });
+  });
+});
