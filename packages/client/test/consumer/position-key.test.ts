@@ -1,9 +1,12 @@
-import { closeWithTest, codeOf } from "@raftkv/kit";
+import { mock } from "node:test";
+import { closeWithTest, codeOf, failure } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { PositionKey } from "../../dist/consumer/position-key.js";
-import { textOf } from "../../dist/consumer/position.js";
+import { digestOf, textOf } from "../../dist/consumer/position.js";
+import { ChunkSource } from "../../dist/reading/chunk-source.js";
 import { StreamReading } from "../../dist/reading/reading.js";
+import { warningsOf } from "../support/warnings.js";
 
 // `PositionKey` manages the key that stores a consumer's position: the `next` record to handle, and the id of its
 // `stream`. `settle` creates the position, or adjusts it if the stream was recreated or imported.
@@ -19,10 +22,17 @@ function original(fields: object): string {
   return textOf({ ...position, ...fields }, 0, { createRevision: 1, version: 1 } as never);
 }
 
-/** Fakes a client that has no history and at most one key, which every transaction overwrites. */
-function clientWithKey(key: { text: string | null; version: number }) {
+/** What a read of the key at each revision finds. All other revisions are compacted. */
+type History = Record<number, string | Error>;
+
+/** Fakes a client that has at most one key, which every transaction overwrites. Its version is its revision. */
+function clientWithKey(key: { text: string | null; version: number }, history: History) {
   async function get(_key: unknown, { revision }: { revision?: number }) {
-    if (revision !== undefined) throw new RaftKvError("COMPACTED", "no history is kept");
+    if (revision !== undefined) {
+      const found = history[revision] ?? new RaftKvError("COMPACTED", "no history is kept");
+      if (found instanceof Error) throw found;
+      return { text: () => found };
+    }
     const { text, version } = key;
     return text === null ? null : { text: () => text, createRevision: 1, modRevision: version, version };
   }
@@ -41,17 +51,27 @@ interface Scene {
   /** The text in the position's key. Without it, the key does not exist. */
   readonly stored?: string;
   readonly keyVersion?: number;
+  readonly history?: History;
   /** Null if the stream does not exist. */
   readonly stream?: object | null;
+  /** What the stream has become after the first look at it. */
+  readonly laterStream?: object | null;
   /** Where a new consumer is asked to start. */
   readonly from?: object | null;
 }
 
 /** Calls `settle`, and returns the position that the key holds afterwards. */
-async function settle({ stored, keyVersion = 2, stream = STREAM, from = null }: Scene) {
-  const client = clientWithKey({ text: stored ?? null, version: stored === undefined ? 0 : keyVersion });
-  const requests = { submit: async () => ({ revision: 1, chunk: 5, stream }) };
-  const context = { stm: { client }, watches: {}, requests };
+async function settle(scene: Scene) {
+  const { stored, keyVersion = 2, history = {}, stream = STREAM, laterStream = stream, from = null } = scene;
+  const version = stored === undefined ? 0 : keyVersion;
+  const client = clientWithKey({ text: stored ?? null, version }, history);
+  let looks = 0;
+  async function submit() {
+    looks += 1;
+    return { revision: 1, chunk: 5, stream: looks === 1 ? stream : laterStream };
+  }
+  const requests = { submit };
+  const context = { stm: { client }, watches: {}, requests, closed: new AbortController().signal };
   const plan = { from, id: null, signal: null, endSeq: Infinity };
   const key = new PositionKey(context as never, Buffer.from("s"), Buffer.from("k"), plan as never);
   const isReady = (await key.settle()) !== null;
@@ -118,5 +138,108 @@ describe("PositionKey (C12)", () => {
     stubReadsWith({ seq: 6, timestampMs: 90, headers: [], body: Buffer.from("x") });
     const position = await settle({ stored, keyVersion: 1, stream: { ...STREAM, next: 9 } });
     expect(position).to.include({ next: 7, stream: STREAM.id });
+  });
+
+  it("rewrites a copied position even if it is right, so that it becomes an original", async () => {
+    const stored = JSON.stringify({ next: 3, stream: STREAM.id });
+    expect(await settle({ stored })).to.include({ next: 3, isOriginal: true });
+  });
+
+  it("does not trust the stream id of a copied position while an import may be running", async () => {
+    const stored = JSON.stringify({ next: 6, stream: STREAM.id, timestampMs: STREAM.lastTimestampMs });
+    expect(await settle({ stored })).to.include({ next: 6, isReady: false });
+  });
+
+  it("reads the record before its start, by which it will recognise the stream", async () => {
+    closeWithTest({ close: () => mock.reset() });
+    const fetchView = mock.method(ChunkSource.prototype, "fetchView", async () => expect.fail("stop"));
+    await failure(settle({ stream: { ...STREAM, next: 9 }, from: { by: "seq", at: 7 } }));
+    expect(fetchView.mock.calls[0]?.arguments).to.deep.equal([{ by: "seq", at: 6 }]);
+  });
+
+  it("passes the consumer's signal on to its requests", () => {
+    const { signal } = new AbortController();
+    const optionsOf = (plan: object) =>
+      new PositionKey({} as never, Buffer.from("s"), Buffer.from("k"), plan as never).options;
+    expect(optionsOf({ timeoutMs: 1, signal }).signal).to.equal(signal);
+    expect(optionsOf({ timeoutMs: 1, signal: null })).to.deep.equal({ timeoutMs: 1 });
+  });
+});
+
+describe("PositionKey, in a stream that ends with record 6 (C12)", () => {
+  const RECORD = { seq: 6, timestampMs: 100, headers: [], body: Buffer.from("x") };
+  const FULL_STREAM = { ...STREAM, next: 7 };
+  const AFTER_RECORD = { next: 7, timestampMs: 100, digest: digestOf(RECORD as never) };
+  const KEPT = { next: 7, warnings: 0 };
+  const RESTARTED = { next: STREAM.first, warnings: 0 };
+  const RESTARTED_WITH_WARNING = { next: STREAM.first, warnings: 1 };
+
+  /** Encodes the position after the record, as an import has copied it. */
+  const copy = (fields: object = {}) => JSON.stringify({ ...AFTER_RECORD, ...fields });
+  /** Encodes the position after the record, as a consumer wrote it when the stream had another id. */
+  const ofEarlierStream = (fields: object = {}) =>
+    original({ ...AFTER_RECORD, stream: EARLIER_STREAM_ID, ...fields });
+
+  /** Returns the record at which the consumer resumes, and the number of warnings. */
+  async function resume(scene: Scene) {
+    let next: number | undefined;
+    const warnings = await warningsOf(async () => {
+      next = (await settle({ stream: FULL_STREAM, ...scene })).next;
+    });
+    return { next, warnings: warnings.length };
+  }
+
+  beforeEach(() => stubReadsWith(RECORD));
+  afterEach(() => mock.reset());
+
+  it("starts a new consumer at the end if it asks for none of the last records", async () => {
+    expect(await settle({ stream: FULL_STREAM, from: { by: "last", at: 0 } })).to.include(AFTER_RECORD);
+  });
+
+  it("asks the cluster where a starting time lies", async () => {
+    const peek = mock.method(ChunkSource.prototype, "peek");
+    await settle({ stream: FULL_STREAM, from: { by: "timestampMs", at: 50 } });
+    expect(peek.mock.calls[0]?.arguments).to.deep.equal([{ by: "time", at: 50 }]);
+  });
+
+  it("keeps a position whose last record it recognises, or that is a bare number", async () => {
+    for (const stored of [ofEarlierStream(), copy(), "7"])
+      expect(await resume({ stored }), stored).to.deep.equal(KEPT);
+  });
+
+  it("starts over with a warning if the record differs, even if a copy has this stream's id", async () => {
+    const stored = copy({ digest: "another", stream: STREAM.id });
+    expect(await resume({ stored })).to.deep.equal(RESTARTED_WITH_WARNING);
+  });
+
+  it("starts over silently if the record is newer than the position", async () => {
+    expect(await resume({ stored: copy({ timestampMs: 99 }) })).to.deep.equal(RESTARTED);
+  });
+
+  it("accepts a lowered timestamp only if the position was imported too", async () => {
+    expect(await resume({ stored: copy({ timestampMs: 101 }) })).to.deep.equal(KEPT);
+    const stored = ofEarlierStream({ timestampMs: 101 });
+    expect(await resume({ stored })).to.deep.equal(RESTARTED_WITH_WARNING);
+  });
+
+  it("takes a position of release 0.2.0 for imported only if it has overwritten an equal one", async () => {
+    const stored = '{"next":7,"timestampMs":101}';
+    const resumeWith = (earlier: History) =>
+      resume({ stored, keyVersion: 3, history: { ...earlier, 3: stored } });
+    expect(await resumeWith({ 2: stored })).to.deep.equal(KEPT);
+    expect(await resumeWith({ 2: "6", 1: "5" })).to.deep.equal(RESTARTED_WITH_WARNING);
+    expect(await resumeWith({})).to.deep.equal(RESTARTED_WITH_WARNING);
+    const outage = new RaftKvError("UNAVAILABLE", "");
+    expect(await failure(resumeWith({ 2: outage }))).to.equal(outage);
+  });
+
+  it("waits with a warning for an import to bring the position's records", async () => {
+    const scene = { stored: copy(), stream: { ...STREAM, next: 6 }, laterStream: FULL_STREAM };
+    expect(await resume(scene)).to.deep.equal({ next: 7, warnings: 1 });
+  });
+
+  it("leaves the position alone if the stream is deleted during that wait", async () => {
+    const scene = { stored: copy(), stream: { ...STREAM, next: 6 }, laterStream: null };
+    expect(await resume(scene)).to.deep.equal({ next: 7, warnings: 1 });
   });
 });

@@ -1,7 +1,63 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
+import type { UndoQuery, UndoVerdict } from "@raftkv/protocol";
 import { expect } from "chai";
 import { runUndo } from "../../dist/past/undo.js";
 import { Layout } from "../../dist/queue/layout.js";
+
+// `runUndo` asks the cluster for a verdict on each selected key, and then takes the changes back in steps. It serves
+// `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period).
+
+const UNDELETE = {
+  range: { start: Buffer.of(0), end: null },
+  revision: 0,
+  fromRevision: 0,
+  toRevision: 0,
+  by: null,
+};
+const REVERT = { ...UNDELETE, runs: { keepsUndos: false } };
+const UNDO = { ...REVERT, revision: 2 };
+const QUEUE_KEY = `${new Layout("q").due}1`;
+const MIB = 1024 * 1024;
+
+interface Scene {
+  /** The verdict of the check on each key. */
+  readonly checked: Record<string, UndoVerdict>;
+  /** The verdicts of the writes, where they are not "restore". */
+  readonly written?: Record<string, UndoVerdict>;
+  readonly valueBytes?: Record<string, number>;
+  readonly keysInStep?: number;
+  readonly isPartial?: boolean;
+  readonly isDryRun?: boolean;
+}
+
+/** Runs an undo against a scripted cluster, whose step n has the revision 100 + n. `steps` has each step's keys. */
+async function undo(query: UndoQuery, scene: Scene) {
+  const { checked, written = {}, valueBytes = {}, keysInStep = 9 } = scene;
+  const { isPartial = false, isDryRun = false } = scene;
+  const keyOf = ({ key }: { key: Uint8Array }) => Buffer.from(key).toString();
+  const changes = Object.entries(checked).map(([key, verdict]) => ({
+    key: Buffer.from(key),
+    revision: 2,
+    verdict,
+    bytes: valueBytes[key] ?? 0,
+  }));
+  const steps: string[][] = [];
+  const result = await runUndo(
+    {
+      check: async () => ({ revision: 2, changes, next: null }),
+      async write(step) {
+        const keys = step.changes.map(keyOf);
+        steps.push(keys);
+        return { revision: 100 + steps.length, verdicts: keys.map((key) => written[key] ?? "restore") };
+      },
+      limits: () => ({ ...DEFAULT_LIMITS, operationsInTxn: keysInStep }),
+    },
+    query,
+    { isPartial, isDryRun, onProgress: null },
+  );
+  const skipped = Object.fromEntries(result.skipped.map((one) => [keyOf(one), one.reason]));
+  return { ...result, rest: result.rest.map(keyOf), skipped, steps };
+}
 
 describe("runUndo", () => {
   it("skips the keys under every prefix of a queue's layout (F15)", async () => {
@@ -46,5 +102,62 @@ describe("runUndo", () => {
       { isPartial: true, isDryRun: false, onProgress: null },
     );
     expect(stepSizes).to.deep.equal([2, 1]);
+  });
+
+  it("splits the steps at the cluster's limit of operations, and above 4 MiB of values", async () => {
+    const checked = { a: "restore", b: "restore", c: "restore" } as const;
+    const [few, large, oversized] = [
+      await undo(UNDO, { checked, keysInStep: 2 }),
+      await undo(UNDO, { checked, valueBytes: { a: 3 * MIB, b: MIB, c: 1 } }),
+      await undo(UNDO, { checked, valueBytes: { a: 5 * MIB } }),
+    ];
+    expect(few).to.deep.include({ steps: [["a", "b"], ["c"]], restored: 3, revisions: [101, 102] });
+    expect(large.steps).to.deep.equal([["a", "b"], ["c"]]);
+    expect(oversized.steps).to.deep.equal([["a"], ["b", "c"]]);
+  });
+
+  it("writes nothing in a dry run", async () => {
+    const result = await undo(UNDO, { checked: { a: "restore" }, isDryRun: true });
+    expect(result).to.deep.include({ steps: [], restored: 1, rest: ["a"] });
+  });
+
+  it("stops an undo or an undelete at any skipped key, unless it is partial", async () => {
+    const checked = { a: "changed", b: "expired", c: "restore" } as const;
+    const skipped = { a: "changed", b: "expired" };
+    for (const query of [UNDO, UNDELETE]) {
+      expect(await undo(query, { checked })).to.deep.include({ skipped, steps: [], rest: ["c"] });
+      expect(await undo(query, { checked, isPartial: true })).to.deep.include({ skipped, restored: 1 });
+    }
+  });
+
+  it("lets a revert pass changed keys, queues and streams, but no other skipped key", async () => {
+    const checked = { a: "changed", b: "stream", [QUEUE_KEY]: "restore", c: "restore" } as const;
+    expect(await undo(REVERT, { checked })).to.deep.include({ steps: [["c"]], restored: 1 });
+    const withLease = await undo(REVERT, { checked: { ...checked, d: "lease" } });
+    expect(withLease).to.deep.include({ steps: [], restored: 0 });
+  });
+
+  it("lets a revert remove the keys that would have expired by now", async () => {
+    expect((await undo(REVERT, { checked: { a: "expired" } })).steps).to.deep.equal([["a"]]);
+  });
+
+  it("counts the keys that are as wanted already, but in a revert not those of a queue", async () => {
+    const checked = { a: "done", [QUEUE_KEY]: "done" } as const;
+    expect(await undo(UNDO, { checked })).to.deep.include({ unchanged: 2, skipped: {} });
+    expect(await undo(REVERT, { checked })).to.deep.include({ unchanged: 1, skipped: {} });
+    const withWaitingJob = await undo(REVERT, { checked: { [QUEUE_KEY]: "restore" } });
+    expect(withWaitingJob.skipped).to.deep.equal({ [QUEUE_KEY]: "queue" });
+  });
+
+  it("lists no revision for a step that found its keys restored meanwhile", async () => {
+    const result = await undo(UNDO, { checked: { a: "restore" }, written: { a: "done" } });
+    expect(result).to.deep.include({ unchanged: 1, skipped: {}, restored: 0, revisions: [] });
+  });
+
+  it("counts a whole step as cancelled if a key changes after the check, unless it is partial", async () => {
+    const scene = { checked: { a: "restore", b: "restore" }, written: { a: "changed" } } as const;
+    expect(await undo(UNDO, scene)).to.deep.include({ restored: 0, revisions: [], rest: ["b"] });
+    const partial = await undo(UNDO, { ...scene, isPartial: true });
+    expect(partial).to.deep.include({ restored: 1, revisions: [101], rest: [], skipped: { a: "changed" } });
   });
 });

@@ -1,7 +1,11 @@
 import { codeOf } from "@raftkv/kit";
+import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import { expect } from "chai";
-import { pageOf, promoteJob, removeJob, retryJob } from "../../dist/queue/changes.js";
+import { put } from "../../dist/model/operations.js";
+import { pageOf, pauseQueue, promoteJob, purgeJobs, removeJob, retryJob } from "../../dist/queue/changes.js";
 import { Layout, dueText, encodeJob } from "../../dist/queue/layout.js";
+import { fakeCluster } from "../support/fake-cluster.js";
+import { cleanUp } from "../support/help.js";
 
 // These functions retry, remove or promote (make due now) a queue's job, and return whether they did. A waiting job is
 // stored in a key called its entry. If its stored id is null, the entry's name serves as its id.
@@ -86,5 +90,88 @@ describe("retryJob, removeJob, promoteJob and pageOf", () => {
     expect(
       [7, 23, 24, 10_000].map((operationsInTxn) => pageOf({ limits: () => ({ operationsInTxn }) as never })),
     ).to.deep.equal([1, 2, 3, 128]);
+  });
+});
+
+describe("the changes to a queue, against a fake node", () => {
+  afterEach(cleanUp);
+  const layout = new Layout("q");
+  const [DUE_NOW, DUE_LATER] = [dueText(NOW_MS), dueText(NOW_MS + 1_000)];
+  const JOB = stored("id").value;
+
+  /** Returns a queue whose keys were all written at revision 1. */
+  async function queueWith(keys: Record<string, string | Uint8Array>) {
+    const { connect, state } = await fakeCluster();
+    const client = await connect();
+    const puts = Object.entries(keys).map(([key, value]) => put(key, value));
+    const creation = client.txn().then(...puts);
+    await creation.commit();
+    const clock = { isFresh: true, latestMs: NOW_MS, nameAfter: () => DUE_NOW, erase: async () => {} };
+    const context = { client, clock, layout, limits: () => DEFAULT_LIMITS } as never;
+    return { client, context, state, keysLeft: () => [...state.keys.keys()] };
+  }
+
+  /** Returns the keys of the job "id", which waits in the entry of this name. */
+  const waitingIn = (name: string) => ({ [`${layout.job}id`]: name, [layout.due + name]: JOB });
+  const WITH_DELAY_KEY = { ...waitingIn(dueText(0)), [layout.delay + dueText(0)]: "" };
+
+  it("pause a queue with one write, however often they are asked", async () => {
+    const { context, state } = await queueWith({ [`${layout.claimer}epoch`]: "host:1" });
+    await pauseQueue(context, {});
+    await pauseQueue(context, {});
+    expect(state.keys.get(layout.paused)?.version).to.equal(1);
+  });
+
+  it("refuse a pause that a worker of 0.3.0 would ignore (C18)", async () => {
+    const { context } = await queueWith({ [`${layout.claimer}epoch`]: "" });
+    expect(await codeOf(pauseQueue(context, {}))).to.equal("NOT_UPGRADED");
+  });
+
+  it("refuse to retry a job whose data is damaged", async () => {
+    const { context } = await queueWith({ [`${layout.dead}id`]: Buffer.concat([JOB, Buffer.from("junk")]) });
+    expect(await codeOf(retryJob(context, "id", {}))).to.equal("INVALID_VALUE");
+  });
+
+  it("promote a job that is delayed by its due time, or by a key under delay", async () => {
+    for (const keys of [waitingIn(DUE_LATER), WITH_DELAY_KEY]) {
+      const { context, keysLeft } = await queueWith(keys);
+      expect(await promoteJob(context, "id", {})).to.equal(true);
+      expect(keysLeft()).to.have.members(Object.keys(waitingIn(DUE_NOW)));
+    }
+  });
+
+  it("promote no job that is missing, or that a worker has claimed (C21)", async () => {
+    const keys = { ...waitingIn(DUE_LATER), [`${layout.claim}epoch/1`]: `${DUE_LATER} 1` };
+    const { context, keysLeft } = await queueWith(keys);
+    expect(await promoteJob(context, "missing", {})).to.equal(false);
+    expect(await promoteJob(context, "id", {})).to.equal(false);
+    expect(keysLeft()).to.have.members(Object.keys(keys));
+  });
+
+  it("do not take a job for delayed if its key under delay is older than its entry", async () => {
+    const { client, context } = await queueWith(WITH_DELAY_KEY);
+    await client.put(layout.due + dueText(0), JOB);
+    expect(await promoteJob(context, "id", {})).to.equal(false);
+  });
+
+  it("remove a finished job's result", async () => {
+    const { context, keysLeft } = await queueWith({ [`${layout.result}id`]: JOB });
+    expect(await removeJob(context, "id", {})).to.equal(true);
+    expect(keysLeft()).to.deep.equal([]);
+  });
+
+  it("purge only the jobs of the given state", async () => {
+    const waiting = { [layout.due + DUE_NOW]: stored(null).value };
+    const dead = { [`${layout.dead}dead`]: stored("dead").value, [`${layout.job}dead`]: "" };
+    const done = { [`${layout.result}done`]: stored("done").value };
+    for (const { which, removed, left } of [
+      { which: "done", removed: 1, left: { ...waiting, ...dead } },
+      { which: "dead", removed: 1, left: { ...waiting, ...done } },
+      { which: "all", removed: 3, left: {} },
+    ] as const) {
+      const { context, keysLeft } = await queueWith({ ...waiting, ...dead, ...done });
+      expect(await purgeJobs(context, which, {})).to.equal(removed);
+      expect(keysLeft()).to.have.members(Object.keys(left));
+    }
   });
 });

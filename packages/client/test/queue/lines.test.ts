@@ -37,4 +37,8 @@ describe("the name of an entry in a line (C17)", () => {
       TTL_MS_MAX + 1,
     ]);
   });
+
+  it("is ready at the time 0 if another program has made it up", () => {
+    expect([readyAtMsOf("junk"), readyAtMsOf("junk-!")]).to.deep.equal([0, 0]);
+  });
 });

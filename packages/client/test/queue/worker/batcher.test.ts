@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { setImmediate } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Batcher } from "../../../dist/queue/worker/batcher.js";
 
@@ -7,6 +8,8 @@ import { Batcher } from "../../../dist/queue/worker/batcher.js";
 // of ["ab", "c"] means two transactions. `succeeds` plays the cluster's answer to each.
 
 const PUT = { kind: "put" };
+const DELETE = { kind: "delete" };
+const GET = { kind: "get" };
 const step = (name: string, fields = {}, op: object = PUT) =>
   ({ operation: { name, op }, ...fields }) as never;
 
@@ -84,5 +87,45 @@ describe("Batcher", () => {
       ).to.deep.equal({ sent: ["a"], results: [code] });
       expect(told).to.deep.equal([code === "OUTCOME_UNKNOWN"]);
     }
+  });
+
+  /** Fails the first transaction with this code, and returns the later ones. Their order is random. */
+  async function retriesAfter(code: RaftKvError["code"], steps: never[]): Promise<string[]> {
+    const errors = [new RaftKvError(code, "")];
+    const { sent } = await commitAll(steps, () => {
+      const error = errors.shift();
+      if (error !== undefined) throw error;
+      return true;
+    });
+    return sent.slice(1);
+  }
+
+  it("retries a batch as a whole after an outage", async () => {
+    expect(await retriesAfter("UNAVAILABLE", [step("a"), step("b", {}, DELETE)])).to.deep.equal(["ab"]);
+  });
+
+  it("retries the steps that store something apart from the others if the disk is full", async () => {
+    const nested = (branches: object) => ({ kind: "txn", compares: [], then: [], else: [], ...branches });
+    for (const { op, retries } of [
+      { op: PUT, retries: ["a", "b"] },
+      { op: nested({ then: [DELETE, PUT] }), retries: ["a", "b"] },
+      { op: nested({ else: [GET, PUT] }), retries: ["a", "b"] },
+      { op: nested({ then: [DELETE], else: [GET] }), retries: ["ab"] },
+    ]) {
+      const steps = [step("a", {}, op), step("b", {}, DELETE)];
+      expect(await retriesAfter("NO_SPACE", steps)).to.have.members(retries);
+    }
+  });
+
+  it("pauses before a retry", async () => {
+    // The outage ends in the next turn of the event loop, or else after 100 tries.
+    let failuresLeft = 100;
+    const { sent } = await commitAll([step("a")], () => {
+      setImmediate(() => (failuresLeft = 0));
+      failuresLeft -= 1;
+      if (failuresLeft > 0) throw new RaftKvError("UNAVAILABLE", "");
+      return true;
+    });
+    expect(sent.length).to.be.below(100);
   });
 });

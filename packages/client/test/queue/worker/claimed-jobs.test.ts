@@ -2,6 +2,7 @@ import { failure } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { entryName } from "../../../dist/queue/layout.js";
+import type { Step } from "../../../dist/queue/worker/batcher.js";
 import { ClaimedJobs } from "../../../dist/queue/worker/claimed-jobs.js";
 
 // Workers compete for a queue's jobs ("entries") by writing claims, and the first claim on an entry's version wins.
@@ -21,12 +22,14 @@ const RIVAL_CLAIM = { key: "claim/rival/1", epoch: "rival", versions: [ENTRY.ver
 /** Returns the `ClaimedJobs` of the worker "own". `events` records its writes, and what became of its entries. */
 function setUp() {
   const events: string[] = [];
+  const steps: Step[] = [];
   let refusal: Error | null = null;
   const batcher = {
-    async commit({ operation }: { operation: { op: { kind: string; key: Uint8Array } } }) {
+    async commit(step: Step) {
       if (refusal !== null) throw refusal;
-      const { key, kind } = operation.op;
-      events.push(kind === "put" ? `put ${Buffer.from(key).toString()}` : kind);
+      steps.push(step);
+      const { op } = step.operation;
+      events.push(op.kind === "put" ? `put ${Buffer.from(op.key).toString()}` : op.kind);
     },
   };
   function onWon(_entry: unknown, isHeldBack: boolean) {
@@ -38,6 +41,7 @@ function setUp() {
   return {
     jobs,
     events,
+    steps,
     claim: (...entries: (typeof ENTRY)[]) => jobs.claim(entries, () => false),
     refuseWritesWith: (error: Error) => void (refusal = error),
   };
@@ -107,5 +111,35 @@ describe("ClaimedJobs", () => {
     const denied = new RaftKvError("PERMISSION_DENIED", "");
     refuseWritesWith(denied);
     expect(await failure(claim(entryNamed("other")))).to.equal(denied);
+  });
+
+  it("lets a claim be dropped only while the worker drains, and only if it was never applied", async () => {
+    const { jobs, steps } = setUp();
+    let isDraining = false;
+    await jobs.claim([ENTRY], () => isDraining);
+    const isNeedless = ({ mayHaveBeenApplied = false }) => steps[0]?.isNeedless?.(mayHaveBeenApplied);
+    expect(isNeedless({ mayHaveBeenApplied: false })).to.equal(false);
+    isDraining = true;
+    expect(isNeedless({ mayHaveBeenApplied: false })).to.equal(true);
+    expect(isNeedless({ mayHaveBeenApplied: true })).to.equal(false);
+  });
+
+  it("keeps a won entry against a later claim while another entry is undecided", async () => {
+    const { claim, jobs } = setUp();
+    await claim(ENTRY);
+    await claim(entryNamed("undecided"));
+    jobs.claimed(OWN_CLAIM);
+    jobs.claimed(RIVAL_CLAIM);
+    expect(jobs.has(ENTRY)).to.equal(true);
+  });
+
+  it("ignores what happens to entries that it has not claimed", async () => {
+    const { claim, jobs } = setUp();
+    await claim(ENTRY);
+    const { name, version } = entryNamed("foreign");
+    jobs.claimed({ ...RIVAL_CLAIM, versions: [version] });
+    jobs.delayed(name, REVISION + 1);
+    jobs.changed(name, REVISION + 1);
+    expect(jobs.undecided).to.equal(1);
   });
 });

@@ -1,7 +1,10 @@
 import { codeOf } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
-import type { TxnOp } from "@raftkv/protocol";
+import type { NestedTxn } from "@raftkv/protocol";
 import { expect } from "chai";
+import { compare, put } from "../../../dist/model/operations.js";
+import type { Operation } from "../../../dist/model/operations.js";
+import { jobOperation } from "../../../dist/queue/adding.js";
 import { Layout, NO_DATA, decodeJob, encodeJob } from "../../../dist/queue/layout.js";
 import { HeldJob } from "../../../dist/queue/worker/held-job.js";
 
@@ -24,15 +27,21 @@ interface Options {
   readonly valueBytes?: number;
 }
 
-/** Holds the job "id" in the entry "entry", and records the keys that its transactions put. */
+/** Holds the job "id" in the entry "entry", and records the keys that its transactions put, delete and read. */
 function holdJob({ stored = {}, answers = [], valueBytes = 10_000 }: Options = {}) {
   const written = new Map<string, Uint8Array>();
+  const deleted: string[] = [];
+  const readOnFailure: string[] = [];
   const reports: unknown[] = [];
-  const commit = async ({ operation }: { operation: { op: { then: TxnOp[] } } }) => {
+  const commit = async ({ operation }: { operation: { op: NestedTxn } }) => {
     const answer = answers.shift() ?? COMMITTED;
     if (answer instanceof Error) throw answer;
-    for (const op of operation.op.then)
+    for (const op of operation.op.then) {
       if (op.kind === "put") written.set(Buffer.from(op.key).toString(), op.value);
+      if (op.kind === "delete") deleted.push(Buffer.from(op.range.start).toString());
+    }
+    for (const op of operation.op.else)
+      if (op.kind === "get") readOnFailure.push(Buffer.from(op.range.start).toString());
     return answer;
   };
   // With `String`, a new entry is named after its delay: a job that waits for 100 ms lies at `${LAYOUT.due}100`.
@@ -40,6 +49,7 @@ function holdJob({ stored = {}, answers = [], valueBytes = 10_000 }: Options = {
   const context = {
     clock,
     layout: LAYOUT,
+    stm: { prefix: "" },
     limits: () => ({ valueBytes }),
     client: { get: async () => ({ value: "payload" }) },
   };
@@ -60,7 +70,14 @@ function holdJob({ stored = {}, answers = [], valueBytes = 10_000 }: Options = {
     ...stored,
   });
   const job = new HeldJob(epoch as never, { name: "entry", revision: 5, version: "entry 5", value });
-  return { clock, job, reports, written, storedAt: (key: string) => decodeJob(written.get(key) ?? NO_DATA) };
+  const storedAt = (key: string) => decodeJob(written.get(key) ?? NO_DATA);
+  return { clock, context, deleted, job, readOnFailure, reports, storedAt, written };
+}
+
+/** Finishes a job whose handler has returned nothing, after it has read the key "k" and made these writes. */
+function finish(job: HeldJob, ...operations: Operation[]) {
+  const compares = [compare("k").version.equals(0)];
+  return job.finish({ keys: () => new Map() } as never, { compares, operations }, undefined);
 }
 
 describe("HeldJob (C15)", () => {
@@ -141,5 +158,84 @@ describe("HeldJob (C15)", () => {
     const neededBytes = (await storedResult(10_000)).length;
     expect(decodeJob(await storedResult(neededBytes)).extras?.result).to.equal("result");
     expect(decodeJob(await storedResult(neededBytes - 1)).extras?.result).to.equal(undefined);
+  });
+
+  it("finishes a job by deleting only the keys that it has", async () => {
+    const [entry, pointer, payload] = [`${LAYOUT.due}entry`, `${LAYOUT.job}id`, `${LAYOUT.payload}id`];
+    for (const { stored, keys } of [
+      { stored: { id: null }, keys: [entry] },
+      { stored: {}, keys: [entry, pointer] },
+      { stored: { data: NO_DATA }, keys: [entry, pointer, payload] },
+    ]) {
+      const { deleted, job, written } = holdJob({ stored });
+      await finish(job);
+      expect(deleted).to.deep.equal(keys);
+      expect(written.size).to.equal(0);
+    }
+  });
+
+  it("keeps a job whose handler has returned nothing, without a complaint", async () => {
+    const { job, reports, written } = holdJob({ stored: { extras: { keepMs: 1_000 } } });
+    await finish(job);
+    expect(written).to.have.all.keys(`${LAYOUT.result}id`);
+    expect(reports).to.deep.equal([]);
+  });
+
+  it("reads the entry if the commit fails, to tell a conflict from a job that is gone", async () => {
+    for (const { modRevision, ending } of [
+      { modRevision: 5, ending: "conflict" },
+      { modRevision: 6, ending: "gone" },
+    ]) {
+      const answer = { ...GONE, results: [{ kind: "get", kv: { modRevision } }] };
+      const { job, readOnFailure } = holdJob({ answers: [answer] });
+      expect(await finish(job, put("k", "new"))).to.equal(ending);
+      expect(readOnFailure).to.deep.equal([`${LAYOUT.due}entry`]);
+    }
+  });
+
+  it("hands its id to a successor, but only to one with the same id and namespace", async () => {
+    for (const { id, prefix, isSuccessor } of [
+      { id: "id", prefix: "", isSuccessor: true },
+      { id: "other", prefix: "", isSuccessor: false },
+      { id: "id", prefix: "other/", isSuccessor: false },
+    ]) {
+      const { context, deleted, job, written } = holdJob();
+      const newJob = { ...job.stored, id, delayMs: 0 };
+      await finish(job, jobOperation({ ...context, stm: { prefix } } as never, newJob));
+      // Any other job stays in its nested transaction, whose writes are not recorded here.
+      expect(written.has(LAYOUT.job + id)).to.equal(isSuccessor);
+      expect(deleted.includes(`${LAYOUT.job}id`)).to.equal(!isSuccessor);
+    }
+  });
+
+  it("reports a job whose payload is missing as damaged", async () => {
+    const { job } = holdJob({ answers: [{ ...COMMITTED, results: [{ kind: "get", kv: null }] }] });
+    expect(await codeOf(job.readPayload())).to.equal("INVALID_VALUE");
+  });
+
+  it("never overwrites a payload with empty or damaged data", async () => {
+    for (const stored of [{ data: NO_DATA }, { attempts: "damaged" }]) {
+      const { job, written } = holdJob({ stored, answers: [TOO_LARGE] });
+      await job.bury("broken");
+      expect(written.has(LAYOUT.payload + job.id)).to.equal(false);
+    }
+  });
+
+  it("buries a crashed job at the cluster's time, with any earlier error", async () => {
+    const died = "the worker died or lost its lease during the last attempt";
+    for (const { earlier, error } of [
+      { earlier: null, error: died },
+      { earlier: "broken", error: `${died}; an earlier attempt failed with: broken` },
+    ]) {
+      const { clock, job, storedAt } = holdJob({ stored: { failed: 2, error: earlier } });
+      await job.recover();
+      expect(storedAt(`${LAYOUT.dead}id`)).to.include({ error, diedAtMs: clock.earliestMs });
+    }
+  });
+
+  it("counts a crash", async () => {
+    const { job, storedAt } = holdJob();
+    await job.recover();
+    expect(storedAt(`${LAYOUT.due}entry`).crashes).to.equal(1);
   });
 });
