@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { MemberLane } from "../../dist/peer/member-lane.js";
 import { WaitingNode } from "../support/waiting-node.js";
-import { FakeMember } from "./fake-member.js";
+import { FakeMember, dialAsMember } from "./fake-member.js";
 
 const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
 const nowhere = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
@@ -75,6 +75,15 @@ describe("MemberLane after a change of address (R21)", () => {
     next.answer = "welcome";
     next.cutAll();
     await until("it has moved", () => met.at(-1) === next.address);
+  });
+
+  it("dials no further address once it is closed", async () => {
+    const next = await FakeMember.listen("n2");
+    lane.close();
+    lane.move(next.address);
+    // A dial of the closed lane would arrive before this later one.
+    await dialAsMember(next.port, "bulk");
+    expect(next.hellos.map((hello) => hello.lane)).to.deep.equal(["bulk"]);
   });
 
   it("stays with the old address when the change is reverted", async () => {

@@ -5,6 +5,8 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { MEMBER_USER } from "@raftkv/fsm";
 import { Op } from "@raftkv/protocol";
+import { RequestCall } from "../../../dist/service/forward/call.js";
+import { Forwarder } from "../../../dist/service/forward/forwarder.js";
 import {
   ANSWER_INDEX,
   EXPIRES_AT_MS,
@@ -260,6 +262,29 @@ describe("Forwarder's outcomes (C1, C10)", () => {
     member.addWrite();
     member.addWrite();
     expect(await member.takeSentFrames()).to.have.length(1);
+  });
+
+  it("sends a request and the writes behind it in one frame", async () => {
+    const member = new ForwardingMember();
+    await member.sendFirstWrite();
+    member.lane.isOpen = false;
+    await member.sendRequest(Op.memberList);
+    member.lane.isOpen = true;
+    member.addWrite();
+    expect(await member.takeSentFrames()).to.have.length(1);
+  });
+
+  it("serves a request itself as the leader, on behalf of its user", () => {
+    const servedUsers: number[] = [];
+    const forwarder = new Forwarder(
+      standIn({
+        serving: () => ({ group: { leads: true } }),
+        serveRequests: (_frame: Buffer, _member: unknown, user: number) => servedUsers.push(user),
+      }),
+    );
+    const request = new RequestCall(standIn([1, Op.memberList, 0]), standIn({ user: 5, expiresAtMs: 100 }));
+    forwarder.add(request, false);
+    expect(servedUsers).to.deep.equal([5]);
   });
 
   // A light client has only few and small requests in progress.

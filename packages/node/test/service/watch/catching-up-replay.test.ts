@@ -102,6 +102,16 @@ describe("CatchingUp's replay (F6)", () => {
     expect(await replay()).to.deep.equal(["compacted", "3 4 5 live"]);
   });
 
+  it("lets a watcher above the floor share the read of one that starts at the floor", async () => {
+    const { replay, watchFrom } = setUp();
+    const servedOrder: string[] = [];
+    watchFrom(FLOOR, { takesFloor: true });
+    watchFrom(FLOOR + 1, { onEvents: () => servedOrder.push("above") });
+    watchFrom(FLOOR + 2, { takesFloor: true, onEvents: () => servedOrder.push("last") });
+    await replay();
+    expect(servedOrder).to.deep.equal(["above", "last"]);
+  });
+
   it("ends a watcher below the floor, but not one that may start at the floor", async () => {
     const { replay, watchFrom } = setUp();
     watchFrom(FLOOR - 1, { takesFloor: true });
