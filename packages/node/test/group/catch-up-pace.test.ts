@@ -118,4 +118,18 @@ describe("CatchUp's pace (C5, C7, R4)", () => {
       }
       expect(throttle.join()).to.equal(change);
     });
+
+  it("pauses before a new leader's append, even if it was checking the old leader's silence", async () => {
+    const { append, delivered, store } = member();
+    store.unapplied = 100_000;
+    append(1);
+    // The old leader is found silent after the election timeout, and the second check waits for the next turn.
+    pass(200);
+    store.unapplied = 0;
+    append(2, { term: 2 });
+    await nextTurn();
+    expect(delivered).to.deep.equal([]);
+    pass(PAUSE_MS);
+    expect(delivered).to.deep.equal([2]);
+  });
 });

@@ -46,4 +46,27 @@ describe("Sources (R26)", () => {
     sources.heard(FIRST, 2_500);
     expect(sources.next(3_500)).to.equal(SECOND);
   });
+
+  it("pauses for 200 ms between requests, even if each is declined at once", () => {
+    const sources = newSources();
+    sources.next(0);
+    sources.lost(FIRST);
+    expect([sources.next(199), sources.next(200)]).to.deep.equal([null, SECOND]);
+  });
+
+  it("is not kept waiting by data from a member that it did not ask", () => {
+    const sources = newSources();
+    sources.next(0);
+    sources.heard(SECOND, 1_999);
+    expect(sources.next(2_000)).to.equal(SECOND);
+  });
+
+  it("stays with a stream when another member declines or disconnects", () => {
+    const sources = new Sources({ members: () => [FIRST, SECOND], leader: () => FIRST, idleMs: 10_000 });
+    sources.next(0);
+    sources.heard(FIRST, 0);
+    sources.lost(SECOND);
+    sources.disconnected(SECOND, 0);
+    expect(sources.next(9_999)).to.equal(null);
+  });
 });

@@ -236,4 +236,13 @@ describe("Members' requests (R20, R21, C1)", () => {
     leader.members.setLeases(standIn(lease), leader.requester);
     expect(leader.turn()).to.equal("done, LEASES_REFUSED, changeLease");
   });
+
+  it("turns the leases off whatever the log's format is (R19)", () => {
+    const leader = new Leader();
+    const lease = { electionTimeoutMicros: 1, marginPercent: 10 };
+    Object.assign(standIn<{ configuration: object }>(leader.raft).configuration, { lease });
+    leader.logFormat = 2;
+    leader.members.setLeases(null, leader.requester);
+    expect(leader.turn()).to.equal("changeLease");
+  });
 });

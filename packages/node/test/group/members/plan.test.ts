@@ -71,6 +71,25 @@ describe("planOf", () => {
       expect(outcome(request, { learners: "d" })).to.equal("MEMBER_EXISTS");
   });
 
+  it("names the role of the existing member when it refuses an addition", () => {
+    const view = viewWith({ voters: "abw", witnesses: "w", learners: "lp", willVote: "p" });
+    const messages = ["b", "w", "l", "p"].map((name) => {
+      const plan = planOf(add(name, { peer: "x:1" }), view);
+      return plan.kind === "refused" ? plan.refusal.message : plan.kind;
+    });
+    expect(messages).to.deep.equal([
+      "b is a member already, at b:1",
+      "w is a member already, at w:1, a witness",
+      "l is a member already, at l:1, a learner until it is promoted",
+      "p is a member already, at p:1",
+    ]);
+  });
+
+  it("says so when it refuses to remove the last voter", () => {
+    const plan = planOf(remove("a"), viewWith({ voters: "a" }));
+    expect(plan).to.have.nested.property("refusal.message", "the last voter cannot be removed");
+  });
+
   it("adds members up to the limit", () => {
     expect(outcome(add("x"), { unstarted: "d".repeat(MEMBERS_MAX - 4) })).to.equal("change");
     expect(outcome(add("x"), { unstarted: "d".repeat(MEMBERS_MAX - 3) })).to.equal("TOO_LARGE");

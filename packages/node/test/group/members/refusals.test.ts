@@ -15,4 +15,9 @@ describe("targetOf (R20)", () => {
     for (const name of "cwlu") expect(targetOf(name, view), name).to.have.property("code", "TRANSFER_FAILED");
     expect(targetOf("x", view)).to.have.property("code", "MEMBER_NOT_FOUND");
   });
+
+  it("tells a witness from a member without a vote", () => {
+    expect(targetOf("w", view)).to.have.property("message", "w cannot lead: it is a witness");
+    expect(targetOf("l", view)).to.have.property("message", "l cannot lead: it has no vote");
+  });
 });

@@ -173,6 +173,42 @@ describe("Outgoing", () => {
     expect(sent[2]?.bytes).to.be.within(3_000 * KIB, 3_001 * KIB);
   });
 
+  it("fills a frame up to exactly 1 MiB of entries", () => {
+    const headerBytes = entry(1, { bytes: 0 }).bytes.length;
+    const { sent, send } = outgoingOver({
+      cached: (_group, from) => [entry(from, { bytes: 512 * KIB - headerBytes })],
+    });
+    send([append("b", [1]), append("b", [2]), append("b", [3])]);
+    expect(entriesOf(sent)).to.deep.equal(["b: 1 2", "b: 3"]);
+  });
+
+  it("sends no empty frame ahead of an entry that exceeds 1 MiB", () => {
+    const { sent, send } = outgoingOver({ cached: () => [entry(1, { bytes: 1_025 * KIB })] });
+    send([append("b", [1])]);
+    expect(entriesOf(sent)).to.deep.equal(["b: 1"]);
+  });
+
+  it("sends the right entries if they are not neighbours in one buffer (W2)", () => {
+    const inOneBuffer = (...indexes: number[]): Frame[] =>
+      readFrames(Buffer.concat(indexes.map((index) => entry(index).bytes)));
+    const withGap = inOneBuffer(1, 7, 2).filter(({ index }) => index !== 7);
+    // The second entry begins at the offset at which the first ends, but in another buffer.
+    const inTwoBuffers = [...inOneBuffer(1, 7).slice(0, 1), ...inOneBuffer(8, 2).slice(1)];
+    for (const frames of [withGap, inTwoBuffers]) {
+      const { sent, send } = outgoingOver({ cached: () => frames });
+      send([append("b", [1, 2])]);
+      expect(entriesOf(sent)).to.deep.equal(["b: 1 2"]);
+    }
+  });
+
+  it("sends an empty append at once while only another peer waits for the disk", async () => {
+    const { sent, send } = outgoingOver({ cached: () => null, read: async () => [entry(1)] });
+    send([append("b", [1])]);
+    send([emptyAppend("c", { after: 1 })]);
+    expect(sent.map(({ peer }) => peer)).to.deep.equal(["c"]);
+    await until("the entry leaves", () => sent.length === 2);
+  });
+
   it("reads uncached entries from disk, and drops the append if their term has changed", async () => {
     const onDisk = [entry(1, { inTerm: 2 }), entry(2, { inTerm: 2 })];
     const log: Partial<LogWriter> = {
@@ -409,6 +445,20 @@ describe("Outgoing", () => {
       raft.commitIndex = logIndex(3);
       await until("the delayed appends leave", () => sent.length > 0);
       expect(takeSent()).to.deep.equal(["c: 1 3"]);
+    });
+
+    it("sends a large append to the spare follower at once", () => {
+      const { send, takeSent } = withSpare();
+      // With their headers, these entries exceed the 256 KiB that may be delayed.
+      const large = { from: 1, count: 10_000, inTerm: 3 };
+      send([appendOfRange("b", large), appendOfRange("c", large)]);
+      expect(takeSent()).to.deep.equal(["b: 1", "c: 1"]);
+    });
+
+    it("delays an empty append along with the entries before it", () => {
+      const { toBoth, send, takeSent } = withSpare();
+      send([...toBoth([1, 2]), emptyAppend("c", { after: 2 })]);
+      expect(takeSent()).to.deep.equal(["b: 1"]);
     });
 
     it("keeps delaying appends whose last index equals the commit index", async () => {

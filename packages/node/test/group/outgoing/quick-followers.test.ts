@@ -138,4 +138,22 @@ describe("QuickFollowers", () => {
     target.acked(serverId("c"), logIndex(5), term(3));
     expect(toAll("b c")).to.equal("b");
   });
+
+  it("does not count a follower twice that acknowledges twice", () => {
+    const { acked, toAll } = followers(members("a b c d e"));
+    acked(["b", 4], ["b", 5], ["c", 5]);
+    expect(toAll("b c d e")).to.equal("de");
+  });
+
+  it("replaces the slowest of the quick followers", () => {
+    const { acked, toAll } = followers(members("a b c d e"));
+    acked(["b", 4], ["c", 8], ["d", 6]);
+    expect(toAll("b c d e")).to.equal("be");
+  });
+
+  it("does not make a follower spare that is sent only the first of the entries", () => {
+    const { acked, spare } = followers(members("a b c"));
+    acked(["b", 4]);
+    expect(spare(append("b", 5, 9), append("c", 5, 7))).to.equal("");
+  });
 });

@@ -106,4 +106,12 @@ describe("PendingReads (R18)", () => {
       expect(answers).to.have.length(granted);
     }
   });
+
+  it("does not take an idle store for a stalled one", () => {
+    const { read, reads, state } = member();
+    state.isStalled = true;
+    reads.tick(0);
+    read("a", 6);
+    expect(state.surveys).to.equal(0);
+  });
 });

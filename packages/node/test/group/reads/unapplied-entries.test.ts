@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
+import { chunkKey } from "@raftkv/protocol";
 import { logIndex } from "raft-ts";
 import { UnappliedEntries } from "../../../dist/group/reads/unapplied-entries.js";
 import { standIn } from "../../support/stand-in.js";
@@ -9,8 +10,8 @@ import { standIn } from "../../support/stand-in.js";
 
 const key = Buffer.from("m");
 
-/** Returns which gets of a, m and z must wait for one unapplied entry. A null command is a no-op entry. */
-function waitingFor(command: object | null, get = () => null): string {
+/** Builds a store that has stalled before one entry, at index 1. A null command is a no-op entry. */
+function stalledBefore(command: object | null, get = () => null) {
   const source = Buffer.alloc(command === null ? 0 : encodedSize(standIn(command), NO_SESSION));
   if (command !== null) encodeInto(standIn(command), NO_SESSION, 0, source, 0);
   const frame = {
@@ -20,11 +21,16 @@ function waitingFor(command: object | null, get = () => null): string {
     bodyFrom: 0,
     end: source.length,
   };
-  const entries = new UnappliedEntries(
-    standIn({ store: () => ({ applied: { index: 0 }, get }), commitIndex: () => 1, cached: () => [frame] }),
-  );
+  const store = { applied: { index: 0 }, get };
+  const cached = (from: number) => (from === 1 ? [frame] : null);
+  const entries = new UnappliedEntries(standIn({ store: () => store, commitIndex: () => 1, cached }));
   entries.tick();
-  const passes = entries.passing(logIndex(1));
+  return { entries, store };
+}
+
+/** Returns which gets of a, m and z must wait for one unapplied entry. */
+function waitingFor(command: object | null, get = () => null): string {
+  const passes = stalledBefore(command, get).entries.passing(logIndex(1));
   return ["a", "m", "z"]
     .filter((name) => passes?.({ key: Buffer.from(name), revision: 0 }) !== true)
     .join("");
@@ -51,5 +57,24 @@ describe("UnappliedEntries (R28)", () => {
         throw new Error("damaged");
       }),
     ).to.equal("amz");
+  });
+
+  it("does not look up a key's lease unless a lease may end", () => {
+    expect(waitingFor(null, () => expect.fail("the store is read"))).to.equal("");
+  });
+
+  it("makes a get of a stream's chunk wait only if a stream changes, and then no other get", () => {
+    const chunkPasses = (command: object | null) =>
+      stalledBefore(command).entries.passing(logIndex(1))?.({ key: chunkKey(key, 1), revision: 0 });
+    const trim = { kind: "streamUpkeep", name: key, version: 1, seq: 1, nowMs: 0 };
+    expect(chunkPasses(null)).to.equal(true);
+    expect(chunkPasses(trim)).to.equal(false);
+    expect(waitingFor(trim)).to.equal("");
+  });
+
+  it("lets no read pass once the store has moved since the last tick", () => {
+    const { entries, store } = stalledBefore(null);
+    store.applied.index = 1;
+    expect(entries.passing(logIndex(1))).to.equal(null);
   });
 });

@@ -171,4 +171,31 @@ describe("Applier", () => {
       await applier.stop();
     });
   });
+
+  it("applies entries that commit during a batch after that batch, and in the same turn", async () => {
+    const batches: string[] = [];
+    const { commit } = applierOver(async (entries) => {
+      batches.push(indexesOf(entries));
+      return entries.map(() => null);
+    }, {});
+    const turnIsOver = nextTurn();
+    commit({ from: 1, to: 3 });
+    commit({ from: 3, to: 4 });
+    await turnIsOver;
+    expect(batches).to.deep.equal(["1,2", "3"]);
+  });
+
+  it("reads nothing while it is suspended, or after a snapshot that covers the log", async () => {
+    const failures: unknown[] = [];
+    const { applier, commit } = applierOver(async () => [], {
+      log: { cached: () => expect.fail("the log is read") },
+      onFailed: (error: unknown) => failures.push(error),
+    });
+    await applier.suspend();
+    commit({ from: 1, to: 3 });
+    applier.resume(logIndex(2));
+    await applier.stop();
+    await nextTurn();
+    expect(failures).to.deep.equal([]);
+  });
 });

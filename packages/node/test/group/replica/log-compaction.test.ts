@@ -159,4 +159,30 @@ describe("LogCompaction (W5, W15)", () => {
 
   it("waits until the log has the core's base", () =>
     expectCompactedTo(null, { checkpoint: BASE, options: TIGHT, status: { base: { index: BASE + 1 } } }));
+
+  it("does nothing if the core has no base for the index", () => {
+    const status = () => ({ base: { index: BASE }, appliedIndex: 1_000, progress: [] });
+    return expectCompactedTo(null, { options: { raft: { status, baseAt: () => null } } });
+  });
+
+  it("keeps spare segments only while the disk has room (W13)", async () => {
+    const limits: number[] = [];
+    const compact = (_group: number, _base: object, { sparesMax }: { sparesMax: number }) =>
+      limits.push(sparesMax);
+    for (const options of [{}, TIGHT])
+      await compacted({ options, policy: { walSpareSegments: 3 }, log: { compact } });
+    expect(limits).to.deep.equal([3, 0]);
+  });
+
+  it("warns only when it first drops entries that a follower needs after its snapshot", async () => {
+    const warns = async (follower: object): Promise<boolean> => {
+      const warnings: object[] = [];
+      const logger = { info() {}, warn: (facts: object) => warnings.push(facts) };
+      await compacted({ follower, options: { logger } });
+      return warnings.length > 0;
+    };
+    expect(await warns({ matchIndex: BASE, catchingUp: true })).to.equal(true);
+    expect(await warns({ matchIndex: BASE - 1, catchingUp: true })).to.equal(false);
+    expect(await warns({ matchIndex: BASE, catchingUp: false })).to.equal(false);
+  });
 });

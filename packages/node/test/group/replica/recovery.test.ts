@@ -1,12 +1,15 @@
+// `recover` builds the Raft core's restart state from the log, and refuses a log that does not fit the store's
+// checkpoint or node.json. It creates the log of a new group.
 import { rmSync } from "node:fs";
 import { expect } from "chai";
 import { LogWriter, encodeConfiguration, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, LogBase, RaftRestart } from "raft-ts";
-import { temporaryDirectory } from "@raftkv/kit";
+import { codeOf, temporaryDirectory } from "@raftkv/kit";
 import { recover } from "../../../dist/group/replica/recovery.js";
 import { newRecord } from "../../../dist/data-dir/identity.js";
 import { LEASE_BASE_FORMAT } from "../../../dist/group/replica/lease-base.js";
 import { record as founder } from "../../support/founders.js";
+import { standIn } from "../../support/stand-in.js";
 
 const GROUP = groupId(1);
 const [N1, ANOTHER] = [serverId("1111111111111111"), serverId("2222222222222222")];
@@ -99,4 +102,66 @@ describe("recover, at the first start of a restored founder (F10)", () => {
       }
     });
   }
+});
+
+describe("recover, with an existing log", () => {
+  const [BASE, LAST] = [5, 9];
+
+  /** Recovers the server `N1`, named n2, from a log of the entries after `BASE`. Returns an error code or "none". */
+  function errorOf({ checkpoint = BASE, configuration = WITHOUT_NAMES, membersIndex = 0 }): Promise<string> {
+    const log = {
+      recovered: () => ({ base: baseAt(BASE, configuration) }),
+      shapes: () => ({ from: BASE + 1, to: LAST + 1, configurations: [] }),
+    };
+    const record = founder({ name: "n2", serverId: N1, membersIndex });
+    return codeOf(recover(GROUP, standIn(log), record, logIndex(checkpoint), () => null));
+  }
+
+  it("accepts only a checkpoint between the log's base and its last entry (S3, S4)", async () => {
+    expect(await errorOf({ checkpoint: BASE - 1 })).to.equal("DAMAGED");
+    expect(await errorOf({ checkpoint: BASE })).to.equal("none");
+    expect(await errorOf({ checkpoint: LAST })).to.equal("none");
+    expect(await errorOf({ checkpoint: LAST + 1 })).to.equal("DAMAGED");
+  });
+
+  it("refuses a log whose founders do not include this server (R25)", async () => {
+    expect(await errorOf({ configuration: { ...NOBODY, voters: [ANOTHER] } })).to.equal("DAMAGED");
+  });
+
+  it("checks the server's id only in a configuration that is as new as node.json's members", async () => {
+    const configuration = WITH_NAMES;
+    expect(await errorOf({ configuration, membersIndex: BASE })).to.equal("DAMAGED");
+    expect(await errorOf({ configuration, membersIndex: BASE + 1 })).to.equal("none");
+  });
+
+  it("accepts a log that has no voters yet, or that lists this server by its name", async () => {
+    const directory = { members: [{ ...n2, id: N1 }], removed: [] };
+    expect(await errorOf({ configuration: NOBODY })).to.equal("none");
+    expect(await errorOf({ configuration: { ...WITHOUT_NAMES, directory } })).to.equal("none");
+  });
+});
+
+describe("recover, without a log", () => {
+  const restored = { index: 9, term: 2, source: "backup" };
+
+  function firstStart(record: Parameters<typeof founder>[0], checkpoint: number): Promise<RaftRestart> {
+    const emptyLog = {
+      recovered: () => null,
+      shapes: () => null,
+      append() {},
+      stats: () => ({ nextSeq: 1 }),
+      durability: { wait: (_seq: number, done: (error: null) => void) => done(null) },
+    };
+    return recover(GROUP, standIn(emptyLog), founder(record), logIndex(checkpoint), () => null);
+  }
+
+  it("refuses a store that is older than the snapshot from which it was restored", async () => {
+    expect(await codeOf(firstStart({ restored }, restored.index - 1))).to.equal("DAMAGED");
+  });
+
+  it("gives a joining member no voters and no entries, which it gets from the leader (R21)", async () => {
+    const { base, entries } = await firstStart({ start: "join", restored }, restored.index);
+    expect(base.configuration).to.deep.equal(NOBODY);
+    expect(entries.to).to.equal(entries.from);
+  });
 });

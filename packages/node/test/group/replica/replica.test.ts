@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { codeOf, failure } from "@raftkv/kit";
@@ -34,9 +34,11 @@ describe("Replica (S10, S12)", () => {
   });
 
   it("does not take another failure of the exchange for damage", async () => {
-    const file = join(directory.path, "file");
-    writeFileSync(file, "");
-    const replica = Replica.unopened(file, {}, { damage, generation: 2, appliedIndex: 4 }, LOG_FORMAT);
+    // The exchange renames the received checkpoint, and a directory cannot take the place of a file.
+    writeFileSync(join(directory.path, "checkpoint"), "");
+    mkdirSync(join(directory.path, "checkpoint.incoming"));
+    const unopened = { damage, generation: 2, appliedIndex: 4 };
+    const replica = Replica.unopened(directory.path, {}, unopened, LOG_FORMAT);
     expect(await failure(replica.openSnapshot())).to.equal(damage);
     expect(await codeOf(replica.exchange(logIndex(9)))).to.equal("ENOTDIR");
     expect(replica).to.include({ generation: 2, appliedIndex: 4, users: null });

@@ -1,0 +1,150 @@
+// `openGroup` opens a group's store at its checkpoint, and starts the Raft core from the log. These tests use a real
+// log and store. The group gets no ticks, and its messages go nowhere.
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { LOG_FORMAT, NewerFormatError } from "@raftkv/fsm";
+import { closeWithTest, codeOf, failure, temporaryDirectory, until } from "@raftkv/kit";
+import { parseNodeOptions } from "@raftkv/node";
+import { Store } from "@raftkv/store";
+import { LogWriter } from "raft-ts";
+import { Timings } from "../../dist/base/timings.js";
+import { FIRST_GROUP, openGroup } from "../../dist/group/open-group.js";
+import type { Group } from "../../dist/group/group.js";
+import { member, record } from "../support/founders.js";
+import { SILENT } from "../support/silent-logger.js";
+import { standIn } from "../support/stand-in.js";
+import { entriesOf } from "./encoded-entries.js";
+
+const [SELF, PEER] = ["1".repeat(16), "2".repeat(16)];
+
+/** Plans the member n1 of a cluster of two. `open` starts it, and `close` stops it if it runs. */
+function setUp({ witness = "", maxHealings = 1 } = {}) {
+  const dataDir = temporaryDirectory();
+  const addresses = { listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
+  const options = { ...parseNodeOptions({ name: "n1", dataDir, ...addresses }, {}), maxHealings };
+  const members = [
+    member("n1", { serverId: SELF, witness: witness === "n1" }),
+    member("n2", { serverId: PEER, witness: witness === "n2" }),
+  ];
+  const logged: object[] = [];
+  const failures: unknown[] = [];
+  let running: { log: LogWriter; opened?: Awaited<ReturnType<typeof openGroup>> } | null = null;
+
+  async function close({ isClean = false } = {}): Promise<void> {
+    await running?.opened?.group.stop();
+    await running?.opened?.closeStore({ isClean });
+    await running?.log.close();
+    running = null;
+  }
+
+  async function open({ begun = false } = {}): Promise<Group> {
+    await close();
+    const dir = join(dataDir, "wal");
+    const log = await LogWriter.open({ dir, enableMemtable: true, segmentBytes: 64 * 1024 });
+    running = { log };
+    const host = {
+      id: FIRST_GROUP,
+      options,
+      record: record({ serverId: SELF, members, begun }),
+      log,
+      logFormat: LOG_FORMAT,
+      logger: { ...SILENT, info: (facts: object) => logged.push(facts) },
+      timings: new Timings(),
+      space: { entryBytesMax: Infinity, spend() {} },
+      places: { entries: () => [], logFormatOf: () => null },
+      hintOf: () => null,
+      send() {},
+      onConfiguration() {},
+      onLeaderChanged() {},
+      onApplied() {},
+      onFailed: (error: unknown) => failures.push(error),
+    };
+    const opened = await openGroup(standIn(host));
+    running = { log, opened };
+    return opened.group;
+  }
+
+  closeWithTest({ close: () => close().finally(() => rmSync(dataDir, { recursive: true, force: true })) });
+  return { close, directory: join(dataDir, "groups", "1"), failures, logged, open, options };
+}
+
+async function applyFirstEntry(group: Group): Promise<void> {
+  const append = { kind: "appendRequest", from: PEER, to: SELF, term: 1, prevLogIndex: 0, prevLogTerm: 0 };
+  group.willRead();
+  group.receive(standIn({ messages: [{ ...append, commitIndex: 1, entries: entriesOf("noop") }] }));
+  await until("the entry is applied", () => group.appliedIndex === 1);
+}
+
+describe("openGroup", () => {
+  it("refuses a server that has taken part in Raft only if its log is gone (R25)", async () => {
+    const { open } = setUp();
+    expect(await codeOf(open({ begun: true }))).to.equal("DAMAGED");
+    await open();
+    expect(await codeOf(open({ begun: true }))).to.equal("none");
+  });
+
+  it("resumes at the checkpoint of a clean stop (S3)", async () => {
+    const { close, open } = setUp();
+    await applyFirstEntry(await open());
+    await close({ isClean: true });
+    expect((await open()).appliedIndex).to.equal(1);
+  });
+
+  for (const { role, witness, hasData } of [
+    { role: "a member with a store", witness: "", hasData: true },
+    { role: "a witness without a store (R24)", witness: "n1", hasData: false },
+  ])
+    it(`opens ${role}, and logs where its log ends`, async () => {
+      const { logged, open } = setUp({ witness });
+      expect((await open()).hasData).to.equal(hasData);
+      expect(logged.at(-1)).to.include({ lastIndex: 0 });
+    });
+
+  it("skips all but one tick of a new server's election timeout", async () => {
+    const { open, options } = setUp();
+    const { electionElapsedTicks } = (await open()).status;
+    expect(electionElapsedTicks).to.equal(options.electionTimeoutMs / options.tickMs - 1);
+  });
+
+  it("reports data of a newer format as such, and not as a failure of the store", async () => {
+    const { failures, open } = setUp();
+    const error = new NewerFormatError("an entry", { format: LOG_FORMAT + 1, known: LOG_FORMAT });
+    (await open()).data?.replica.store?.fail(error);
+    expect(failures).to.have.members([error]);
+  });
+
+  describe("with a store that cannot be opened (S12)", () => {
+    async function withDamagedStore(cluster: Parameters<typeof setUp>[0] = {}) {
+      const node = setUp(cluster);
+      await node.open();
+      await node.close({ isClean: true });
+      writeFileSync(join(node.directory, "checkpoint"), "noise");
+      return node;
+    }
+
+    it("starts to heal if another member has data", async () => {
+      const group = await (await withDamagedStore()).open();
+      expect(group.status.isStoreDamaged).to.equal(true);
+      expect(group.healing?.isUnderWay).to.equal(true);
+    });
+
+    it("fails if the only other member is a witness", async () => {
+      const { open } = await withDamagedStore({ witness: "n2" });
+      expect(await codeOf(open())).to.equal("STORE_CORRUPT");
+    });
+
+    it("fails if healing is turned off", async () => {
+      const { open } = await withDamagedStore({ maxHealings: 0 });
+      expect(await codeOf(open())).to.equal("STORE_CORRUPT");
+    });
+
+    it("fails if the store is not damaged but in use", async () => {
+      const { close, directory, open } = setUp();
+      await open();
+      await close({ isClean: true });
+      closeWithTest(await Store.open(directory, {}));
+      expect((await failure(open())).code).not.to.equal("STORE_CORRUPT");
+    });
+  });
+});
