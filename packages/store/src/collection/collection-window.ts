@@ -236,12 +236,13 @@ export class CollectionWindow {
     const keysToRead = indexesToRead.map((index) => packKey(firstRevisionOf(noted, index)));
     const packs = keysToRead.length === 0 ? [] : await this.#database.getMany(keysToRead);
 
+    let packsUsed = 0;
     for (let index = from; index < to; index++) {
-      if (!indexesToRead.includes(index)) {
+      if (indexesToRead[packsUsed] !== index) {
         this.#visitNotedPack(noted, index);
         continue;
       }
-      const pack = packs.shift();
+      const pack = packs[packsUsed++];
       // A pack can be missing if an earlier, interrupted run deleted it. That run removed the versions that the pack's
       // changes replaced before it deleted the pack, so there is nothing left to do.
       if (pack !== undefined) this.#scanPack(pack, deletions);

@@ -305,8 +305,7 @@ export class HashChecks {
       .map(([server, hash]) => `${nameOf(server)} ${hash.slice(0, 16)}`)
       .sort()
       .join(", ");
-    const message =
-      `replicas differ at index ${index}${where}, ` + `and no majority says yet which is right: ${hashes}`;
+    const message = `replicas differ at index ${index}${where}, and no majority says yet which is right: ${hashes}`;
     if (message !== this.#tie?.message) logger.error({ index }, message);
     this.#tie = { message, hashes: new Map(hashByServer) };
   }
