@@ -246,8 +246,14 @@ describe("a lock", () => {
     const lock = await client.lock("job", { ttlSeconds: 0.1 });
     for (const lease of state.leases.keys()) state.endLease(lease);
     await until("it is known", () => lock.signal.aborted);
-    const work = Promise.reject(new Error("of the work")).finally(() => lock.release());
-    expect(await work.catch((error: unknown) => error)).to.include({ message: "of the work" });
+    const work = async (): Promise<never> => {
+      try {
+        throw new Error("of the work");
+      } finally {
+        await lock.release();
+      }
+    };
+    expect(await work().catch((error: unknown) => error)).to.include({ message: "of the work" });
   });
 
   it("is held by withLock() during the work, and released whether the work returns or throws", async () => {
