@@ -87,8 +87,11 @@ describe("The catalog", () => {
     const cases: [string, RegExp][] = [
       ["", /not valid JSON/],
       ["null", /null where an object is expected/],
+      ["7", /7 where an object is expected/],
       ["{}", /no list of routes/],
       [whole.replace('"version":1', '"version":0'), /version in the catalog is 0/],
+      [whole.replace('"version":1', '"version":1.5'), /version in the catalog is 1\.5/],
+      [whole.replace('"start":""', '"start":12'), /12, expected hex digits/],
       [whole.replace('"nextRouteId":2', '"nextRouteId":"2"'), /nextRouteId in the catalog is "2"/],
       [whole.replace('"start":""', '"start":"abc"'), /"abc", expected hex digits/],
       [whole.replace('"end":null,', ""), /undefined, expected hex digits/],

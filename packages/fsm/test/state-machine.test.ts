@@ -12,8 +12,21 @@ import {
   hashWhole,
 } from "@raftkv/store";
 import { byTier } from "@raftkv/kit";
+import { PLAIN_PUT } from "@raftkv/protocol";
+import { ENTRY_BYTES } from "../dist/command/result-codec.js";
 import { TestLog } from "./support/log.js";
-import { bytes, del, entries, entry, makeDirectory, put, removeDirectories } from "./support/machine.js";
+import {
+  bytes,
+  del,
+  delRange,
+  entries,
+  entry,
+  makeDirectory,
+  put,
+  putWith,
+  removeDirectories,
+} from "./support/machine.js";
+import { openLog, storedValue } from "./support/open-log.js";
 
 const noWait = (): Promise<void> => Promise.resolve();
 
@@ -212,5 +225,43 @@ describe("StateMachine", () => {
       expect(results).to.deep.equal(resultsOfOneBatch);
       expect(contents).to.deep.equal({ revision: store.revision, appliedIndex: 300, hash });
     }
+  });
+});
+
+describe("StateMachine, entry by entry", () => {
+  const EXPIRING_PUT = { ...put("a", "1"), extra: { ...PLAIN_PUT, ttlMs: 100 } };
+
+  it("leaves the remaining entries to the next call once the results reach their size limit", async () => {
+    const log = await openLog();
+    await log.apply(put("a", "1"));
+    const swap = putWith("a", "2", { wantPrevious: true });
+    const swapBytes = ENTRY_BYTES + "a".length + "1".length;
+    const threeSwaps = entries(log.store.applied.index + 1, [swap, swap, swap]);
+    expect(await log.machine.apply(threeSwaps, 2 * swapBytes)).to.have.length(2);
+  });
+
+  it("F3: does not delete a range again for a retry", async () => {
+    const log = await openLog();
+    const request = { session: await log.openSession(), number: 1, answeredBelow: 1 };
+    const firstResult = await log.apply(delRange("a", "z"), request);
+    await log.apply(put("b", "1"));
+    expect(await log.apply(delRange("a", "z"), request)).to.deep.equal(firstResult);
+    expect(storedValue(log, "b")).to.equal("1");
+  });
+
+  it("counts the keys that expire, but no deleted ones", async () => {
+    const log = await openLog();
+    await log.apply(EXPIRING_PUT);
+    await log.apply(put("b", "1"));
+    await log.apply(del("b"));
+    await log.apply({ kind: "expire", keys: [bytes("a")] }, { stampMs: 100 });
+    expect(log.machine.expiring.expired).to.equal(1);
+  });
+
+  it("S13: does not let the store mistake a key's expiry time for a lease without keys", async () => {
+    const log = await openLog();
+    await log.apply(EXPIRING_PUT);
+    const dueMark = log.store.get(bytes("a"))?.lease ?? 0;
+    expect(await log.store.loadLease(dueMark)).to.have.length(1);
   });
 });

@@ -36,6 +36,7 @@ describe("validateCommand", () => {
       put("", ""),
       del("keyy"),
       delRange("keyy", "kezz\x00"),
+      delRange("keyy\x00", null),
       delRange("z", "a"),
       txn([compareValue("valuee")], [put("keyy", "valuee"), txn([], [get("keyy")], [del("x")])]),
       { kind: "leaseGrant", ttlMs: 10 },
@@ -134,6 +135,30 @@ describe("validateCommand", () => {
     ];
     for (const ops of fine) expect(() => validate(txn([], ops))).not.to.throw();
     expect(() => validate(txn([], [put("k", "1")], [put("k", "2")]))).not.to.throw();
+  });
+
+  it("lets a nested transaction delete its own puts in its other branch, but nobody else's", () => {
+    const nested = txn([], [put("a", "1"), put("b", "1")], [delRange("a", "d")]);
+    const validateWith = (op: Op) => () => validateCommand(txn([], [nested, op]), DEFAULT_COMMAND_LIMITS);
+    expect(validateWith(put("d", "1"))).not.to.throw();
+    expect(validateWith(put("c", "1"))).to.throw(InvalidCommandError, /"c" is put and deleted/);
+  });
+
+  it("demands that the keys of an undo ascend strictly", () => {
+    const validateUndo = (keys: string[]) => () => {
+      const changes = keys.map((key) => ({ key: bytes(key), revision: 2 }));
+      validate({ kind: "undo", changes, isPartial: false });
+    };
+    expect(validateUndo(["a", "b", "c"])).not.to.throw();
+    expect(validateUndo(["a", "c", "b"])).to.throw(InvalidCommandError, /must ascend/);
+    expect(validateUndo(["a", "a"])).to.throw(InvalidCommandError, /must ascend/);
+  });
+
+  it("F4: accepts in a compare only the numbers that a replica can decode", () => {
+    const validateOperand = (operand: number) => () =>
+      validate(txn([{ range: rangeOfKey(bytes("k")), target: "mod", relation: "=", operand }], []));
+    for (const operand of [0, Number.MAX_SAFE_INTEGER]) expect(validateOperand(operand)).not.to.throw();
+    for (const operand of [-1, 0.5, 2 ** 53]) expect(validateOperand(operand)).to.throw(InvalidCommandError);
   });
 
   it("has the documented default limits", () => {

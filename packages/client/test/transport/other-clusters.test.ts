@@ -3,6 +3,7 @@ import type { Client, RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
+import { OtherClusters } from "../../dist/transport/other-clusters.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { FakeNode, servingScript } from "../support/fake-node.js";
@@ -277,5 +278,16 @@ describe("endpoints of two clusters in one list (R25)", () => {
     // On a busy machine the deadline may pass before the other endpoint has answered.
     const client = await until("it is connected", () => connected(options));
     expect(await client.put("k", "v", PATIENT)).to.deep.equal({ revision: 1 });
+  });
+});
+
+describe("OtherClusters", () => {
+  it("does not give the cluster up while a connection to it is open, even if every address has failed", () => {
+    const goneWith = (openConnection: object | null) => {
+      const endpoints = { areAllForeign: () => true, foreign: () => [], reports: () => [] };
+      return new OtherClusters({ endpoints, firstOpen: () => openConnection } as never, {} as never).gone;
+    };
+    expect(goneWith({ isRelayed: true })).to.equal(null);
+    expect(goneWith(null)).to.include({ code: "WRONG_CLUSTER" });
   });
 });

@@ -44,7 +44,7 @@ describe("RelayPlanner (C13)", () => {
     expect(planWith(planner, FOLLOWER)?.at).to.equal(100 + HEAD_START_MS);
 
     const leadsToAnotherNode = connectionTo("leader", { nodeName: "a" });
-    expect(planWith(planner, leadsToAnotherNode)?.at).to.equal(0);
+    expect(planWith(planner, FOLLOWER, leadsToAnotherNode)?.at).to.equal(0);
     expect(planWith(newPlanner({ hasAnswered: false }), FOLLOWER)?.at).to.equal(0);
   });
 

@@ -2,6 +2,7 @@
 // number in it, so a second command at the same place counts as a retry of the first.
 import { expect } from "chai";
 import type { Command, UsersChange } from "@raftkv/fsm";
+import { Users } from "../../dist/auth/users.js";
 import { TestLog } from "../support/log.js";
 import type { Around } from "../support/log.js";
 import { bytes, put, putWith, removeDirectories } from "../support/machine.js";
@@ -139,5 +140,79 @@ describe("Users and roles in the state machine", () => {
     expect(await log.apply({ kind: "leaseRevoke", lease }, { user: ann })).to.deep.equal(denial);
     await log.apply(put("z", "1"), { user: root });
     expect(await apply({ kind: "leaseRevoke", lease }, { user: ann })).to.equal("leaseRevoke");
+  });
+});
+
+describe("Users", () => {
+  /** Starts with the user root, who has the role root, and with the user ann and the role staff. */
+  function setUp() {
+    const users = new Users();
+    const apply = (wanted: UsersChange): string => users.change(wanted)?.code ?? "ok";
+    for (const name of ["root", "ann"]) apply({ kind: "userAdd", name, secret: SECRET });
+    apply({ kind: "userGrant", name: "root", role: "root" });
+    apply({ kind: "roleAdd", name: "staff" });
+    return { users, apply };
+  }
+
+  it("grants the root role without its having been added, and lists it only once it is", () => {
+    const { users, apply } = setUp();
+    expect(users.named("root")?.roles).to.deep.equal(["root"]);
+    expect(users.permissionsOf("root")).to.equal(null);
+    apply({ kind: "roleAdd", name: "root" });
+    expect(users.permissionsOf("root")).to.have.length(1);
+  });
+
+  it("refuses every change that names an unknown role", () => {
+    const { apply } = setUp();
+    const changes: UsersChange[] = [
+      { kind: "userGrant", name: "ann", role: "unknown" },
+      { kind: "roleDelete", name: "unknown" },
+      { kind: "roleAllow", name: "unknown", permission: { access: "read", range: range("a", "b") } },
+      { kind: "roleDeny", name: "unknown", range: range("a", "b") },
+    ];
+    for (const wanted of changes) expect(apply(wanted), wanted.kind).to.equal("ROLE_NOT_FOUND");
+  });
+
+  it("raises its revision as etcd does: for disabling, but not for enabling or for a repetition", () => {
+    const { users, apply } = setUp();
+    const { revision } = users;
+    apply({ kind: "enable" });
+    expect(users).to.include({ enabled: true, revision });
+    apply({ kind: "disable" });
+    apply({ kind: "disable" });
+    expect(users).to.include({ enabled: false, revision: revision + 1 });
+  });
+
+  it("protects only root's own root role, and only while authentication is on", () => {
+    const { apply } = setUp();
+    apply({ kind: "userGrant", name: "root", role: "staff" });
+    apply({ kind: "userGrant", name: "ann", role: "root" });
+    apply({ kind: "enable" });
+    expect(apply({ kind: "userRevoke", name: "root", role: "staff" })).to.equal("ok");
+    expect(apply({ kind: "userRevoke", name: "ann", role: "root" })).to.equal("ok");
+    expect(apply({ kind: "userRevoke", name: "root", role: "root" })).to.equal("ROOT_NEEDED");
+    apply({ kind: "disable" });
+    expect(apply({ kind: "userRevoke", name: "root", role: "root" })).to.equal("ok");
+  });
+
+  it("revokes a permission only for exactly the range that was granted", () => {
+    const { apply } = setUp();
+    const deny = (start: string, end: string | null) =>
+      apply({ kind: "roleDeny", name: "staff", range: range(start, end) });
+    for (const granted of [range("a", "c"), range("x", null)])
+      apply({ kind: "roleAllow", name: "staff", permission: { access: "read", range: granted } });
+    for (const refusal of [deny("b", "c"), deny("a", "b"), deny("a", null), deny("x", "z")])
+      expect(refusal).to.equal("NOT_GRANTED");
+    expect([deny("a", "c"), deny("x", null)]).to.deep.equal(["ok", "ok"]);
+  });
+
+  it("returns the same rights until something changes, because the lease guard recognizes them", () => {
+    const { users, apply } = setUp();
+    apply({ kind: "enable" });
+    const rightsOfAnn = () => users.rightsOf(users.named("ann")?.number ?? 0);
+    const rights = rightsOfAnn();
+    expect(rightsOfAnn()).to.equal(rights);
+    apply({ kind: "userGrant", name: "ann", role: "staff" });
+    expect(rightsOfAnn()).not.to.equal(rights);
   });
 });

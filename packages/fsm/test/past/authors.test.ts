@@ -13,6 +13,12 @@ describe("Authors (F13)", () => {
     expect([authors.refOf("a"), authors.numberOf("b"), authors.labelOf(4)]).to.deep.equal([4, 5, "a"]);
   });
 
+  it("recognizes a client by its number as well as by its label", () => {
+    const authors = new Authors();
+    authors.wrote("a", 1);
+    expect([authors.numberOf("a"), authors.numberOf(4)]).to.deep.equal([4, 4]);
+  });
+
   it("forgets the client that has not written for longest, and never reuses its number", () => {
     const authors = new Authors();
     for (let at = 1; at <= AUTHORS_MAX; at += 1) authors.wrote(`c${at}`, at);

@@ -82,4 +82,29 @@ describe("the selection of a key's changes to take back (F17)", () => {
       expect((await runFrom(at(1), search)).last).to.equal(last);
     }
   });
+
+  it("lastRun finds nothing if the search yields no change", async () => {
+    const { latest, search } = searching("ann=1");
+    expect(await lastRun(latest, { ...search, back: async () => null })).to.equal(null);
+  });
+
+  it("runFrom does not extend a run if the search gives up, at whichever step", async () => {
+    const { at, search } = searching("ann=1 bob=2 undo=1 bob=3 undo=1");
+    for (let stepsMax = 0, hasGivenUp = true; hasGivenUp; stepsMax++) {
+      let steps = 0;
+      const back: Search["back"] = async (from, to) => (++steps > stepsMax ? null : search.back(from, to));
+      const { last } = await runFrom(at(1), { ...search, back });
+      hasGivenUp = steps > stepsMax;
+      expect(last, `${stepsMax} steps`).to.equal(hasGivenUp ? undefined : 5);
+    }
+  });
+
+  it("runFrom tells an empty value from a deletion", async () => {
+    for (const revision of [1, 3]) {
+      const { at, search } = searching("ann= bob=2 undo=");
+      // A script cannot express an empty value, so one of its deletions is turned into a put.
+      Object.assign(at(revision), { version: 1 });
+      expect(await runFrom(at(1), search), `empty at ${revision}`).to.deep.equal({ revision: 1 });
+    }
+  });
 });

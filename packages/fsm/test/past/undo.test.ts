@@ -54,6 +54,11 @@ describe("judge, for a key's second change (F14, F15)", () => {
     expect(judged("ann= ann=2")).to.include({ verdict: "restore", wanted: null });
   });
 
+  it("skips a key that has no history", () => {
+    const past = { floor: 0, revision: 2, lastChange: () => null };
+    expect(judge(SECOND, past as never, STATE, LOG_TIME_MS).verdict).to.equal("changed");
+  });
+
   it("restores neither compacted changes nor the keys of streams", () => {
     expect(judged("ann=1 ann=2", {}, 2).verdict).to.equal("compacted");
     for (const key of ["owned", `s\0${"0".repeat(16)}`])
