@@ -1,4 +1,6 @@
 import { expect } from "chai";
+import { ByteReader } from "../../dist/bytes/byte-reader.js";
+import { written } from "../../dist/bytes/byte-writer.js";
 import { CLOCK_TOLERANCE_MS } from "../../dist/time/calendar.js";
 import { Origins } from "../../dist/time/origins.js";
 
@@ -49,5 +51,17 @@ describe("Origins (F16)", () => {
         isApproximate,
       ]);
     }
+  });
+
+  it("still knows after a restart which eras are approximate", () => {
+    const origins = new Origins();
+    origins.lapse(1);
+    origins.interrupt(2);
+    origins.agree(100);
+    const reader = new ByteReader((message) => new Error(message));
+    reader.open(written((writer) => origins.write(writer)));
+    const restarted = new Origins();
+    restarted.read(reader);
+    expect([2, 3].map((revision) => restarted.isApproximate(revision))).to.deep.equal([true, false]);
   });
 });

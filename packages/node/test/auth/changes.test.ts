@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
-import { checkSettings, validateChange } from "../../dist/auth/changes.js";
+import { checkSettings, commandOf, validateChange, validatePassword } from "../../dist/auth/changes.js";
 import { standIn } from "../support/stand-in.js";
 
-// Both functions check a change to users or roles: `validateChange` its form, and `checkSettings` whether this node's
-// settings allow it.
+// Two functions check a change to users or roles: `validateChange` its form, and `checkSettings` whether this node's
+// settings allow it. `commandOf` then turns it into a command for the log.
 describe("validateChange", () => {
   const codeOf = (change: object) => validateChange(standIn({ name: "n", ...change }))?.code ?? "valid";
 
@@ -27,6 +27,15 @@ describe("validateChange", () => {
       [Buffer.alloc(PASSWORD_BYTES_MAX + 1, 1), "TOO_LARGE"],
     ])
       expect(codeOf({ kind: "userAdd", password })).to.equal(code);
+  });
+
+  it("accepts a change that has no name", () => {
+    expect(validateChange({ kind: "disable" })).to.equal(null);
+  });
+
+  it("tells an empty password from one of zero bytes", () => {
+    expect(validatePassword(Buffer.of())?.message).to.include("is empty");
+    expect(validatePassword(Buffer.of(0))?.message).to.include("only zero bytes");
   });
 
   it("refuses a range without keys", () => {
@@ -74,5 +83,31 @@ describe("checkSettings", () => {
     expect(codeOf({ kind: "userAdd" }, { users: { items: 4 } })).to.equal("valid");
     expect(codeOf({ kind: "userAdd" }, { users: { items: 5 } })).to.equal("TOO_LARGE");
     expect(codeOf({ kind: "userDelete" }, { users: { items: 5 } })).to.equal("valid");
+  });
+});
+
+describe("commandOf", () => {
+  const BUSY = { code: "OVERLOADED" };
+  /** Builds the command on a node that is too busy to hash a password. */
+  const commandFor = (change: object) =>
+    commandOf(standIn(change), standIn({ secretOf: async () => BUSY }), standIn({}));
+
+  it("keeps only the kind of a change without a name", async () => {
+    const command = await commandFor({ kind: "enable", force: true });
+    expect(command).to.deep.equal({ kind: "authChange", change: { kind: "enable" } });
+  });
+
+  it("stores the names of the user and of the role with one character for each byte", async () => {
+    const command = await commandFor({ kind: "userGrant", name: "é", role: "ü" });
+    expect(command).to.deep.include({ change: { kind: "userGrant", name: "\xc3\xa9", role: "\xc3\xbc" } });
+  });
+
+  it("needs no hasher for a user without a password", async () => {
+    const command = await commandFor({ kind: "userAdd", name: "ann", password: null });
+    expect(command).to.have.nested.property("change.secret.hash.length", 0);
+  });
+
+  it("passes on the refusal if the password cannot be hashed", async () => {
+    expect(await commandFor({ kind: "userAdd", name: "ann", password: Buffer.of(1) })).to.equal(BUSY);
   });
 });

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { stoppedClock } from "@raftkv/kit";
 import { httpRefusal, httpStatusOf, httpUser } from "../../dist/auth/http-guard.js";
 import { authorize } from "../../dist/auth/authorize.js";
 import type { Authority } from "../../dist/auth/authority.js";
@@ -71,6 +72,7 @@ describe("httpRefusal (A1)", () => {
 });
 
 describe("httpUser", () => {
+  const clock = stoppedClock();
   const userOf = (authorization?: string, authority = {}, socket = {}) =>
     httpUser(
       standIn({ headers: { authorization }, socket }),
@@ -108,6 +110,38 @@ describe("httpUser", () => {
       },
     };
     expect(await userOf("Bearer good", lagging)).to.equal(ROOT);
+  });
+
+  it("does not catch up for a request that it allows anyway", async () => {
+    const catchUp = () => expect.fail("the request waits for the leader");
+    expect(await userOf("Bearer good", { catchUp })).to.equal(ROOT);
+    expect(await userOf(undefined, { catchUp, enabled: false })).to.equal(ANN);
+  });
+
+  it("allows a request whose permission arrives during a catch-up that times out (A2)", async () => {
+    let denial: object | null = NO_LOGIN;
+    async function catchUp() {
+      denial = null;
+      return BEHIND;
+    }
+    expect(await userOf(undefined, { authorize: () => denial, catchUp })).to.equal(ANN);
+  });
+
+  it("logs only a wrong ticket as refused (A6)", async () => {
+    const logged: object[] = [];
+    const audit = { refused: (_login: Login, refusal: object) => logged.push(refusal) };
+    for (const header of ["Bearer good", "Bearer bad"]) await userOf(header, { audit });
+    expect(logged).to.deep.equal([WRONG_TICKET]);
+  });
+
+  it("wants a password checked only until the request's time is up", async () => {
+    const wanted: boolean[] = [];
+    function ofPassword(_base: Login, _name: string, _password: Buffer, isWanted: () => boolean) {
+      for (clock.nowMs of [600_000, 600_001]) wanted.push(isWanted());
+      return ROOT;
+    }
+    await userOf(`Basic ${btoa("root:a:b")}`, { ofPassword });
+    expect(wanted).to.deep.equal([true, false]);
   });
 });
 

@@ -1,8 +1,8 @@
-import { writeFileSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
-import { ClusterFile, hasHadCluster, readClusterFile } from "../../dist/data-dir/cluster-file.js";
+import { ClusterFile, entryOf, hasHadCluster, readClusterFile } from "../../dist/data-dir/cluster-file.js";
 
 // `ClusterFile` records a node's cluster outside the data directory, so that the record survives a lost disk.
 
@@ -35,5 +35,24 @@ describe("ClusterFile", () => {
       writeFileSync(options.clusterFile, text);
       expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([true, null]);
     }
+  });
+
+  it("is not written again while nothing changes", () => {
+    const options = { clusterFile: join(temporaryDirectory(), "cluster.json") };
+    const file = new ClusterFile(options as never, (warning) => expect.fail(warning));
+    file.keep(RECORD, true, 1);
+    rmSync(options.clusterFile);
+    file.keep(RECORD, true, 2);
+    expect(existsSync(options.clusterFile)).to.equal(false);
+  });
+
+  it("knows no cluster and gives no warning without the option", () => {
+    const options = {} as never;
+    new ClusterFile(options, (warning) => expect.fail(warning)).keep(RECORD, true, 1);
+    expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([false, null]);
+  });
+
+  it("marks a witness as --initial-cluster does", () => {
+    expect(entryOf({ name: "w", peer: "localhost:1", witness: true })).to.equal("w=localhost:1/witness");
   });
 });

@@ -1,6 +1,33 @@
+// `replayTo` rebuilds the state at a revision, at a time, or at the end of a backup (null). Unless a test says
+// otherwise, entry `n` is written at `n * 100` ms, entries 5 and 8 change no key, and there is a snapshot of entry 2.
+import { codeOf, failure } from "@raftkv/kit";
 import { expect } from "chai";
+import type { Point } from "../../../dist/backup/replay/catalog.js";
 import { replayTo } from "../../../dist/backup/replay/to-point.js";
 import { standIn } from "../../support/stand-in.js";
+import { LOG_BYTES, OPENING, ORIGIN_MS, PUT, recordedBackup } from "./recorded-backup.js";
+import type { Entry, LogObject, Plan } from "./recorded-backup.js";
+
+const timeAt = (ms: number): Date => new Date(ORIGIN_MS + ms);
+const log = (first: number, last: number, more: Partial<LogObject> = {}) => ({ first, last, ...more });
+
+async function setUp(plan: Plan) {
+  const recorded = await recordedBackup(plan);
+  const warnings: string[] = [];
+  const progress = { total: 0 };
+  /** Returns the last entry that was applied, and the time that was reached. */
+  async function restore(point: Point) {
+    const { replay, timeMs } = await replayTo(recorded.folder, recorded.backup, point, {
+      directory: recorded.directory,
+      onProgress: (_, total) => (progress.total = total),
+      onWarning: (text) => warnings.push(text),
+    });
+    const { index } = replay;
+    await replay.close();
+    return { index, atMs: timeMs - ORIGIN_MS };
+  }
+  return { ...recorded, progress, restore, warnings };
+}
 
 describe("replayTo", () => {
   it("starts from the latest snapshot at or before the wanted revision or time", async () => {
@@ -23,5 +50,104 @@ describe("replayTo", () => {
       const replay = replayTo(standIn(folder), standIn({ snapshots, logs: [] }), point, standIn({}));
       expect(await replay.catch((error: unknown) => error)).to.have.property("message", name);
     }
+  });
+
+  for (const { title, revisionOf, last } of [
+    { title: "stops at a revision within the first object", revisionOf: 3, last: 3 },
+    { title: "stops at a revision within a later object", revisionOf: 6, last: 6 },
+    { title: "applies in full every object that ends at the revision", revisionOf: 4, last: 5 },
+    { title: "reaches the backup's last revision", revisionOf: 7, last: 8 },
+  ])
+    it(title, async () => {
+      const { restore, revisionAt } = await setUp({ logs: [log(2, 4), log(4, 5), log(5, 8)] });
+      expect(await restore(revisionAt(revisionOf))).to.include({ index: last });
+    });
+
+  it("refuses a revision beyond the backup's end", async () => {
+    const { restore, revisionAt } = await setUp({ logs: [log(2, 8)] });
+    expect(await codeOf(restore(revisionAt(8) + 1))).to.equal("BACKUP_GAP");
+  });
+
+  for (const { atMs, index } of [
+    { atMs: 500, index: 5 },
+    { atMs: 599, index: 5 },
+    { atMs: 600, index: 6 },
+    { atMs: 820, index: 8 },
+  ])
+    it(`applies exactly the entries that were written by ${atMs} ms (B8)`, async () => {
+      // Entry 5 was written before the first object was uploaded, but applied only after that.
+      const { restore } = await setUp({ logs: [log(2, 4, { atMs: 520 }), log(4, 8)] });
+      expect(await restore(timeAt(atMs))).to.deep.equal({ index, atMs });
+    });
+
+  it("ends at the time of the last object that adds an entry", async () => {
+    const { restore } = await setUp({ logs: [log(2, 8), log(7, 8, { atMs: 999 })] });
+    expect(await restore(null)).to.deep.equal({ index: 8, atMs: 850 });
+    expect(await restore(timeAt(5_000))).to.deep.equal({ index: 8, atMs: 850 });
+  });
+
+  it("restores up to a gap in the log, but not beyond it", async () => {
+    const { restore } = await setUp({ logs: [log(2, 4), log(6, 8)] });
+    expect(await restore(timeAt(450))).to.deep.equal({ index: 4, atMs: 450 });
+    expect(await codeOf(restore(timeAt(451)))).to.equal("BACKUP_GAP");
+    expect(await codeOf(restore(null))).to.equal("BACKUP_GAP");
+  });
+
+  it("expects to read the snapshot, and the log from there to one object beyond the point", async () => {
+    const logs = [log(2, 3), log(3, 4), log(4, 5), log(5, 6, { hasRevision: false }), log(6, 7), log(7, 8)];
+    const { contents, progress, restore, revisionAt } = await setUp({ snapshots: [4], logs });
+    await restore(revisionAt(5));
+    // The three objects end at the entries 4, 5 and 6.
+    expect(progress.total - 3 * LOG_BYTES).to.equal(contents.get("snapshot 4")?.length);
+  });
+
+  describe("after ten seconds without a leader (F16)", () => {
+    // Entry 4 begins the term. Only entry 6 tells that entry 5 was written at 10,500 ms, and not at 500 ms.
+    const calendar: Entry = { kind: "calendar", originMs: ORIGIN_MS + 10_000 };
+    const entries: Entry[] = [...OPENING, PUT, "new term", PUT, calendar, PUT];
+    const firstOfUpload = log(2, 5, { atMs: 10_750, hasRevision: false });
+
+    it("dates the term's first entries by the calendar entry in a later object", async () => {
+      const { restore } = await setUp({ entries, logs: [firstOfUpload, log(5, 7, { atMs: 10_750 })] });
+      expect(await restore(timeAt(5_000))).to.deep.equal({ index: 3, atMs: 5_000 });
+      expect(await restore(timeAt(10_500))).to.deep.equal({ index: 5, atMs: 10_500 });
+    });
+
+    it("dates them by their upload if that has no calendar entry", async () => {
+      const { restore } = await setUp({ entries, logs: [log(2, 5, { atMs: 10_550 })] });
+      expect(await restore(timeAt(10_549))).to.deep.equal({ index: 3, atMs: 10_549 });
+      expect(await restore(timeAt(10_550))).to.deep.equal({ index: 5, atMs: 10_550 });
+    });
+
+    it("does not guess their time if the rest of their upload is missing", async () => {
+      const { restore } = await setUp({ entries, logs: [firstOfUpload, log(7, 7, { atMs: 10_750 })] });
+      expect(await codeOf(restore(timeAt(10_500)))).to.equal("BACKUP_GAP");
+    });
+  });
+
+  describe("with objects that cannot be read", () => {
+    it("falls back to an older snapshot with a warning, but only for damage", async () => {
+      const { failures, restore, warnings } = await setUp({ snapshots: [2, 7], logs: [log(2, 8)] });
+      failures.set("snapshot 7", "BACKUP_UNAVAILABLE");
+      expect(await codeOf(restore(null))).to.equal("BACKUP_UNAVAILABLE");
+      failures.set("snapshot 7", "BACKUP_DAMAGED");
+      expect(await restore(null)).to.include({ index: 8 });
+      expect(warnings).to.deep.equal(["snapshot 7 cannot be read; other objects have made up for it"]);
+    });
+
+    it("blames the damaged log object at which the replay ends", async () => {
+      const { failures, restore } = await setUp({ snapshots: [2, 7], logs: [log(2, 4), log(4, 8)] });
+      failures.set("snapshot 7", "BACKUP_DAMAGED").set("log 4-8", "BACKUP_DAMAGED");
+      const { code, message } = await failure(restore(null));
+      expect(code).to.equal("BACKUP_DAMAGED");
+      expect(message).to.include("log 4-8");
+    });
+
+    it("blames the damaged snapshot that would have bridged a gap", async () => {
+      const logs = [log(2, 3), log(2, 4), log(7, 8)];
+      const { failures, restore } = await setUp({ snapshots: [2, 7], logs });
+      failures.set("snapshot 7", "BACKUP_DAMAGED").set("log 2-3", "BACKUP_DAMAGED");
+      expect((await failure(restore(null))).message).to.include("snapshot 7");
+    });
   });
 });

@@ -1,6 +1,6 @@
 import { failure } from "@raftkv/kit";
 import { expect } from "chai";
-import { frameSize } from "raft-ts";
+import { frameSize, readFrames } from "raft-ts";
 import { OBJECT_BYTES } from "../../../dist/backup/format/folder.js";
 import { fillsObject, firstDifference, readEntries } from "../../../dist/backup/ship/log-objects.js";
 import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
@@ -23,6 +23,15 @@ describe("the log objects of a backup", () => {
       expect(read).to.include({ last, bytes: wanted.length });
       expect(Buffer.concat(read?.pieces ?? [])).to.deep.equal(wanted);
     }
+  });
+
+  it("leave out what lies between two entries in a segment", async () => {
+    // A later leader has replaced the first entry 3, which is still in the segment.
+    const replaced = encodedEntries(3, 3, Buffer.from("replaced"));
+    const segment = Buffer.concat([encodedEntries(2, 2), replaced, encodedEntries(3, 3)]);
+    const [second, , third] = readFrames(segment);
+    const read = await readEntries({ read: async () => [second, third] } as never, 2, 3);
+    expect(Buffer.concat(read?.pieces ?? [])).to.deep.equal(encodedEntries(2, 3));
   });
 
   const bodyOfEntryWith = (bytes: number) => Buffer.alloc(bytes - frameSize(0));
