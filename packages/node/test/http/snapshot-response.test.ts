@@ -9,10 +9,11 @@ import { FakeResponse } from "./fake-response.js";
 // `sendSaved` streams the pieces of a snapshot to an HTTP client, and drops a client that stops reading.
 
 const IDLE_MS = 4_000;
+const CHECKS_PER_IDLE_TIME = 4;
 
 /** Sends a snapshot of the pieces "ab" and "cd". */
-function sendTo(response: FakeResponse): Promise<unknown> {
-  return sendSaved(response as never, IDLE_MS, async (take) => {
+function sendTo(response: FakeResponse, idleMs = IDLE_MS): Promise<unknown> {
+  return sendSaved(response as never, idleMs, async (take) => {
     for (const piece of ["ab", "cd"]) await take(Buffer.from(piece));
     return null;
   });
@@ -58,5 +59,30 @@ describe("sendSaved (C7)", () => {
     response.emit("error", new Error("reset"));
     await sending;
     expect(response).to.include({ text: "ab", destroyed: true });
+  });
+});
+
+describe("sendSaved, to a client that does not take a piece (C7)", () => {
+  /** Returns how many times the socket was checked before the client was dropped. */
+  async function checksUntilDropped({ checksWithProgress }: { checksWithProgress: number }): Promise<number> {
+    let checks = 0;
+    // Each check reads `bytesWritten` once. The first one only notes where the socket stands.
+    const socket = Object.defineProperties(new EventEmitter(), {
+      writableLength: { value: 1 },
+      bytesWritten: { get: () => Math.min(checks++, checksWithProgress) },
+    });
+    const response = Object.assign(new FakeResponse(socket), { isFull: true });
+    // This idle time makes for one check in each millisecond.
+    await sendTo(response, CHECKS_PER_IDLE_TIME);
+    expect(response.destroyed).to.equal(true);
+    return checks;
+  }
+
+  it("drops the client after an idle time without progress", async () => {
+    expect(await checksUntilDropped({ checksWithProgress: 0 })).to.equal(CHECKS_PER_IDLE_TIME);
+  });
+
+  it("waits as long as the socket makes progress", async () => {
+    expect(await checksUntilDropped({ checksWithProgress: 6 })).to.equal(1 + 6 + CHECKS_PER_IDLE_TIME);
   });
 });

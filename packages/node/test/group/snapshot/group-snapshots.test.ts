@@ -7,6 +7,7 @@ import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
+import { chunksOfEmptyStore } from "./empty-store-chunks.js";
 
 // `GroupSnapshots` sends, receives and installs a member's snapshots. A "healing" snapshot replaces a damaged store,
 // and a "save" is a client's download. The member has committed index 9, and the snapshot `BASE` is at 10.
@@ -129,6 +130,8 @@ describe("GroupSnapshots, towards members and clients", () => {
         logger: SILENT,
         raft: { isLeader, status: () => ({ base }), baseAt: () => base, expectsSnapshot: () => true },
         activity: { isQuiet: () => isQuiet, tick() {} },
+        cpuThrottle: { pauseMs: () => 0 },
+        step: ({ kind }: { kind: string }) => actions.push(kind),
         hasRoom: () => true,
         sendBytes: (_to: string, frame: unknown) => frames.push(frame),
       }),
@@ -171,6 +174,22 @@ describe("GroupSnapshots, towards members and clients", () => {
     };
     expect(framesAt(0)).to.equal(1);
     expect(framesAt(IDLE_MS)).to.equal(0);
+  });
+
+  it("tells the core of a leader's complete snapshot, but not of a healing one", async () => {
+    const chunks = await chunksOfEmptyStore();
+    const actionsIn = async (term: number) => {
+      const { actions, snapshots } = setUp();
+      const hear = (message: object) => snapshots.message(LEADER, standIn({ term, transfer: 1, ...message }));
+      snapshots.task(standIn({ kind: "receive", from: LEADER, term, base: BASE }));
+      hear({ kind: "begin", base: BASE });
+      for (const [number, bytes] of chunks.entries()) hear({ kind: "chunk", number, bytes });
+      while (snapshots.isWriting) await nextTurn();
+      await snapshots.stop();
+      return actions;
+    };
+    expect(await actionsIn(1)).to.deep.equal(["snapshotReceived"]);
+    expect(await actionsIn(HEALING_TERM)).to.deep.equal([]);
   });
 
   it("keeps an allowed save open until it is sent", async () => {

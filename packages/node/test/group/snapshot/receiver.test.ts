@@ -1,8 +1,7 @@
 import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
-import { readdirSync, rmSync } from "node:fs";
-import { temporaryDirectory, until } from "@raftkv/kit";
-import { Store } from "@raftkv/store";
+import { readdirSync } from "node:fs";
+import { until } from "@raftkv/kit";
 import { serverId } from "raft-ts";
 import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
 import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
@@ -10,6 +9,7 @@ import { manualTimers } from "../../support/manual-timers.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
+import { chunksOfEmptyStore } from "./empty-store-chunks.js";
 
 // `SnapshotReceiver` downloads a snapshot. After the leader has announced one, the receiver sends "fetch". The leader
 // answers with "begin" and numbered chunks, a stream that `transfer` identifies. The receiver acknowledges each chunk,
@@ -17,20 +17,6 @@ import { standIn } from "../../support/stand-in.js";
 // the leader is deposed. A "healing" snapshot replaces a damaged store.
 
 const IDLE_MS = 5_000;
-
-async function chunksOfEmptyStore(): Promise<Buffer[]> {
-  const directory = temporaryDirectory();
-  const store = await Store.open(directory);
-  store.attachGroup({ smallState: () => new Map() });
-  const reader = await store.openSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = await reader.chunk(0); chunk !== null; chunk = await reader.chunk(chunks.length))
-    chunks.push(Buffer.from(chunk));
-  await reader.close();
-  await store.close();
-  rmSync(directory, { recursive: true });
-  return chunks;
-}
 
 describe("SnapshotReceiver (R23, S10)", () => {
   afterEach(() => receiver.stop());

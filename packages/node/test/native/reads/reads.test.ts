@@ -33,9 +33,9 @@ const expiringIn = (ms: number) => DUE_MARKS_FROM + LOG_TIME_MS + SKIPPED_MS + m
 
 /** Returns the reads of a leader without users. Every scan of its store finds `page`, and is listed in `scans`. */
 function setUp(limits = {}) {
-  const scans: object[] = [];
+  const scans: { isWanted(): boolean }[] = [];
   const page = { keys: [] as { key: Buffer; lease: number }[], more: false };
-  const rangeList = async (query: object) => {
+  const rangeList = async (query: { isWanted(): boolean }) => {
     scans.push(query);
     return { more: page.more, entries: Object.assign([], { toArray: () => page.keys }) };
   };
@@ -53,6 +53,7 @@ function setUp(limits = {}) {
     calendar: { skippedMs: SKIPPED_MS },
     lease: () => LEASE,
     past: { hasStamps: false },
+    expiring: { between: async () => ({ keys: [] }) },
   };
   const group = { leads: true, leader: { name: "n2", address: "n2:1" }, logTimeMs: LOG_TIME_MS };
   const context = { isWanted: (): boolean => true };
@@ -110,11 +111,32 @@ describe("Reads", () => {
       expect(await answerTo(request)).to.include({ code: "NOT_LEADER" });
   });
 
-  it("sends no result of a scan that is no longer wanted, since it may be incomplete", async () => {
+  it("sends a scan's result only if it is still wanted, since it may otherwise be incomplete", async () => {
     const { answerTo, context } = setUp();
+    const requests = [RANGE, PAST_EXPIRY, FOLDER_USAGE, { op: Op.revisionAt }];
+    for (const request of requests) expect(await answerTo(request)).not.to.equal(TOO_LATE);
     context.isWanted = () => false;
-    for (const request of [RANGE, PAST_EXPIRY, FOLDER_USAGE, { op: Op.revisionAt }])
-      expect(await answerTo(request)).to.equal(TOO_LATE);
+    for (const request of requests) expect(await answerTo(request)).to.equal(TOO_LATE);
+  });
+
+  it("lets a scan go on as long as the read is wanted", async () => {
+    const { answerTo, context, machine, scans } = setUp();
+    const checkUndo = (_query: unknown, _viewer: unknown, isWanted: () => boolean) => {
+      scans.push({ isWanted });
+      return new Promise(() => {});
+    };
+    Object.assign(machine.past, { checkUndo });
+    void answerTo({ op: Op.undoCheck });
+    for (const request of [RANGE, PAST_EXPIRY]) await answerTo(request);
+    expect(scans.map((scan) => scan.isWanted())).to.deep.equal([true, true, true]);
+    context.isWanted = () => false;
+    expect(scans.map((scan) => scan.isWanted())).to.deep.equal([false, false, false]);
+  });
+
+  it("lists the keys that have a TTL now without a scan of all keys", async () => {
+    const { answerTo, scans } = setUp();
+    expect(await answerTo({ op: Op.expiryList, after: null })).to.deep.equal(expiryListReply(ID, [], null));
+    expect(scans).to.deep.equal([]);
   });
 
   it("gets a key as it is now, or as it was at a revision", async () => {
