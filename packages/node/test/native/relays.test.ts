@@ -168,6 +168,28 @@ describe("Relays (C13)", () => {
     }
   });
 
+  it("names the member whose page it cannot reach", () => {
+    const { client, upstream } = relaying().askPageOf("other");
+    upstream.emit("close");
+    expect(client.sent).to.include("502 node own does not reach other");
+  });
+
+  it("drops both sockets without an answer if the client leaves before the upgrade", () => {
+    const { client, upstream } = relaying().connect();
+    client.emit("end");
+    expect(client).to.include({ destroyed: true, sent: "" });
+    expect(upstream.destroyed).to.equal(true);
+  });
+
+  it("destroys a client that has ended at once, but leaves an ended upstream to close by itself", () => {
+    for (const side of ["client", "upstream"] as const) {
+      const sides = relaying().connect();
+      sides.upstream.receive(UPGRADED);
+      sides[side].emit("end");
+      expect(sides[side].destroyed).to.equal(side === "client");
+    }
+  });
+
   it("refuses a client once if the handshake is late, and ignores a later answer", () => {
     for (const isPage of [false, true]) {
       const { askPageOf, checkTimeoutsAt, connect } = relaying();

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { ConnectionGate } from "../../dist/net/connection-gate.js";
+import { manualTimers } from "../support/manual-timers.js";
 
 // `ConnectionGate` limits HTTP requests, and connections that are "waiting": neither admitted as a client nor being
 // served. `look(nowMs)` is its periodic check.
@@ -17,12 +18,13 @@ class FakeSocket extends EventEmitter {
   /** The HTTP status that was written. */
   status = NO_STATUS;
 
-  write(text: string): void {
-    this.status = Number(text.split(" ")[1]);
+  write(data: string | Buffer): void {
+    this.status = Number(data.toString().split(" ")[1]);
   }
 
-  end(text: string): void {
-    this.write(text);
+  end(data: string | Buffer): void {
+    this.write(data);
+    this.writable = false;
   }
 
   destroy(): void {
@@ -35,7 +37,7 @@ class FakeSocket extends EventEmitter {
  * Returns a gate with room for two waiting connections and one "page", which is a request for one of the node's own
  * HTTP endpoints. A request for "/call" is a "call", which belongs to a protocol.
  */
-function setUp(options: object = {}) {
+function setUp(options: object = {}, { speaksHttp2 = false } = {}) {
   const server = new EventEmitter();
   const served: string[] = [];
   const serve = ({ url }: { url: string }) => served.push(url);
@@ -52,7 +54,15 @@ function setUp(options: object = {}) {
   } as never);
   const entrance = {
     admit: () => true,
-    handler: { isCall: ({ url }: { url: string }) => url === "/call", call: serve },
+    admitHttp2: () => true,
+    mayWantPages: () => false,
+    handler: {
+      speaksHttp2,
+      connect: (_socket: unknown, _head: unknown, _host: unknown, refusal: string | null) =>
+        served.push(refusal ?? "HTTP/2"),
+      isCall: ({ url }: { url: string }) => url === "/call",
+      call: serve,
+    },
   };
   gate.guard(server as never, entrance as never);
   const connect = () => {
@@ -193,5 +203,114 @@ describe("ConnectionGate", () => {
     for (const code of ["ERR_HTTP_REQUEST_TIMEOUT", "HPE_INVALID_METHOD"])
       server.emit("clientError", Object.assign(new Error(code), { code }), connect());
     expect(causes).to.deep.equal(["it sent no request in time", "it sent invalid HTTP"]);
+  });
+
+  it("refuses a request without a certificate if certificates are wanted", () => {
+    const { connect, request, served } = setUp({ wantsCertificates: true });
+    const socket = connect();
+    request(socket, "/health");
+    expect(socket.status).to.equal(403);
+    expect(served).to.deep.equal([]);
+  });
+
+  it("spares a connection that reads its response slowly", () => {
+    const { connect, gate, request } = setUp();
+    const socket = Object.assign(connect(), { bytesWritten: 10, writableLength: 10 });
+    request(socket, "/health");
+    gate.look(0);
+    socket.writableLength -= 1;
+    gate.look(UNREAD_MS);
+    expect(socket.destroyed).to.equal(false);
+  });
+
+  it("does not count a connection as waiting if it has died before its page was answered", () => {
+    const { connect, gate, request } = setUp();
+    const [closed, closing] = [connect(), connect()];
+    const responses = [request(closed, "/health"), request(closing, "/health")];
+    closed.destroy();
+    // A destroyed socket emits "close" only later.
+    closing.destroyed = true;
+    for (const response of responses) response.emit("close");
+    expect(gate.waiting).to.equal(0);
+  });
+
+  it("lets a TLS socket wait in place of its own TCP socket, and no other", () => {
+    const { connect, gate, server } = setUp();
+    const other = Object.assign(connect(), { remotePort: 1 });
+    const below = Object.assign(connect(), { remotePort: 2 });
+    server.emit("secureConnection", Object.assign(new FakeSocket(), { remotePort: 2 }));
+    expect(gate.waiting).to.equal(2);
+    gate.close();
+    expect([other.destroyed, below.destroyed]).to.deep.equal([true, false]);
+  });
+
+  it("sends no 503 to an evicted connection that could take it for the answer to a call (C1)", () => {
+    const { connect, request } = setUp();
+    const socket = connect();
+    const page = request(socket, "/health");
+    request(socket, "/call", { complete: true });
+    // The answered page makes the connection wait again, and two newer ones evict it.
+    page.emit("close");
+    connect();
+    connect();
+    expect(socket).to.include({ destroyed: true, status: NO_STATUS });
+  });
+
+  it("sends no HTTP after a failed TLS handshake, or to a socket that takes no more", () => {
+    for (const { code, writable } of [
+      { code: "ERR_SSL_HTTP_REQUEST", writable: true },
+      { code: "HPE_INVALID_METHOD", writable: false },
+    ]) {
+      const { connect, server } = setUp();
+      const socket = Object.assign(connect(), { writable });
+      server.emit("clientError", Object.assign(new Error(code), { code }), socket);
+      expect(socket, code).to.include({ destroyed: true, status: NO_STATUS });
+    }
+  });
+});
+
+describe("ConnectionGate with a client of HTTP/2", () => {
+  const pass = manualTimers();
+  const HANDSHAKE_MS = 100;
+
+  function setUpHttp2({ wantsCertificates = false, speaksHttp2 = true } = {}) {
+    const parts = setUp({ handshakeMs: HANDSHAKE_MS, wantsCertificates }, { speaksHttp2 });
+    const connectHttp2 = () => {
+      const socket = parts.connect();
+      socket.emit("data", Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
+      return socket;
+    };
+    return { ...parts, connectHttp2 };
+  }
+
+  it("admits it for good, even after it has asked for a page", () => {
+    const { connectHttp2, gate, request, served } = setUpHttp2();
+    request(connectHttp2(), "/health").emit("close");
+    expect(served).to.deep.equal(["HTTP/2", "/health"]);
+    expect(gate.waiting).to.equal(0);
+  });
+
+  it("does not admit it if no protocol speaks HTTP/2", () => {
+    const { connectHttp2, served } = setUpHttp2({ speaksHttp2: false });
+    connectHttp2();
+    expect(served).to.deep.equal([]);
+  });
+
+  it("lets the protocol explain a missing certificate, but only for the time of a handshake", () => {
+    const { connectHttp2, served } = setUpHttp2({ wantsCertificates: true });
+    const socket = connectHttp2();
+    expect(served[0]).to.contain("none was shown");
+    expect(socket.destroyed).to.equal(false);
+    pass(HANDSHAKE_MS);
+    expect(socket.destroyed).to.equal(true);
+  });
+
+  it("at the client limit, hangs up on a gRPC client, and asks one that may want pages to reconnect", () => {
+    const { connectHttp2, entrance, served } = setUpHttp2();
+    entrance.admitHttp2 = () => false;
+    expect(connectHttp2()).to.include({ destroyed: true });
+    entrance.mayWantPages = () => true;
+    expect(connectHttp2()).to.include({ destroyed: false, writable: false });
+    expect(served).to.deep.equal([]);
   });
 });

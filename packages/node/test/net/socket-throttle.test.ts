@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { SocketThrottle } from "../../dist/net/socket-throttle.js";
+import { manualTimers } from "../support/manual-timers.js";
 
 // `SocketThrottle` limits the bytes read from all client sockets in one turn of the event loop. `isHeld` means that it
 // has paused the fake socket. A turn is "full" once its limit is used up.
@@ -37,5 +38,45 @@ describe("SocketThrottle (C5)", () => {
     expect(socket.isHeld).to.equal(false);
     throttle.received(socket, 1);
     expect(socket.isHeld).to.equal(true);
+  });
+});
+
+describe("SocketThrottle over several turns (C5)", () => {
+  const pass = manualTimers();
+  /** A turn takes a millisecond here, and is followed by a pause of twice that. */
+  const TURN_MS = 3;
+  const REST_MS = 20;
+
+  /** Whether the next turn may deliver more than the usual limit, as it may only after a rest. */
+  function allowsBurst(throttle: SocketThrottle): boolean {
+    const socket = newSocket();
+    throttle.received(socket, 512 * KIB + 1);
+    return !socket.isHeld;
+  }
+
+  it("ends a rest with a turn that exceeds 512 KiB", () => {
+    for (const { bytes, isStillRested } of [
+      { bytes: 512 * KIB, isStillRested: true },
+      { bytes: 512 * KIB + 1, isStillRested: false },
+    ]) {
+      const throttle = new SocketThrottle();
+      pass(REST_MS);
+      throttle.received(newSocket(), bytes);
+      pass(TURN_MS);
+      expect(allowsBurst(throttle)).to.equal(isStillRested);
+    }
+  });
+
+  it("resumes eight sockets in each turn, and begins to rest only after the last", () => {
+    const throttle = new SocketThrottle();
+    const sockets = Array.from({ length: 9 }, newSocket);
+    const held = () => sockets.filter(({ isHeld }) => isHeld).length;
+    for (const socket of sockets) throttle.received(socket, 600 * KIB);
+    pass(TURN_MS);
+    expect(held()).to.equal(1);
+    pass(TURN_MS);
+    expect(held()).to.equal(0);
+    pass(REST_MS - 1);
+    expect(allowsBurst(throttle)).to.equal(false);
   });
 });

@@ -74,6 +74,13 @@ describe("ByteBudget (C2)", () => {
     expect(budget.waiting).to.equal(1);
   });
 
+  it("lets the queue fill up exactly, counting 256 bytes of overhead for a write (C7)", () => {
+    const { budget } = budgetOf({ limitBytes: 10, waitingBytesMax: 700 + 256 });
+    budget.take(holder(1, { bytes: 10 }));
+    expect(budget.take(holder(2, { bytes: 701 }))).to.equal("full");
+    expect(budget.take(holder(3, { bytes: 700 }))).to.equal("waiting");
+  });
+
   it("removes expired writes from the queue, and grants those that they blocked", () => {
     const { budget, granted } = budgetOf({ limitBytes: 100 });
     budget.take(holder(1, { bytes: 60 }));
@@ -122,6 +129,17 @@ describe("ByteBudget (C2)", () => {
     expect(names(budget.expire(20))).to.have.length(LONG_QUEUE - 1);
     expect(names(granted)).to.deep.equal([]);
     expect(budget.waiting).to.equal(0);
+  });
+
+  it("between two scans, expires only the writes in front whose deadline has come (C5)", () => {
+    const { budget } = budgetOf({ limitBytes: 10 });
+    budget.take(holder(0, { bytes: 10 }));
+    const deadlinesMs = [10, 20, 21, 20];
+    for (let name = 1; name <= LONG_QUEUE; name += 1)
+      budget.take(holder(name, { bytes: 10, expiresAtMs: deadlinesMs[name - 1] ?? Infinity }));
+    expect(names(budget.expire(10)), "a full scan").to.deep.equal([1]);
+    expect(names(budget.expire(20))).to.deep.equal([2]);
+    expect(names(budget.expire(21))).to.deep.equal([3, 4]);
   });
 
   it("does not overflow the stack if 100,000 waiting writes return their permits synchronously", () => {

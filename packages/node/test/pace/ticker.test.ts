@@ -1,8 +1,9 @@
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { closeWithTest, stoppedClock, until } from "@raftkv/kit";
 import { idleTicksOf } from "../../dist/group/raft-options.js";
 import { Periodic, nextMultiple } from "../../dist/pace/periodic.js";
 import { TickClock, Ticker } from "../../dist/pace/ticker.js";
+import { manualTimers } from "../support/manual-timers.js";
 
 /** Returns the number of ticks that the clock yields at each of these times. */
 function taken(clock: TickClock, times: readonly number[]): number[] {
@@ -21,6 +22,10 @@ describe("TickClock", () => {
 
   it("yields no tick before it is due", () => {
     expect(taken(new TickClock(10, 500, 0), [9.9, 10, 10.1, 19.9, 20])).to.deep.equal([0, 1, 0, 0, 1]);
+  });
+
+  it("takes no tick back that an early timer has run", () => {
+    expect(taken(new TickClock(10, 500, 0), [10, 9.5, 10, 20])).to.deep.equal([1, 0, 0, 1]);
   });
 
   it("drops most ticks of a long stall, since the leader's heartbeats may still be unread", () => {
@@ -95,6 +100,72 @@ describe("a node that sleeps through ticks", () => {
       ticker.heard();
       expect(calls).to.have.length(2);
     });
+  });
+});
+
+const TICK_MS = 10;
+const HEARD_TICKS = 5;
+
+/** Starts a ticker that sleeps for `sleepTicks` after each run. `runs` records how many ticks each run had. */
+function startTicker({ sleepTicks }: { sleepTicks: number }) {
+  const runs: number[] = [];
+  const ticker = new Ticker({
+    tickMs: TICK_MS,
+    electionTimeoutMs: 3_000,
+    heardTicks: HEARD_TICKS,
+    onTicks(_nowMs, ticks) {
+      runs.push(ticks);
+      return sleepTicks;
+    },
+  });
+  closeWithTest({ close: () => ticker.stop() });
+  return { runs, ticker };
+}
+
+describe("Ticker of an idle node", () => {
+  const pass = manualTimers();
+
+  it("runs the due ticks for a peer's message once there are enough of them", () => {
+    const { runs, ticker } = startTicker({ sleepTicks: 20 });
+    pass(TICK_MS + HEARD_TICKS * TICK_MS - 1);
+    ticker.heard();
+    expect(runs).to.deep.equal([1]);
+    pass(1);
+    ticker.heard();
+    expect(runs).to.deep.equal([1, HEARD_TICKS]);
+  });
+
+  it("shortens its sleep for a client's request, if that saves more than one tick (R34)", () => {
+    for (const { sleepTicks, wakesAfterTicks } of [
+      { sleepTicks: 2, wakesAfterTicks: 2 },
+      { sleepTicks: HEARD_TICKS + 1, wakesAfterTicks: HEARD_TICKS + 1 },
+      { sleepTicks: HEARD_TICKS + 2, wakesAfterTicks: HEARD_TICKS },
+    ]) {
+      const { runs, ticker } = startTicker({ sleepTicks });
+      pass(TICK_MS);
+      ticker.hurry();
+      pass(wakesAfterTicks * TICK_MS);
+      expect(runs).to.deep.equal([1, wakesAfterTicks]);
+    }
+  });
+});
+
+describe("Ticker of a busy node whose timer is late", () => {
+  const clock = stoppedClock();
+
+  it("leaves the due ticks to the timer when a message arrives", () => {
+    const { runs, ticker } = startTicker({ sleepTicks: 1 });
+    clock.nowMs = 2 * HEARD_TICKS * TICK_MS;
+    ticker.heard();
+    expect(runs).to.deep.equal([]);
+  });
+
+  it("drops no tick when it is woken", async () => {
+    const { runs, ticker } = startTicker({ sleepTicks: 1 });
+    clock.nowMs = 2 * TICK_MS;
+    ticker.wake();
+    await until("the timer fires", () => runs.length > 0);
+    expect(runs[0]).to.equal(2);
   });
 });
 

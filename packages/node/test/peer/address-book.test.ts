@@ -44,6 +44,26 @@ describe("AddressBook.elsewhere (R25)", () => {
     expect(addressBook.elsewhere(tunnel)).to.deep.equal([]);
   });
 
+  it("does not return the configured address", () => {
+    const addressBook = new AddressBook(listed);
+    expect(addressBook.elsewhere(member("n2", "listed:7501"))).to.deep.equal([]);
+  });
+
+  it("returns the advertised address once either side knows that the members have changed", () => {
+    for (const { peerIndex, ownIndex } of [
+      { peerIndex: 5, ownIndex: 0 },
+      { peerIndex: 0, ownIndex: 5 },
+    ]) {
+      const addressBook = new AddressBook([]);
+      addressBook.heard(
+        identity("n2", { membersIndex: peerIndex }),
+        identity("n1", { membersIndex: ownIndex }),
+      );
+      expect(addressBook.elsewhere(member("n2", "outdated:1"))).to.deep.equal(["n2:7501"]);
+      expect(addressBook.said("id-n2")).to.equal("n2:7501");
+    }
+  });
+
   it("returns the address that a member last advertised, until it moves back", () => {
     const addressBook = new AddressBook([]);
     const found = ["first:1", "second:1", "n2:7501"].map((advertisePeer) => {
@@ -60,6 +80,7 @@ describe("AddressBook.asHeard (R25)", () => {
    * advertised, the address at which it was dialled or null if it dialled in]. Its configured address is n2:7501.
    */
   const cases: readonly (readonly [string, readonly (readonly [string, string | null])[], string])[] = [
+    ["keeps the configured address before any handshake", [], "n2:7501"],
     ["keeps the configured address while n2 answers there", [["inner:1", "n2:7501"]], "n2:7501"],
     [
       "keeps the configured address if n2 dials in with an unchanged advertised address",

@@ -19,4 +19,19 @@ describe("ForwardLane", () => {
     lane.close();
     expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, false]);
   });
+
+  it("relays no client while the member is disconnected", () => {
+    const lane = new ForwardLane({} as Dialling, () => ({}) as ForwardEnds);
+    expect(lane.relay({} as never)).to.equal(null);
+  });
+
+  it("dials only once, however often it is opened", () => {
+    const warnings: string[] = [];
+    const logger = { warn: (_facts: object, message: string) => warnings.push(message) };
+    const lane = new ForwardLane({ certificates: null, logger } as never, () => ({}) as ForwardEnds);
+    // Each attempt to dial an invalid address fails at once, with a warning.
+    lane.found("no address", 2);
+    expect([lane.open(), lane.open()]).to.deep.equal([false, false]);
+    expect(warnings).to.have.length(1);
+  });
 });

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { PEER_VERSION_MAX, encodePeerRefusal, encodePeerWelcome } from "@raftkv/protocol";
 import { WebSocketServer } from "ws";
@@ -24,6 +24,18 @@ const IDENTITY = {
   logFormat: 1,
 };
 const welcome = () => encodePeerWelcome(IDENTITY, PEER_VERSION_MAX);
+
+/** A retry timer that never dials. `nextDelayMs` resolves when the lane next plans a retry. */
+function heldRetries() {
+  const retries = new EventEmitter();
+  return {
+    nextDelayMs: async () => ((await once(retries, "planned")) as [number])[0],
+    retryAfter(_dial: () => void, delayMs: number) {
+      retries.emit("planned", delayMs);
+      return setTimeout(() => undefined, 0);
+    },
+  };
+}
 
 describe("LaneConnection's states", () => {
   const pass = manualTimers();
@@ -122,6 +134,57 @@ describe("LaneConnection's states", () => {
     await dial({ onUp: () => lane.close() });
     await say(welcome(), "frame");
     expect(events).to.deep.equal([]);
+  });
+
+  it("does not hurry to dial a peer that has refused it", async () => {
+    const { nextDelayMs, retryAfter } = heldRetries();
+    await dial({ retryAfter });
+    peer.send(encodePeerRefusal("REMOVED", "it was removed"));
+    await nextDelayMs();
+    lane.hurry();
+    // A new attempt would be broken off by this, and leave its own error.
+    lane.redial();
+    await new Promise(setImmediate);
+    expect(lane.lastError).to.equal("it was removed");
+  });
+
+  it("keeps its long backoff if a peer that has refused it answers a ping before any welcome", async () => {
+    const { nextDelayMs, retryAfter } = heldRetries();
+    await dial({ retryAfter });
+    peer.send(encodePeerRefusal("REMOVED", "it was removed"));
+    await nextDelayMs();
+    lane.dial();
+    [peer] = (await once(server, "connection")) as [WebSocket];
+    peer.pong();
+    peer.close();
+    // The backoff after a refusal is a second, of which the jitter leaves at least half.
+    expect(await nextDelayMs()).to.be.at.least(500);
+  });
+
+  it("reports no error and plans no retry if it is closed while it dials", async () => {
+    const retryAfter = () => expect.fail("it plans a retry");
+    await dial({ retryAfter });
+    const dialling = new LaneConnection({
+      address: lane.address,
+      name: "a",
+      certificates: null,
+      logger: SILENT,
+      retryAfter,
+    } as never);
+    dialling.dial();
+    dialling.close();
+    await new Promise(setImmediate);
+    expect(dialling.lastError).to.equal(null);
+  });
+
+  it("drops frames while more than 64 MiB wait to be sent", async () => {
+    await dial();
+    await say(welcome());
+    const frame = encodePeerRefusal("REMOVED", "x".repeat(1024 * 1024));
+    // The peer runs in this process, so it reads nothing during the loop. The kernel buffers a few frames.
+    let sentMib = 0;
+    while (sentMib < 100 && lane.send(frame)) sentMib += 1;
+    expect(sentMib).to.be.within(64, 99);
   });
 
   it("gives up after three unanswered pings", async () => {

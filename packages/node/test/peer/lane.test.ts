@@ -37,6 +37,15 @@ describe("LaneConnection to an invalid address", () => {
     expect(warnings).to.deep.equal(["no connection to n2: Invalid URL: ws://10.0.0.256:7501/v1/peer"]);
     lane.close();
   });
+
+  it("does not repeat its warning", () => {
+    const warnings: string[] = [];
+    const logger = { warn: (_facts: object, message: string) => warnings.push(message) } as unknown as Logger;
+    const lane = new LaneConnection({ ...BASE_OPTIONS, address: "no address", logger });
+    lane.dial();
+    lane.dial();
+    expect(warnings).to.have.length(1);
+  });
 });
 
 describe("LaneConnection to a peer that was away", () => {

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import {
   hasMissedRemoval,
+  isSame,
   lists,
   memberAddresses,
   withUncommitted,
@@ -60,5 +61,14 @@ describe("memberAddresses", () => {
       member("d", { witness: true }),
     ];
     expect(memberAddresses({ members })).to.deep.equal([{ name: "a", client: "a:2" }]);
+  });
+});
+
+describe("isSame", () => {
+  it("needs both the same members and the same index", () => {
+    const list = { members: [a, b], membersIndex: 5 };
+    expect(isSame(list, structuredClone(list))).to.equal(true);
+    expect(isSame(list, { ...list, membersIndex: 6 })).to.equal(false);
+    expect(isSame(list, { ...list, members: [a, member("b", { peer: "x:1" })] })).to.equal(false);
   });
 });

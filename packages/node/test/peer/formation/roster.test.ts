@@ -93,4 +93,26 @@ describe("Roster (R21)", () => {
     roster.foundOlder("second");
     expect(roster.record.olderCopy).to.equal("first");
   });
+
+  it("has nothing to fall back from once a configuration is committed", () => {
+    configure("abc", 6, "committed");
+    configure("a", 4, "committed");
+    expect(events).to.deep.equal(["abc"]);
+  });
+
+  it("stores only once that it has begun or was removed, so that a restart needs no free disk space", () => {
+    roster.begun();
+    roster.removed();
+    const { record } = roster;
+    expect(record).to.include({ begun: true, removed: true });
+    roster.begun();
+    roster.removed();
+    expect(roster.record).to.equal(record);
+  });
+
+  it("keeps its peers' refusals while it stays in the same cluster", () => {
+    for (const name of ["b", "c"]) roster.refusals.refusedBy(name, { code: "REMOVED", message: "" });
+    roster.begun();
+    expect(roster.refusals.of(roster.record, { kind: "formed" })?.code).to.equal("REMOVED");
+  });
 });

@@ -39,6 +39,13 @@ describe("Successors (R30)", () => {
     expect(successors.of(vacant)).to.equal(null);
   });
 
+  it("tells a server of the wrong kind how to start instead", () => {
+    const adviceFor = (known: typeof b) =>
+      successors.meet(standIn({ members: [{ ...known, witness: !known.witness }] }), known, null).message;
+    expect(adviceFor({ ...b, witness: true })).to.contain("start it with --witness");
+    expect(adviceFor(b)).to.contain("start it without --witness");
+  });
+
   it("gives a calling server three seconds to answer at the member's address, anew after a silence", () =>
     withSetClock(async (pass) => {
       for (const [afterMs, address, code] of [
