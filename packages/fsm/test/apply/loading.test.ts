@@ -1,14 +1,14 @@
 // Before an entry that reads ranges or past revisions is executed, `load` reads its data. `mustLoad` says whether an
-// entry is of that kind. The tests of `load` apply transactions to a real store.
+// entry is of that kind. Most tests of `load` apply transactions to a real store.
 import type { Compare, Op, Settings } from "@raftkv/fsm";
 import { expect } from "chai";
-import { mustLoad } from "../../dist/apply/loading.js";
+import { load, mustLoad } from "../../dist/apply/loading.js";
 import { SKIPS_FORMAT } from "../../dist/command/log-format.js";
 import { ENTRY_BYTES } from "../../dist/command/result-codec.js";
 import { MachineState } from "../../dist/state/machine-state.js";
 import { outcome, range } from "../auth/support.js";
-import { delRange, get, put, txn } from "../support/machine.js";
-import { numberedKeys, openLog, putAll, storedValue, write } from "../support/open-log.js";
+import { bytes, delRange, get, put, txn } from "../support/machine.js";
+import { openLog, putAll, storedValue, write } from "../support/open-log.js";
 import { append } from "../support/streams.js";
 
 /** Holds if every key of the range has this version. A range without keys has the version 0. */
@@ -76,14 +76,19 @@ describe("load", () => {
   });
 
   it("C7: reads no further page of a compare once the compared keys exceed the limit", async () => {
-    const pageKeys = 1_000;
-    const outcomeWith = async (rangeDeleteKeysMax: number) => {
-      const log = await openLog({ rangeDeleteKeysMax });
-      await putAll(log, numberedKeys(pageKeys + 1));
-      return outcome(await log.apply(txn([versionIs(1, "k", "l")], [])));
+    const refusalWith = async (rangeDeleteKeysMax: number) => {
+      const state = new MachineState(1, () => null);
+      state.changeSettings({ rangeDeleteKeysMax });
+      const pageOf = (...keys: string[]) => keys.map((key) => ({ key: bytes(key), version: 1 }));
+      const pages = [
+        { entries: pageOf("a", "b"), more: true },
+        { entries: pageOf("c"), more: false },
+      ];
+      const store = { range: async () => pages.shift() };
+      return (await load(txn([versionIs(1, "a", "z")], []), store as never, state, 0)).refusal;
     };
-    expect(await outcomeWith(pageKeys - 1)).to.equal("TOO_LARGE");
-    expect(await outcomeWith(pageKeys)).to.equal("txn");
+    expect(await refusalWith(1)).to.include({ code: "TOO_LARGE" });
+    expect(await refusalWith(2)).to.equal(null);
   });
 
   it("does not count the gets of single keys as scanned keys", async () => {
