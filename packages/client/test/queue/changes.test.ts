@@ -3,6 +3,7 @@ import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import { expect } from "chai";
 import { put } from "../../dist/model/operations.js";
 import { pageOf, pauseQueue, promoteJob, purgeJobs, removeJob, retryJob } from "../../dist/queue/changes.js";
+import type { Bounds } from "../../dist/queue/context.js";
 import { Layout, dueText, encodeJob } from "../../dist/queue/layout.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { cleanUp } from "../support/help.js";
@@ -173,5 +174,17 @@ describe("the changes to a queue, against a fake node", () => {
       expect(await purgeJobs(context, which, {})).to.equal(removed);
       expect(keysLeft()).to.have.members(Object.keys(left));
     }
+  });
+
+  it("do not count a job that finishes while a purge is about to remove it", async () => {
+    // Only the key under `job` is left to find, as after a job has moved to an entry that the purge has passed.
+    const { client, context } = await queueWith({ [`${layout.job}id`]: DUE_LATER });
+    async function listAndFinishJob(range: Bounds, options: object) {
+      const page = await client.getRange(range, options);
+      if (range.start === layout.job) await client.delete(`${layout.job}id`);
+      return page;
+    }
+    const racingClient = { getRange: listAndFinishJob, txn: () => client.txn() };
+    expect(await purgeJobs({ ...(context as object), client: racingClient } as never, "all", {})).to.equal(0);
   });
 });

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { Declarations } from "../../dist/queue/declarations.js";
 
 // `Declarations` limits how many `queue.schedule()` calls of a client run at once. Here 70 calls are made, and the
-// first that has to wait is aborted. `started` has a function for each started call, which makes it fail.
+// last is aborted while it waits. `started` has a function for each started call, which makes it fail.
 describe("Declarations (C19)", () => {
   it("runs 64 at once, gives an aborted one no place, and admits all in an outage", async () => {
     const [declarations, aborting] = [new Declarations(), new AbortController()];
@@ -13,7 +13,7 @@ describe("Declarations (C19)", () => {
       declarations
         .run(
           () => new Promise((_, reject) => void started.push(reject)),
-          at === 64 ? { signal: aborting.signal } : {},
+          at === 69 ? { signal: aborting.signal } : {},
         )
         .catch(() => {});
     aborting.abort();
