@@ -39,7 +39,8 @@ export interface PaceOptions {
  * behind schedule takes only the minimum pauses.
  *
  * The schedule's clock is the store's revision. Each piece of work moves `#scheduledRevision` forward, and the
- * collector pauses for about as long as clients need to reach that revision.
+ * collector pauses for about as long as clients need to reach that revision. An idle store has a write rate of 0, and
+ * its clock stands still. The formulas use Infinity for that rate, which lifts the time limit and leaves no lead.
  */
 export class CollectionPace {
   /** While this is true, the collector only yields to the event loop. */
@@ -61,8 +62,8 @@ export class CollectionPace {
   /** Starts the schedule for collecting this many revisions. */
   begin(revisions: number): void {
     const { position, writtenPerMs } = this.#options;
-    // Convert the time limit to a number of new revisions. An idle store would get 0, so it has no time limit.
-    const newRevisions = Math.min(revisions, TIME_MS_MAX * (writtenPerMs() || Infinity));
+    const revisionsInTimeLimit = TIME_MS_MAX * (writtenPerMs() || Infinity);
+    const newRevisions = Math.min(revisions, revisionsInTimeLimit);
     this.#scheduledRevision = position.revision;
     this.#deadlineRevision = position.revision + newRevisions * SHARE_OF_TIME;
     this.#newPerOldRevision = newRevisions / revisions;
@@ -95,14 +96,23 @@ export class CollectionPace {
    * `changes` changes. If the collector is ahead of this schedule, the pause is longer.
    */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
-    const { changesPerRevision, isStopped, position, sleep = briefPause, writtenPerMs } = this.#options;
-    const revisions = (changes * this.#newPerOldRevision) / Math.max(1, changesPerRevision());
-    this.#scheduledRevision = Math.min(this.#scheduledRevision + revisions, this.#deadlineRevision);
-    const aheadMs = Math.max(0, this.#scheduledRevision - position.revision) / (writtenPerMs() || Infinity);
+    const { isStopped, sleep = briefPause } = this.#options;
+    const leadMs = this.#advanceSchedule(changes);
     if (this.isUrgent) await nextTurn();
-    const restMs = this.isUrgent ? 0 : Math.max(leastMs, Math.min(aheadMs, REST_RATIO_MAX * tookMs));
+    const restMs = this.isUrgent ? 0 : Math.max(leastMs, Math.min(leadMs, REST_RATIO_MAX * tookMs));
     for (let leftMs = restMs; leftMs >= 1 && !isStopped(); leftMs -= REST_PIECE_MS)
       await sleep(Math.min(leftMs, REST_PIECE_MS));
     this.#workBeganMs = performance.now();
+  }
+
+  /**
+   * Moves the schedule on by `changes` writes. Returns the collector's lead: the time that clients need to catch up.
+   */
+  #advanceSchedule(changes: number): number {
+    const { changesPerRevision, position, writtenPerMs } = this.#options;
+    const revisions = (changes * this.#newPerOldRevision) / Math.max(1, changesPerRevision());
+    this.#scheduledRevision = Math.min(this.#scheduledRevision + revisions, this.#deadlineRevision);
+    const leadRevisions = Math.max(0, this.#scheduledRevision - position.revision);
+    return leadRevisions / (writtenPerMs() || Infinity);
   }
 }

@@ -58,7 +58,12 @@ interface NoteScan {
  * rewrites whole packs. Removing each change separately would cost 20 µs of CPU, as much as a put.
  *
  * The caller repeats `scan` until the window ends or is full, and then writes the `removals`. The scan alternates
- * between two modes: it reads records through `#iterator`, or follows `#currentNote` while that is set.
+ * between two modes: it reads records through `#iterator`, or follows `#currentNote` while that is set. A note sorts
+ * just after its first pack, so the iterator meets it on its way. After the note, a new iterator starts at `next`.
+ *
+ * In a change's header, `previous` is the revision of the key's previous change, or 0. `version` is 0 for a deletion,
+ * and 1 for a put that creates the key. A note has the same link, as `superseded`, but no keys. It gives a `packBytes`
+ * of 0 for a pack that it cannot describe, such as one with a deletion.
  */
 export class CollectionWindow {
   readonly #database: Database;
@@ -69,6 +74,7 @@ export class CollectionWindow {
 
   readonly #collectedBefore: number;
   readonly #floor: number;
+  /** The window spans these revisions, both included. The first may be `#collectedBefore` (see `WindowOptions`). */
   readonly #firstRevision: number;
   readonly #lastRevision: number;
   /** The last revision of the whole collection run, which may be beyond this window. */
@@ -81,10 +87,14 @@ export class CollectionWindow {
   #recordsPerRead = RECORDS_PER_READ;
   #currentNote: NoteScan | null = null;
   readonly #notedPacksMin: number;
+  /** The notes met so far, used or not. They are deleted with the garbage. */
   readonly #noteKeys: Buffer[] = [];
   readonly #ref = new ChangeRef();
   readonly #header = new RecordHeader();
-  /** The key at which the next window starts if this one stops now. If null, it starts after `#lastRevision`. */
+  /**
+   * The key at which the scan goes on, in this window or in the next. It is null before the first scan of a window that
+   * starts at `collected`, and may be null again once the scan has reached `#lastRevision`.
+   */
   next: Buffer | null = null;
 
   constructor(
@@ -162,20 +172,22 @@ export class CollectionWindow {
     });
     const records = await this.#iterator.nextv(Math.min(count, this.#recordsPerRead));
     this.#recordsPerRead = RECORDS_PER_READ;
-    const last = records.at(-1);
-    if (last === undefined) {
+    const lastRecord = records.at(-1);
+    if (lastRecord === undefined) {
       this.next = await this.#keyAfterWindow();
       return false;
     }
     for (const [key, record] of records) {
-      if (isNote(key, record)) {
-        if (await this.#beginNote(key, record)) return true;
-      } else {
+      if (!isNote(key, record)) {
         this.#scanRecord(key, record, deletions);
+        continue;
       }
+      // The remaining records are dropped, because the scan comes to them again through the note or after it.
+      const followsNote = await this.#beginNote(key, record);
+      if (followsNote) return true;
     }
     // Appending a zero byte gives the smallest key after the last one read.
-    this.next = this.#endsInsidePack ? null : Buffer.concat([last[0], Buffer.alloc(1)]);
+    this.next = this.#endsInsidePack ? null : Buffer.concat([lastRecord[0], Buffer.alloc(1)]);
     return true;
   }
 
@@ -192,6 +204,7 @@ export class CollectionWindow {
   /**
    * Returns the key of the first change after this window, or the run's end key if no change is left. This skips gaps
    * in the revisions. A restore can create a gap of any size, and crossing it window by window could take years.
+   * Returns null if the run ends here, or if the last pack continues in the next window.
    */
   async #keyAfterWindow(): Promise<Buffer | null> {
     if (this.#endsInsidePack || this.#lastRevision === this.#runLastRevision) return null;
@@ -236,6 +249,7 @@ export class CollectionWindow {
     const keysToRead = indexesToRead.map((index) => packKey(firstRevisionOf(noted, index)));
     const packs = keysToRead.length === 0 ? [] : await this.#database.getMany(keysToRead);
 
+    // The packs are visited in order. `indexesToRead[packsUsed]` is the next one that had to be read.
     let packsUsed = 0;
     for (let index = from; index < to; index++) {
       if (indexesToRead[packsUsed] !== index) {
@@ -303,7 +317,7 @@ export class CollectionWindow {
     const fault = header.read(bytes, change.headerFrom, change.to);
     if (fault !== null) throw damaged(this.#database.location, change.key.toString("latin1"), fault);
     const { modRevision, previous, version } = header;
-    // An earlier window has handled this revision, but may have kept its deletions (version 0) as the floor's.
+    // An earlier window has handled this revision. If the floor was here then, that window kept the deletions.
     if (modRevision <= this.#collectedBefore) {
       if (version === 0) this.#dead.add(modRevision, change);
       return;

@@ -28,6 +28,14 @@ export interface DeadChangesOptions {
  * Most changes are stored in packs, which are LevelDB records that hold eight revisions each. A pack with no live
  * changes is deleted without being read, and a pack that is at most half live is rewritten. Any other obsolete change
  * gets a removal mark: a placeholder record under the change's own key, which tells readers to skip the change.
+ *
+ * `add` files an obsolete ("dead") change in one of three places, and `removals` empties them:
+ *   - A change in one of the window's packs is a bit in `#deadRevisions`. A packed revision has only one change, so its
+ *     number is enough. The scan must have reported that revision to `addPacked` or `addPack` before.
+ *   - Any other change in the window waits in `#unpackedKeys`.
+ *   - A change before the window gets its mark in `#removalsBefore` at once.
+ *
+ * A pack is named by its first revision. A `Removals` collects puts and deletions, and hands them out as batches.
  */
 export class DeadChanges {
   readonly #options: DeadChangesOptions;
@@ -103,34 +111,36 @@ export class DeadChanges {
     const removals = new Removals(database, removalsMax);
     const unpacked = new KeyQueue(this.#unpackedKeys);
     try {
-      // A pack is named by its `first` revision. The unpacked changes are interleaved with the packs, in order.
+      // Each pack is preceded by the unpacked changes that are older than it.
       for (const packs of this.#groupsOfPacksWithDead()) {
-        const partlyDeadKeys = packs.filter((first) => !this.#isAllDead(first)).map(packKey);
-        const partlyDeadPacks = partlyDeadKeys.length === 0 ? [] : await database.getMany(partlyDeadKeys);
-        for (const first of packs) {
-          while (unpacked.hasKeyBefore(first)) {
+        const partlyDeadKeys = packs.filter((pack) => !this.#isAllDead(pack)).map(packKey);
+        const partlyDeadRecords = partlyDeadKeys.length === 0 ? [] : await database.getMany(partlyDeadKeys);
+        for (const pack of packs) {
+          while (unpacked.hasKeyBefore(pack)) {
             removals.put(unpacked.take(), MARK);
             pace.passed(1);
-            if (pace.isDue && (yield* this.#pause(removals))) return;
+            if (pace.isDue && (yield* this.#stopsAfterPause(removals))) return;
           }
           pace.passed(PACK_REVISIONS);
-          if (this.#isAllDead(first)) removals.del(packKey(first));
-          else this.#removeFrom(packKey(first), partlyDeadPacks.shift(), removals);
+          if (this.#isAllDead(pack)) removals.del(packKey(pack));
+          else this.#removeFrom(packKey(pack), partlyDeadRecords.shift(), removals);
         }
-        if (packs.length === PACKS_PER_READ && (yield* this.#pause(removals))) return;
+        const isLastGroup = packs.length < PACKS_PER_READ;
+        if (!isLastGroup && (yield* this.#stopsAfterPause(removals))) return;
       }
 
+      // The unpacked changes that remain are not older than any of those packs.
       while (!unpacked.isEmpty) {
         removals.put(unpacked.take(), MARK);
         pace.passed(1);
-        if (pace.isDue && (yield* this.#pause(removals))) return;
+        if (pace.isDue && (yield* this.#stopsAfterPause(removals))) return;
       }
-      if (yield* this.#pause(removals)) return;
+      if (yield* this.#stopsAfterPause(removals)) return;
 
       for (const note of notes) {
         removals.del(note);
         pace.passed(1);
-        if (pace.isDue && (yield* this.#pause(removals))) return;
+        if (pace.isDue && (yield* this.#stopsAfterPause(removals))) return;
       }
       yield* removals.takeAll();
     } finally {
@@ -143,7 +153,7 @@ export class DeadChanges {
   }
 
   /** Yields the full batches and pauses if necessary. Returns true if the window must stop. */
-  async *#pause(removals: Removals): AsyncGenerator<DatabaseBatch, boolean, void> {
+  async *#stopsAfterPause(removals: Removals): AsyncGenerator<DatabaseBatch, boolean, void> {
     yield* removals.takeFull();
     await this.#options.pace.rest();
     return this.#options.isStopped();
@@ -160,6 +170,7 @@ export class DeadChanges {
     yield packs;
   }
 
+  /** A pack that reaches outside the window never counts, because nothing is known of its changes there. */
   #isAllDead(first: number): boolean {
     const { first: windowFirst, last } = this.#options;
     const isWithin = first >= windowFirst && first + PACK_REVISIONS - 1 <= last;
@@ -232,6 +243,7 @@ class RevisionBits {
     return at >= 0 && ((this.#bytes[at >>> 3] ?? 0) & (1 << (at & 7))) !== 0;
   }
 
+  /** Returns the eight bits of one pack. */
   ofPack(first: number): number {
     return this.#bytes[(first - this.#from) >>> 3] ?? 0;
   }

@@ -19,7 +19,7 @@ interface Block {
   /** The size of the changes that were removed but still occupy space in a LevelDB table. */
   dead: number;
   /**
-   * Whether the block's changes have been sampled. A block that `survey` built starts as "none", and becomes "needed"
+   * Whether the block's changes have weights. A block that `survey` built starts as "none", and becomes "needed"
    * when one of its changes is removed. `probe` then makes it "set".
    */
   probes: "set" | "none" | "needed";
@@ -47,6 +47,16 @@ export interface HistorySampler {
  * LevelDB frees a deleted record only when it compacts the record's table. New changes always sort after old ones, so
  * LevelDB has no reason to compact old tables. The collector therefore requests a merge (a manual compaction) of each
  * range that is at least half dead by size. Such a merge frees at least as much as it writes.
+ *
+ * The history is divided into *blocks* of consecutive revisions. The collector reports each change that it scans to
+ * `passed`, which grows the last block, and each one that it removes to `removed`. `takeDue` then yields the merges.
+ *
+ * Sizes are estimates, because the collector does not know the size of a change that it removes. `#probes` remembers a
+ * sample of the changes, and gives each a *weight*: 0 if it is not in the sample, and otherwise the bytes for which it
+ * stands. Its `add` and `remove` return the same weight for a change, and the blocks add up these weights.
+ *
+ * History that was collected before the store was opened is never `passed`. `survey` builds its blocks from disk sizes,
+ * without weights. Once such a block loses a change, `unprobed` returns it, and the collector reads it into `probe`.
  */
 export class Garbage {
   readonly #blockBytes: number;
@@ -106,7 +116,7 @@ export class Garbage {
     this.#revisions += 1;
   }
 
-  /** The last block ends only between revisions, when it is full or has not been sampled. */
+  /** The last block ends only between revisions, when it is full or its changes have no weights. */
   #endsBefore(lastBlock: Block, revision: number): boolean {
     if (revision <= this.#lastRevision) return false;
     return lastBlock.bytes >= this.#blockBytes || lastBlock.probes !== "set";

@@ -4,6 +4,15 @@
 // - removal marks, which hide a collected change without rewriting its pack (`isMark`);
 // - notes, which summarize packs for the collector and contain no change (`isNote`).
 // This file reads single changes and ranges out of that mixture, and rewrites packs without their removed changes.
+//
+// A change's key is its revision followed by the user's key. A removal mark has the key of the change that it hides. A
+// pack's key is its first revision alone, a multiple of eight, so it sorts before the other records of its revisions.
+// A pack together with those records is called a *block* here (see `Blocks`).
+//
+// A pack's value is its changes, end to end. `ChangeRef` finds the parts of each:
+//
+//     from      recordKeyFrom   headerFrom                to
+//     | lengths | change's key  | record: header, value   |
 import { ChangeRef, LENGTHS_BYTES, PACKED, PACK_REVISIONS } from "../record/change-ref.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase, Records } from "./database.js";
 import { StoreCorruptError, invariant } from "../bytes/errors.js";
@@ -201,6 +210,7 @@ export async function* repacked(
       yield full;
     }
     if (batch !== null) yield batch;
+    // The caller has written that batch, so `finally` must not close it.
     batch = null;
   } finally {
     await batch?.close();
@@ -251,7 +261,10 @@ function unpack(pack: Buffer, location: string, removals: readonly Entry[]): Unp
 
 /**
  * Iterates over LevelDB in blocks. A block is either one unpacked record, or a pack plus all other records that belong
- * to the pack's revisions. The other records are usually removal marks.
+ * to the pack's revisions. The other records are usually removal marks. Notes are left out.
+ *
+ * While `isLoaded` is true, `pack` and `records` describe the current block, and `advance` or `take` moves on.
+ * Otherwise the caller must await `load`.
  */
 class Blocks {
   readonly #iterator: DatabaseIterator;
@@ -307,11 +320,13 @@ class Blocks {
     this.advance();
     if (pack === null) return records.some(isRemovalMark) ? [] : records;
     const live = records.filter((entry) => !isRemovalMark(entry));
+    // Any record under a packed change's key hides that change, whether it is a removal mark or a live copy.
     const changes = unpack(pack[1], this.#location, records).map(({ key, record }): Entry => [key, record]);
     // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
     return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));
   }
 
+  /** Returns the end of the block at `#blockStart`, or `#blockStart` itself if the block is not fully loaded. */
   #findEnd(): number {
     const { pack } = this;
     const loaded = this.#loadedEntries;

@@ -11,6 +11,7 @@ import { LevelManifest, levelChecksum, levelTableName, manifestName } from "./le
 
 /** These error codes mean that a file is missing or unreadable. Other errors do not indicate corruption. */
 const LOST = new Set(["ENOENT", "EIO"]);
+const UINT32_BYTES = 4;
 
 /** A block of a LevelDB table, at bytes [from, to) of the file, including its trailer. */
 export interface LevelBlock {
@@ -49,43 +50,54 @@ export async function verifyLevelFiles(location: string, onBlocks: (blocks: numb
 /**
  * Verifies a LevelDB table (doc/table_format.md) and lists its blocks. A compressed index cannot be parsed here, so the
  * blocks that it lists are skipped. Compression is off by default.
+ *
+ * A table ends with a footer, which has the handles (offset and size) of two blocks. The index lists the handles of the
+ * data blocks, and the metaindex that of the filter. Each block is followed by a trailer: one byte for its compression,
+ * and a checksum of the block and that byte.
  * @throws {StoreCorruptError} a checksum does not match.
  */
 export function levelTableBlocks(table: Buffer, file: string): LevelBlock[] {
-  const footer = table.length - FOOTER_BYTES;
   const handles = parseFooter(table);
   if (handles === null) throw new StoreCorruptError(file, "the footer of a table", "other bytes");
-  const reader = new VarintReader();
+  const footerFrom = table.length - FOOTER_BYTES;
   const verified = (kind: LevelBlock["kind"], handle: BlockHandle): LevelBlock => {
-    const [from, to] = [handle.from, handle.to + TRAILER_BYTES];
-    if (to <= footer && levelChecksum(table.subarray(from, to - 4)) === table.readUInt32LE(to - 4))
-      return { kind, from, to };
+    const { from } = handle;
+    const to = handle.to + TRAILER_BYTES;
+    const checksumAt = to - UINT32_BYTES;
+    const isIntact =
+      to <= footerFrom && levelChecksum(table.subarray(from, checksumAt)) === table.readUInt32LE(checksumAt);
+    if (isIntact) return { kind, from, to };
     throw new StoreCorruptError(file, `the ${kind} block at byte ${from} with its checksum`, "other bytes");
-  };
-  const listedIn = ({ from, to }: LevelBlock, kind: LevelBlock["kind"]): LevelBlock[] => {
-    const blocks: LevelBlock[] = [];
-    if (table[to - TRAILER_BYTES] !== UNCOMPRESSED) return blocks;
-    const countAt = to - TRAILER_BYTES - 4;
-    const entriesEnd = countAt - 4 * table.readUInt32LE(countAt);
-    for (reader.open(table, from); reader.at < entriesEnd;) {
-      // An entry consists of three lengths, a key suffix and a block handle.
-      reader.skip(1);
-      const keyBytes = reader.next();
-      reader.skip(1);
-      reader.at += keyBytes;
-      blocks.push(verified(kind, readHandle(reader)));
-    }
-    return blocks;
   };
   const metaindex = verified("metaindex", handles.metaindex);
   const index = verified("index", handles.index);
   return [
-    ...listedIn(index, "data"),
-    ...listedIn(metaindex, "filter"),
+    ...Array.from(handlesIn(table, index), (handle) => verified("data", handle)),
+    ...Array.from(handlesIn(table, metaindex), (handle) => verified("filter", handle)),
     metaindex,
     index,
-    { kind: "footer", from: footer, to: table.length },
+    { kind: "footer", from: footerFrom, to: table.length },
   ];
+}
+
+/** Yields the handles that an index or a metaindex lists, or none if it is compressed. */
+function* handlesIn(table: Buffer, { from, to }: LevelBlock): Generator<BlockHandle, void, void> {
+  const trailerAt = to - TRAILER_BYTES;
+  if (table[trailerAt] !== UNCOMPRESSED) return;
+  // The entries are followed by the offsets of the block's restart points, and then by the number of those offsets.
+  const countAt = trailerAt - UINT32_BYTES;
+  const entriesEnd = countAt - UINT32_BYTES * table.readUInt32LE(countAt);
+  const reader = new VarintReader();
+  reader.open(table, from);
+  while (reader.at < entriesEnd) {
+    // An entry has three lengths: of its key's shared prefix, of the key's suffix and of its value. The suffix follows,
+    // and then the value, which is a handle.
+    reader.skip(1);
+    const suffixBytes = reader.next();
+    reader.skip(1);
+    reader.at += suffixBytes;
+    yield readHandle(reader);
+  }
 }
 
 async function readWhole(file: string): Promise<Buffer> {

@@ -53,11 +53,19 @@ const VALUE: MutableValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEn
  * examines only one bucket, so colliding keys cannot make it slow. The ring and the table are typed arrays, which the
  * garbage collector does not traverse.
  *
- * A *position* keeps growing from lap to lap of the ring, whereas `at` is an offset within the ring. header-entry.ts
- * describes the words of an entry, two of which hold a pair of 16-bit numbers.
+ * A *header* is a version's record without its value. The value is cached apart, in a numbered buffer called a *slab*.
+ * An entry is six 32-bit words, followed by the key and the header (header-entry.ts):
  *
- * A header is a version's record without its value. The value is cached apart, in a numbered buffer called a *slab*. An
- * entry's *slot* is the key's place in its memtable.
+ *     word 0          lengths of the key (low half) and of the header (high half)
+ *     ROOM_AT         bytes reserved for key and header, its *room* (low), and the value's offset in its slab (high)
+ *     VALUE_BYTES_AT  length of the value
+ *     SLOT_AT         the key's place in its memtable, its *slot*
+ *     SLAB_AT         number of the slab, in two words
+ *
+ * An entry has two addresses. `at` is its offset within the ring. Its *position* keeps growing from lap to lap, so an
+ * entry has been overwritten once its position is a whole lap behind `#head`. Until then it is *live*.
+ *
+ * The cache works like a cursor. `find` selects a key, the getters describe its entry, and `set` replaces or adds it.
  */
 export class HeaderCache {
   /** The size of the ring and the table together. */
@@ -66,7 +74,7 @@ export class HeaderCache {
   readonly #words: Uint32Array;
   /**
    * The hash table. A cell holds a key's hash and its entry's position with the `TAKEN` bit set. A free cell has
-   * position 0. A position is the number of bytes appended to the ring before the entry, modulo 2^32.
+   * position 0. Positions are stored modulo 2^32.
    *
    * Because positions repeat every 2^32 bytes, the cell of an overwritten entry could eventually look valid again. Such
    * cells are therefore freed each time the ring wraps.
@@ -258,7 +266,10 @@ export class HeaderCache {
     return VALUE;
   }
 
-  /** Stores `entry` for the key of the last `find`. `newest` is the newest revision set in any cache. */
+  /**
+   * Stores `entry` for the key of the last `find`. `newest` is the newest revision set in any cache. It becomes
+   * `lostRevision` if this call may overwrite other entries.
+   */
   set(entry: Entry, hash: number, newest: number): void {
     if (this.#foundCell >= 0) {
       const fitsInPlace = entry.headerTo - entry.keyFrom <= this.#room(this.#foundAt);
@@ -296,6 +307,7 @@ export class HeaderCache {
     if (isDeletion) this.#deletionBytes += entryBytes;
   }
 
+  /** Adds the entry at `at` to `liveBytes` and `valueBytes`, or subtracts it. */
   #adjustTotals(at: number, sign: 1 | -1): void {
     this.#liveBytes += sign * this.#entryBytes(at);
     this.#valueBytes += sign * this.#word(at, VALUE_BYTES_AT);
@@ -317,6 +329,7 @@ export class HeaderCache {
     words[word + SLAB_AT + 1] = slab < TWO_POW_32 ? 0 : slab / TWO_POW_32;
     const shift = at + PREFIX_BYTES - keyFrom;
     for (let i = from; i < headerTo; i++) ring[shift + i] = source[i] ?? 0;
+    // The copied flags describe the whole record, whereas the cache has neither its stamp nor its value.
     markUnstamped(ring, shift + headerFrom);
     if (!entry.isEmpty) markValueElsewhere(ring, shift + headerFrom);
   }
@@ -341,7 +354,6 @@ export class HeaderCache {
     return this.#word(at, 0) >>> HALF_BITS;
   }
 
-  /** The bytes that the entry has for its key and header. */
   #room(at: number): number {
     return this.#word(at, ROOM_AT) & LOW_HALF;
   }
@@ -409,6 +421,7 @@ export class HeaderCache {
 
   /** Converts the position of a live entry into its offset in the ring. */
   #offsetOf(position: number): number {
+    // The difference is negative for an entry of the previous lap. `| 0` keeps it right when positions pass 2^32.
     const at = ((position & ~TAKEN) - this.#lapStart) | 0;
     return at < 0 ? at + this.#ring.length : at;
   }

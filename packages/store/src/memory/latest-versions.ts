@@ -37,12 +37,18 @@ const NO_SLOT = 0;
 const NO_SLAB = { slab: 0, start: 0 };
 
 /**
- * Finds the latest version of each key, in memory if possible and otherwise in the tables on disk.
+ * Finds the latest version of each key, in memory if possible and otherwise in the tables on disk. There are four
+ * places to look:
+ *   - The *index* caches record headers by key, and the slabs (large buffers) cache recent values. An index entry is
+ *     its key's latest version, with one exception for numbered keys (see below).
+ *   - The *memtables* have every version above their `flushedRevision`. An index entry leads straight to the key's
+ *     *slot* there. Without one the memtables must be searched, which an index miss normally skips. Once the index has
+ *     evicted an unflushed version, misses search them until that version is flushed.
+ *   - The *preloaded* versions were read ahead for the next log entry (see `hold`).
+ *   - The *tables* have the versions that were flushed.
  *
- * The index caches record headers by key, and the slabs (large buffers) cache recent values. An index entry is always
- * its key's latest version. A key that is not in the index is normally looked up in the tables. If the index has
- * evicted a version that is not flushed yet, the tables may be outdated. Until the next flush, every index miss then
- * searches the memtables first.
+ * A write is two calls with no other lookup in between. `lookUpBefore` or `lookUpNew` finds the version to replace, and
+ * leaves its findings in `before`, `#slotBefore`, `#leavesOut` and the index's cursor. `add` then uses them.
  *
  * Numbered keys, such as stream chunks, are many and rarely read, and indexing would double the cost of their puts. The
  * index therefore skips `putNew` of a numbered key, and the deletion of a numbered key that is not already indexed.
@@ -68,7 +74,10 @@ export class LatestVersions {
   readonly #header = new Predecessor();
   /** The key's slot in the active memtable, for the next `add` to reuse. Null if the key has none. */
   #slotBefore: number | null = null;
-  /** The kind of version that the next call to `add` leaves out of the index. */
+  /**
+   * The kind of version that the next `add` leaves out of the index: "any" for a new numbered key, "deletion" for a
+   * numbered key that missed the index, and otherwise "none".
+   */
   #leavesOut: "none" | "deletion" | "any" = "none";
   /** The revision of the last version that bypassed the index. */
   #leftOutRevision = 0;
@@ -122,6 +131,7 @@ export class LatestVersions {
     if (index.find(keySource, keyFrom, keyTo)) {
       index.readInto(before);
       if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
+      // The entry is the answer, unless it shows the flushed deletion of a numbered key.
       if (before.version > 0 || !this.#mayBeOutdated(keySource, keyFrom, keyTo)) return;
     }
     if (isNumbered(keySource, keyFrom, keyTo)) this.#leavesOut = "deletion";
@@ -130,6 +140,7 @@ export class LatestVersions {
       before.clear();
       return;
     }
+    // `before` can be loaded only from an encoded header.
     encodeHeader(version, SCRATCH, 0);
     before.read(SCRATCH, 0);
     if (memtables.keepsSlot(version.modRevision)) this.#slotBefore = memtables.slotOf(keyOf(put));
@@ -151,7 +162,7 @@ export class LatestVersions {
     return isNumbered(source, from, to) && this.#index.modRevision <= this.#memtables.flushedRevision;
   }
 
-  /** Finds the latest version of a key that has just missed the index. */
+  /** Finds the latest version of a key that has just missed the index. The first place that has the key decides. */
   #findUnindexed(put: PlacedPut): Version | null {
     const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
@@ -166,6 +177,7 @@ export class LatestVersions {
     );
   }
 
+  /** Returns true if the key is numbered, and some write that skipped the index is not flushed yet. */
   #mayBeLeftOut(source: Uint8Array, from: number, to: number): boolean {
     return this.#leftOutRevision > this.#memtables.flushedRevision && isNumbered(source, from, to);
   }
@@ -174,24 +186,30 @@ export class LatestVersions {
   add(put: PlacedPut, next: NextVersion, marks: CheckpointMarks): void {
     const memtables = this.#memtables;
     const slot = memtables.add(put, this.before, next, marks, this.#slotBefore);
-    if (this.#leavesOut === "any" || (this.#leavesOut === "deletion" && !next.isPut)) {
+    const skipsIndex = this.#leavesOut === "any" || (this.#leavesOut === "deletion" && !next.isPut);
+    if (skipsIndex) {
       if (!next.isPut && this.#preloaded.size > 0) this.#preloaded.delete(keyOf(put).toString("latin1"));
       this.#leftOutRevision = next.modRevision;
       return;
     }
-    const { last, lastSlab } = memtables.appended;
+    this.#indexAppended(next.modRevision, slot);
+  }
+
+  /** Stores the change that the memtables appended last as the index entry of the key that was looked up. */
+  #indexAppended(modRevision: number, slot: number): void {
+    const { last, lastSlab } = this.#memtables.appended;
     const entry = this.#entry;
     entry.source = last.bytes;
     entry.keyFrom = last.keyFrom;
     entry.headerFrom = last.headerFrom;
     entry.headerTo = endBeforeStamp(last.bytes, last.headerFrom, last.valueFrom);
-    entry.modRevision = next.modRevision;
+    entry.modRevision = modRevision;
     entry.slab = lastSlab;
     entry.valueStart = last.valueFrom;
     entry.valueBytes = last.to - last.valueFrom;
     entry.isEmpty = last.to === last.valueFrom;
     entry.slot = slot;
-    this.#index.set(entry, next.modRevision);
+    this.#index.set(entry, modRevision);
   }
 
   /**
@@ -238,6 +256,7 @@ export class LatestVersions {
         memtables.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs);
       if (!isDeletion(version) || !this.#mayBeOutdated(key, 0, key.length)) return version;
     }
+    // After an index miss, the memtables can have the key only if its write skipped the index or was evicted from it.
     if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
   }
@@ -297,6 +316,7 @@ export class LatestVersions {
     entry.slab = slab;
     entry.valueStart = start;
     entry.slot = NO_SLOT;
+    // This lookup only points the index at the key, for `set`.
     this.#index.find(SCRATCH, 0, key.length);
     this.#index.set(entry, this.#memtables.newest);
   }

@@ -36,7 +36,8 @@ export async function oldVersionsShare(source: Source, revision: number): Promis
       return Promise.all([index.revisionAt(offset), index.revisionAt(offset + BYTES_PER_SAMPLE)]);
     }),
   );
-  let [sampleCount, shareSum] = [0, 0];
+  let sampleCount = 0;
+  let shareSum = 0;
   for (const [from, last] of spans) {
     const share = await shareAt(source, from, last);
     // A span without changes has been collected, and its space is about to be freed.
@@ -66,31 +67,57 @@ export async function sampleSpans(
   const index = new SizeIndex(database, revision);
   const totalBytes = await index.bytesUpTo(revision);
   if (totalBytes <= sampleBytes) return [{ from: 0, to: revision + 1, weight: 1 }];
-  const [stride, width, weight] = [totalBytes / WINDOWS, sampleBytes / WINDOWS, totalBytes / sampleBytes];
-  const windows = Array.from({ length: WINDOWS }, async (_, window) => {
+  const partBytes = totalBytes / WINDOWS;
+  const windowBytes = sampleBytes / WINDOWS;
+  const weight = totalBytes / sampleBytes;
+  const windows = Array.from({ length: WINDOWS }, (_, part) => {
     // Windows at equal distances could fall into step with a periodic workload.
-    const start = window * stride + ((window * GOLDEN_RATIO) % 1) * (stride - width);
-    const end = start + width;
-    const [first, last] = await Promise.all([index.revisionAt(start), index.revisionAt(end)]);
-    // A revision at the window's edge is weighted by the fraction of its bytes inside the window. A huge revision that
-    // spans many windows is thus counted only once in total.
-    const edgeSpan = async (from: number): Promise<Span> => {
-      const [low, high] = [await index.bytesUpTo(from - 1), await index.bytesUpTo(from)];
-      const shareInWindow = Math.max(0, Math.min(high, end) - Math.max(low, start)) / Math.max(1, high - low);
-      return { from, to: from + 1, weight: weight * shareInWindow };
-    };
-    return first >= last
-      ? [await edgeSpan(first)]
-      : [await edgeSpan(first), { from: first + 1, to: last, weight }, await edgeSpan(last)];
+    const start = part * partBytes + ((part * GOLDEN_RATIO) % 1) * (partBytes - windowBytes);
+    return spansOfWindow(index, { start, end: start + windowBytes, weight });
   });
-  const spans: Span[] = [];
-  for (const span of (await Promise.all(windows)).flat()) {
-    const previousSpan = spans.at(-1);
-    if (previousSpan?.from === span.from && previousSpan.to === span.to) previousSpan.weight += span.weight;
-    else spans.push(span);
-  }
+  const spans = joinRepeated((await Promise.all(windows)).flat());
   // The newest changes are in LevelDB's small write buffer, which has no size on disk.
-  return [...spans, { from: (await index.revisionAt(totalBytes - 1)) + 1, to: revision + 1, weight: 1 }];
+  const lastOnDisk = await index.revisionAt(totalBytes - 1);
+  return [...spans, { from: lastOnDisk + 1, to: revision + 1, weight: 1 }];
+}
+
+/** The bytes [start, end) of the changes on disk. Each of them stands for `weight` bytes. */
+interface SampleWindow {
+  readonly start: number;
+  readonly end: number;
+  readonly weight: number;
+}
+
+/** Returns a span for the revision at each edge of the window, and one for the revisions between them. */
+async function spansOfWindow(index: SizeIndex, window: SampleWindow): Promise<Span[]> {
+  const [first, last] = await Promise.all([index.revisionAt(window.start), index.revisionAt(window.end)]);
+  const firstSpan = await edgeSpan(index, window, first);
+  if (first >= last) return [firstSpan];
+  const innerSpan = { from: first + 1, to: last, weight: window.weight };
+  return [firstSpan, innerSpan, await edgeSpan(index, window, last)];
+}
+
+/**
+ * A revision at a window's edge is weighted by the fraction of its bytes inside the window. A huge revision that spans
+ * many windows is thus counted only once in total.
+ */
+async function edgeSpan(index: SizeIndex, window: SampleWindow, revision: number): Promise<Span> {
+  const revisionStart = await index.bytesUpTo(revision - 1);
+  const revisionEnd = await index.bytesUpTo(revision);
+  const bytesInside = Math.max(0, Math.min(revisionEnd, window.end) - Math.max(revisionStart, window.start));
+  const shareInside = bytesInside / Math.max(1, revisionEnd - revisionStart);
+  return { from: revision, to: revision + 1, weight: window.weight * shareInside };
+}
+
+/** A revision may be at the edge of several windows. It is then listed once, with the sum of its weights. */
+function joinRepeated(spans: readonly Span[]): Span[] {
+  const joined: Span[] = [];
+  for (const span of spans) {
+    const previous = joined.at(-1);
+    if (previous?.from === span.from && previous.to === span.to) previous.weight += span.weight;
+    else joined.push(span);
+  }
+  return joined;
 }
 
 /** Maps offsets in the changes on disk to revisions. The searches share the sizes that they have asked LevelDB for. */
@@ -136,7 +163,8 @@ async function shareAt({ database, latest }: Source, from: number, last: number)
     await iterator.close();
   }
   let pack: number | null = null;
-  let [bytes, oldBytes] = [0, 0];
+  let bytes = 0;
+  let oldBytes = 0;
   for (const [recordKey, record] of changes) {
     const revision = revisionOfChange(recordKey);
     pack ??= firstOfPack(revision);

@@ -59,6 +59,14 @@ interface Opened {
  * twenty times, which costs 10 µs of CPU per put. This class rewrites each key about three times.
  *
  * A write moves from `#writeBuffer` through `#flushing` into `#tables`. In the background, `#merge` shortens that list.
+ * `add` writes a whole table directly. A key has two kinds of tombstone. A *deletion* is the store's record that the
+ * key was deleted, and is an ordinary value here. A *removal* is this tree's own tombstone, which hides older entries.
+ *
+ * Besides merges of tables of similar size, there are three kinds of background work:
+ *   - Once scans have wasted enough work (`#waste`), all tables are merged. Such a merge may also *fill* entries, which
+ *     means copying in the values that the scans had to fetch from LevelDB.
+ *   - If the disk has no room to merge all tables, `#pruner` rewrites them one by one without their hidden entries.
+ *   - After many deletions, `#sweep` looks for the ranges that scans can jump over.
  */
 export class SortedTables implements Records {
   readonly location: string;
@@ -77,16 +85,11 @@ export class SortedTables implements Records {
   #lastStep: Promise<unknown> = Promise.resolve();
 
   #merging: Promise<void> | null = null;
-  /** Counts the work that scans would save if all tables were merged. */
   readonly #waste: ScanWaste;
   /** The key ranges with only deleted keys, which scans jump over (S21). `#sweep` finds them in the background. */
   #gaps = new Gaps();
   readonly #sweep: GapSweep;
-  /**
-   * Frees the space of deleted keys when the disk has no room for a merge of all tables (W15). Its `hidden` estimates
-   * the entries that it could drop. A "deletion" is the store's record that a key was deleted, and a "removal" is this
-   * tree's own tombstone.
-   */
+  /** Its `hidden` estimates the entries that it could drop (W15). This class adds to that estimate. */
   readonly #pruner: Pruner;
 
   #isClosed = false;
@@ -329,6 +332,7 @@ export class SortedTables implements Records {
       if (plan === null || this.#isStopped) return;
 
       const inputs = tables.slice(plan.from, plan.to);
+      // A merge that includes the oldest table can drop its removals.
       const isLast = newerThan === null && plan.to === tables.length;
       const fillRequest = isForScans ? this.#waste.take() : null;
       const spareBytes = await this.#spareBytes(inputs);
@@ -374,7 +378,10 @@ export class SortedTables implements Records {
     for (const input of inputs) await this.#fileSystem.remove(input.path);
   }
 
-  /** Makes a newly written table live: syncs its directory entry, opens it and adds it to the manifest. */
+  /**
+   * Makes a newly written table live: syncs its directory entry, opens it and adds it to the manifest. `listWith`
+   * returns the new list of tables. `cutter` has seen the table's entries, and knows which gaps remain after them.
+   */
   async #installTable(
     newTable: NumberedTable,
     listWith: (table: Table) => readonly Table[],

@@ -13,6 +13,9 @@ const KEYS_PER_LOOK = 8;
  * ends, the run is recorded as a new gap.
  *
  * `liveAt` is the revision that the scan reads. A gap with a later deletion is not skipped, as that key may be visible.
+ *
+ * A *point* is a place between two keys, written as the higher of them in latin1. It bounds a half-open range in either
+ * scan direction. The *rest* is the part of the span beyond a gap, to which the scan should jump.
  */
 export class GapFinder {
   readonly #gaps: Gaps;
@@ -20,11 +23,9 @@ export class GapFinder {
   readonly #liveAt: number;
   /** True until the scan has met a live key. */
   #isAtStart = true;
-  /**
-   * The current run of deleted keys: its start, its length, its newest deletion, and whether it includes a jump. The
-   * start is null until `#jump` first looks for a gap in this run.
-   */
+  /** The point where the current run of deleted keys starts. It is null until the run's first `#jump`. */
   #runStart: string | null = null;
+  /** The number of deleted keys visited in the run, their newest revision, and whether the run includes a known gap. */
   #runKeys = 0;
   #runRevision = 0;
   #hasJumped = false;
@@ -71,7 +72,10 @@ export class GapFinder {
     this.#hasJumped = false;
   }
 
-  /** Returns the span that remains after the gap at `point`, or null if there is no gap to skip. */
+  /**
+   * Returns the rest after the gap at `point`, or null if there is no gap to skip. The first call in a run also sets
+   * the run's start. That is `point`, or the start of the span if the scan has met no live key yet.
+   */
   #jump(point: string): Span | null {
     this.#runStart ??= this.#isAtStart ? this.#spanStart() : point;
     const { from, reverse, to } = this.#span;
@@ -93,7 +97,7 @@ export class GapFinder {
     return (reverse ? from : to).toString("latin1");
   }
 
-  /** Returns the bound between the keys that the scan has passed and this entry. */
+  /** Returns the point between the passed keys and this entry. In reverse, that is just above the entry's key. */
   #pointBefore(entry: TableEntry): string {
     return this.#span.reverse ? `${nameOf(entry)}\0` : nameOf(entry);
   }

@@ -54,15 +54,19 @@ export class GapSweep {
     await this.#running;
   }
 
+  get #isDue(): boolean {
+    return this.#deletions >= Math.max(DELETIONS_MIN, DELETIONS_SHARE * this.#entries);
+  }
+
   async #run(): Promise<void> {
-    while (
-      this.#resumeKey !== null ||
-      this.#deletions >= Math.max(DELETIONS_MIN, DELETIONS_SHARE * this.#entries)
-    ) {
+    while (this.#resumeKey !== null || this.#isDue) {
       await briefPause(REST_MS);
       if (this.#state !== "free") return;
-      if (this.#resumeKey === null)
-        [this.#resumeKey, this.#entries, this.#deletions] = [ALL_LATEST.gte, 0, 0];
+      if (this.#resumeKey === null) {
+        this.#resumeKey = ALL_LATEST.gte;
+        this.#entries = 0;
+        this.#deletions = 0;
+      }
       const next = await this.#scanFrom(this.#resumeKey);
       // If a flush has paused the sweep meanwhile, the gaps just found may be lost, so this part is scanned again.
       if (this.#state === "free") this.#resumeKey = next;
