@@ -1,3 +1,9 @@
+// Searches for a linearization of one key's operations: an order that respects real time and explains every response.
+// - To "place" an operation is to append it to the order that is being built.
+// - A "completed" operation has a response, and must be placed. An "open" one has an unknown outcome, and may be placed
+//   at any point after its call, or never.
+// - The model (model.ts) applies an operation to a state with `step`. For pruning, it also names the value that an
+//   operation `leaves` behind, and the value that it `finds`, which the key must hold to explain the response.
 import { Configurations } from "./configurations.js";
 import { endOf } from "./history.js";
 import type { Operation } from "./history.js";
@@ -31,7 +37,7 @@ export interface SearchResult<O> {
   readonly order: readonly O[];
 }
 
-/** An operation whose outcome is unknown. Those with the same effect are interchangeable, and form a class. */
+/** Open operations with the same effect are interchangeable, and form a class. */
 interface OpenOperation<O> {
   readonly operation: O;
   readonly classId: number;
@@ -40,6 +46,9 @@ interface OpenOperation<O> {
   /** The value that the operation writes. */
   readonly written: Identity;
 }
+
+/** Stands for "no state", since null is a valid state in some models. */
+const NONE = Symbol("none");
 
 /** A backtracking point. It holds the operation placed last, and the fields of `Search` as they were before it. */
 interface Frame<O, State> {
@@ -61,16 +70,13 @@ interface Cursor {
   readonly open: number;
 }
 
-const NONE = Symbol("none");
-
 /**
- * Searches for a linearization of one key's operations, by placing one operation after another and backtracking. This
- * is Wing & Gong's depth-first search with Lowe's cache of configurations, plus two optimizations:
+ * This is Wing & Gong's depth-first search with Lowe's cache of configurations, plus two optimizations:
  *
  * - A read-only operation that can come next is placed immediately, and no other position is tried. Moving such an
  *   operation earlier never invalidates an order.
- * - An open operation, whose outcome is unknown, may be left out. It is therefore tried last, and only if the next
- *   operation needs its effect. Of each class, only the oldest unused one is tried.
+ * - An open operation may be left out. It is therefore tried last, and only if the next operation needs its effect.
+ *   Of each class, only the oldest unused one is tried.
  */
 export class Search<O extends Operation, State> {
   readonly #model: KeyModel<O, State>;
@@ -89,18 +95,22 @@ export class Search<O extends Operation, State> {
   /** The values that open operations need the object to hold, such as the expected value of a compare-and-set. */
   readonly #openNeeds: ReadonlySet<Identity>;
 
+  // The current branch. Each placement pushes a frame and updates these fields, and `#backtrack` undoes that.
   readonly #frames: Frame<O, State>[] = [];
-  readonly #stateIds = new Map<Identity, number>();
   #state: State;
   /** How many open operations of each class are placed. Frames share the array, so it is copied before a change. */
   #placedPerClass: Uint32Array;
   /** The largest index of a placed completed operation, or -1. */
   #highestPlaced = -1;
+  /** The number of placed completed operations. */
   #placedCount = 0;
   /** If the last placed operation is open, the state before it. Otherwise NONE. */
   #beforeOpen: State | typeof NONE = NONE;
   /** The number of open operations just placed in a row. */
   #openRun = 0;
+
+  // The record of the whole search, which backtracking does not undo.
+  readonly #stateIds = new Map<Identity, number>();
   /** True once `openRunMax` has pruned a branch, after which a failed search proves nothing. */
   #hasHitOpenRunMax = false;
   #steps = 0;
@@ -126,6 +136,7 @@ export class Search<O extends Operation, State> {
   }
 
   run(): SearchResult<O> {
+    // The cursor is where to go on in the current state. It is null if nothing is left to try there.
     let cursor = this.#enterState();
     while (this.#placedCount < this.#completed.length) {
       if (this.#steps > this.#limit.steps || this.#configurations.size > this.#limit.configurations)
@@ -142,7 +153,8 @@ export class Search<O extends Operation, State> {
     let hasPlaced = true;
     while (hasPlaced) hasPlaced = this.#placeReadOnly();
     const first = this.#unplaced.first();
-    if (first < 0) return null;
+    const isAllPlaced = first < 0;
+    if (isAllPlaced) return null;
     const isNew = this.#configurations.enter(
       first,
       this.#highestPlaced,
@@ -152,12 +164,14 @@ export class Search<O extends Operation, State> {
     return isNew ? { node: first, open: 0 } : null;
   }
 
+  /** Returns false for a return, and for the -1 that ends the list. */
+  #isCall(node: number): boolean {
+    return node >= 0 && this.#unplaced.isCall(node);
+  }
+
+  /** Places one read-only operation that can come next and keeps the state. Returns false if there is none. */
   #placeReadOnly(): boolean {
-    for (
-      let node = this.#unplaced.first();
-      node >= 0 && this.#unplaced.isCall(node);
-      node = this.#unplaced.after(node)
-    ) {
+    for (let node = this.#unplaced.first(); this.#isCall(node); node = this.#unplaced.after(node)) {
       if (this.#isReadOnly[node] === 0) continue;
       const next = this.#tryStep(this.#completed[node] as O);
       if (next === undefined || !this.#isSame(next, this.#state)) continue;
@@ -170,7 +184,7 @@ export class Search<O extends Operation, State> {
   /** Places the first candidate from `cursor` on that can come next. Returns false if there is none. */
   #placeFrom(cursor: Cursor): boolean {
     let node = cursor.node;
-    for (; node >= 0 && this.#unplaced.isCall(node); node = this.#unplaced.after(node)) {
+    for (; this.#isCall(node); node = this.#unplaced.after(node)) {
       const next = this.#tryStep(this.#completed[node] as O);
       if (next === undefined) continue;
       this.#placeCompleted(node, next, { node: this.#unplaced.after(node), open: 0 });
@@ -179,9 +193,10 @@ export class Search<O extends Operation, State> {
     return this.#placeOpenFrom(cursor.open, node);
   }
 
-  /** Like `#placeFrom`, for the open operations from index `from`. `node` is the earliest unplaced return. */
-  #placeOpenFrom(from: number, node: number): boolean {
-    const deadline = endOf(this.#completed[this.#unplaced.operationOf(node)] as O);
+  /** Like `#placeFrom`, for the open operations from index `from`. */
+  #placeOpenFrom(from: number, firstReturnNode: number): boolean {
+    // An operation that was called after an unplaced one had returned cannot come next.
+    const deadline = endOf(this.#completed[this.#unplaced.operationOf(firstReturnNode)] as O);
     const usefulValues = this.#usefulValues();
     for (let index = from; index < this.#open.length; index += 1) {
       const candidate = this.#open[index] as OpenOperation<O>;
@@ -196,7 +211,7 @@ export class Search<O extends Operation, State> {
         this.#hasHitOpenRunMax = true;
         return false;
       }
-      this.#placeOpen(candidate, next, { node, open: index + 1 });
+      this.#placeOpen(candidate, next, { node: firstReturnNode, open: index + 1 });
       return true;
     }
     return false;
@@ -206,11 +221,7 @@ export class Search<O extends Operation, State> {
   #usefulValues(): ReadonlySet<Identity> | null {
     if (this.#openNeeds.has(ANYTHING)) return null;
     const useful = new Set(this.#openNeeds);
-    for (
-      let node = this.#unplaced.first();
-      node >= 0 && this.#unplaced.isCall(node);
-      node = this.#unplaced.after(node)
-    ) {
+    for (let node = this.#unplaced.first(); this.#isCall(node); node = this.#unplaced.after(node)) {
       const neededValue = this.#model.finds(this.#completed[node] as O);
       if (neededValue === ANYTHING) return null;
       if (neededValue !== undefined) useful.add(neededValue);

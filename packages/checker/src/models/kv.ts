@@ -1,3 +1,10 @@
+// The sequential model of one key, against which the linearizability search tests an order of operations.
+//
+// The model cannot predict revisions, because all keys draw them from one counter. It learns them from the responses.
+// Until a response reports ("settles") a revision, the state keeps only the bounds within which it must lie:
+//
+//   modRevision     above `revisionFloor`
+//   createRevision  between `createdAfter` and `createdBefore`, or equal to `modRevision` after the key's first put
 import type { Delete, Get, KvOperation, Put } from "../history.js";
 import { ANYTHING, UNSEEN } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
@@ -142,15 +149,21 @@ function settleCreated(state: KvState, revision: number): KvState | undefined {
 function stepPut(state: KvState, put: Put, observed: Observed): KvState | undefined {
   const revision = put.outcome === "ok" ? put.revision : null;
   if (revision !== null && revision <= state.revisionFloor) return undefined;
+  // The version stops growing just above the largest reported one, since no response can tell higher ones apart.
   const version = state.version === null ? null : Math.min(state.version, observed.versionMax) + 1;
   const revisionFloor = revision ?? state.revisionFloor;
   const afterPut = { ...MISSING_KEY, value: put.value, modRevision: revision, version, revisionFloor };
-  if (!observed.createRevisions) return afterPut;
-  const { createRevision, createdAfter, createdBefore } = state;
-  switch (state.value) {
+  return observed.createRevisions ? withCreation(afterPut, state) : afterPut;
+}
+
+/** Adds to the state after a put what is known about the key's creation, which depends on the state before it. */
+function withCreation(afterPut: KvState, before: KvState): KvState {
+  const revision = afterPut.modRevision;
+  const { createRevision, createdAfter, createdBefore } = before;
+  switch (before.value) {
     case null:
       // The key was missing, so this put creates it.
-      return { ...afterPut, isFirst: true, createRevision: revision, createdAfter: state.revisionFloor };
+      return { ...afterPut, isFirst: true, createRevision: revision, createdAfter: before.revisionFloor };
     case ANYTHING: {
       // The key was created by this put or earlier.
       const bound = revision === null ? createdBefore : revision + 1;
@@ -183,6 +196,8 @@ function stepDelete(state: KvState, operation: Delete, observed: Observed): KvSt
   return { ...MISSING_KEY, revisionFloor };
 }
 
+// The functions from here on, except `describeState`, let the search skip equivalent states and useless operations.
+
 /** Returns a value that is equal for states that no response in this history can tell apart. */
 function identity(state: KvState, observed: Observed): Identity {
   const { value } = state;
@@ -210,12 +225,17 @@ function valueNeededBy(operation: KvOperation, observed: Observed): Identity | u
     case "get":
       return operation.value;
     case "put":
-      return observed.versionMax > 0 || observed.createRevisions ? ANYTHING : undefined;
-    case "delete":
-      return operation.outcome === "ok" && (operation.deleted !== null || operation.revision !== null)
-        ? ANYTHING
-        : undefined;
+      return showsEarlierPuts(observed) ? ANYTHING : undefined;
+    case "delete": {
+      const hasDetails = operation.deleted !== null || operation.revision !== null;
+      return operation.outcome === "ok" && hasDetails ? ANYTHING : undefined;
+    }
   }
+}
+
+/** Versions and create revisions depend on all puts since the key was created, and not only on the last. */
+function showsEarlierPuts({ createRevisions, versionMax }: Observed): boolean {
+  return versionMax > 0 || createRevisions;
 }
 
 /** Names the effect of an operation with an unknown outcome. Null means that the search can leave it out. */
@@ -229,7 +249,7 @@ function openClass(operation: KvOperation, observed: Observed): string | null {
       if (observed.values.has(operation.value)) return `put ${operation.value}`;
       // A put whose value was never read can usually be ignored. It matters only if responses report versions, create
       // revisions or whether a delete found the key.
-      return observed.versionMax > 0 || observed.createRevisions || observed.removals ? "put" : null;
+      return showsEarlierPuts(observed) || observed.removals ? "put" : null;
   }
 }
 
