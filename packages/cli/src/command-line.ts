@@ -1,4 +1,10 @@
 // Parses the command line with yargs, refuses what yargs would misread, and runs the chosen command.
+//
+// `parseAction`, near the end, has the steps. Before yargs sees the arguments, two things are hidden from it:
+// - Invalid UTF-8 and words that yargs would interpret, such as `-` and `true`, are escaped (input/arguments.ts).
+// - `--key` becomes `--tls-key`, because it would collide with the positional `<key>` (input/key-option.ts).
+//
+// A command's handler does not run inside yargs. It only records its action in `Chosen`, which runs after the parsing.
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import { recoverBytes, escapePositionals, unescapeText } from "./input/arguments.js";
@@ -63,6 +69,7 @@ async function buildParser(
   for (const [name, heading] of Object.entries(COMMANDS)) {
     const build = namedCommand?.name === name ? namedCommand.build : undefined;
     const { describe, isGroup, usage } = heading;
+    // The other commands are only listed. A single command registers itself, and a group only its subcommands.
     if (build === undefined) parser = parser.command(usage, describe, (command) => command);
     else if (!isGroup) parser = build(parser, chosen, heading);
     else parser = parser.command(usage, describe, (command) => build(command, chosen, heading));
@@ -126,7 +133,8 @@ function refuseMisreadFlags(args: readonly string[], parsed: Readonly<Record<str
   for (const arg of args) {
     const [, flag = "", name = "", value = ""] = /^(--?([\w-]+))=(.*)$/s.exec(arg) ?? [];
     const meansFalse = STRICT_FLAGS.has(name) ? value === "false" : /^(?:false|no?|off|0|)$/i.test(value);
-    if (parsed[name] === false && value !== "true" && !meansFalse)
+    const isMisread = parsed[name] === false && value !== "true" && !meansFalse;
+    if (isMisread)
       throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
   }
 }
@@ -158,7 +166,9 @@ function argumentsForParser(typed: readonly string[], doubleDashAt: number): rea
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));
-  return escapePositionals(hideKeyOption(command === "lock" ? typed.slice(0, doubleDashAt) : typed));
+  // For `lock`, the words after `--` are another program's command line.
+  const ownWords = command === "lock" ? typed.slice(0, doubleDashAt) : typed;
+  return escapePositionals(hideKeyOption(ownWords));
 }
 
 /** Returns the message of a usage error, or null, and the text that yargs would have printed, such as a help text. */
@@ -192,6 +202,7 @@ async function parseAction(rawArgs: readonly string[], context: Context): Promis
   if (args[0] === "node" && args[1] === "start") {
     // yargs honors --help-all only together with --help.
     if (args.some((arg) => /^--help-all(?:=|$)/.test(arg))) args = ["node", "start", "--help", "--help-all"];
+    // A node starts faster without yargs. `plainStart` returns null if the arguments need it after all.
     const { plainStart } = await import("./commands/node.js");
     const action = plainStart(context, args.slice(2));
     if (action !== null) return action;

@@ -1,5 +1,6 @@
 import type { Argv } from "yargs";
 import { httpRequest, probeOk, probeReason } from "../connect/probe.js";
+import type { Probe } from "../connect/probe.js";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
@@ -26,10 +27,19 @@ interface Health {
   readonly reason: string | null;
 }
 
-/**
- * Returns the node's row, and any warning that its `/health` gives although it passes. `health.ok` means only that a
- * response arrived, whereas `ready.ok` means that the probe passed.
- */
+/** Interprets a response of `/health`. `fault` is null if it passes, and it may then still carry a `remark`. */
+function verdictOf(answer: Probe<{ status: number; body: string }>): {
+  fault: string | null;
+  remark: string | null;
+} {
+  if (!answer.ok) return { fault: answer.reason, remark: null };
+  const { body, status } = answer.value;
+  const statedReason = probeReason(body) || null;
+  if (status === 200) return { fault: null, remark: statedReason };
+  return { fault: statedReason ?? `HTTP ${status}`, remark: null };
+}
+
+/** Returns the node's row, and a warning or null. */
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<[Health, string | null]> {
   const { denial, endpoint, name, reason, route } = row;
   // A node that requires a login for its status can still be probed, because /health and /ready need no login.
@@ -39,17 +49,13 @@ async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promi
     httpRequest(route, "/health", { timeoutMs, tls }),
     probeOk(route, "/ready", { timeoutMs, tls }),
   ]);
-  const healthy = health.ok && health.value.status === 200;
-  const said = health.ok ? probeReason(health.value.body) || null : health.reason;
-  const why = healthy
-    ? ready.ok
-      ? null
-      : ready.reason
-    : (said ?? `HTTP ${health.ok && health.value.status}`);
-  const warning = said === null || said === why ? null : `${name ?? endpoint} says: ${said}`;
-  return [{ name, endpoint, reachable, healthy, ready: ready.ok, reason: why }, warning];
+  const { fault, remark } = verdictOf(health);
+  const whyNot = fault ?? (ready.ok ? null : ready.reason);
+  const warning = remark === null || remark === whyNot ? null : `${name ?? endpoint} says: ${remark}`;
+  return [{ name, endpoint, reachable, healthy: fault === null, ready: ready.ok, reason: whyNot }, warning];
 }
 
+/** Returns a line for each node that could be asked only through another one. */
 function detours(nodes: readonly NodeRow[]): string[] {
   return nodes.flatMap((node) => {
     const through = throughOf(node);

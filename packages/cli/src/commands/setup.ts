@@ -1,5 +1,12 @@
 // `raftkv setup` and its subcommands write settings and certificates into a setup directory. They change nothing on
-// other machines, and instead print the commands that the user runs next.
+// other machines, and instead print the commands that the user runs next. The directory holds:
+//
+//   ca/            the certificate authority
+//   nodes/NAME/    a member's settings, its certificate, and a script that installs them on its machine
+//   clients/USER/  the certificate with which a client logs in
+//
+// The next commands depend on where a member runs: on this machine straight from its folder, on another machine, in a
+// Kubernetes pod (`kubernetesNamespace` is then not null), or embedded in a program.
 import { existsSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
@@ -127,19 +134,25 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
   if (request.isEmbedded)
     return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
   const namespace = kubernetesNamespace(members);
-  if (namespace !== null) {
-    const machines = members.filter((member) => kubernetesNamespace([member]) === null);
-    const starts = machines.map((machine) => startCommand(request, machine));
-    // The manifests need a backup's location, and restore only from that one.
-    const { backupTo, restore, shown } = request;
-    if (backupTo === null || (restore !== null && restore !== shellWord(backupTo))) return starts;
-    return [...kubernetesInstall(shown, namespace, backupTo), ...starts];
-  }
+  if (namespace !== null) return firstStepsInKubernetes(request, members, namespace);
   return [
     ...members.map((member) => startCommand(request, member)),
     `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
     ...(request.restore === null ? [`${request.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
+}
+
+function firstStepsInKubernetes(
+  request: SetupRequest,
+  members: readonly Machine[],
+  namespace: string,
+): string[] {
+  const { backupTo, restore, shown } = request;
+  const outsideKubernetes = members.filter((member) => kubernetesNamespace([member]) === null);
+  const starts = outsideKubernetes.map((machine) => startCommand(request, machine));
+  // The manifests need a backup's location, and restore only from that one.
+  const canUseManifests = backupTo !== null && (restore === null || restore === shellWord(backupTo));
+  return canUseManifests ? [...kubernetesInstall(shown, namespace, backupTo), ...starts] : starts;
 }
 
 async function setUpCluster(request: SetupRequest): Promise<Outcome> {
@@ -214,11 +227,24 @@ async function renewCertificates(request: SetupRequest): Promise<Outcome> {
   const remoteMembers = members.filter((member) => isRenewed(member) && !isLocal(member));
   const next = remoteMembers.map((member) => deployCommand(request, member));
   if (!request.isNewCa) return { issued, members, next };
-  // With a new CA, everyone must trust it before any node presents its certificates. A node that is running from this
-  // directory has therefore got its files under the prefix `new-`, and the user moves them into place last.
+  return { issued, members, ...newCaSteps(request, remoteMembers, runningNames, next) };
+}
+
+/**
+ * Everyone must trust a new CA before any node presents its certificates. The nodes that are running from this
+ * directory (`runningNames`) have therefore got their files under the prefix `new-`, and the user moves them last.
+ */
+function newCaSteps(
+  request: SetupRequest,
+  remoteMembers: readonly Machine[],
+  runningNames: readonly string[],
+  deployCommands: readonly string[],
+): Pick<Outcome, "next" | "notes"> {
+  const switchCommands = [...deployCommands];
   for (const name of runningNames) {
     const path = (file: string): string => shellWord(join(request.shown, "nodes", name, file));
-    next.push(["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`).join(" && "));
+    const moves = ["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`);
+    switchCommands.push(moves.join(" && "));
   }
   const ca = shellWord(join(request.shown, "ca", "ca.pem"));
   const trustCommands = remoteMembers.map(
@@ -231,9 +257,10 @@ async function renewCertificates(request: SetupRequest): Promise<Outcome> {
   if (request.isEmbedded || kubernetesNamespace(remoteMembers) !== null) {
     // Only the user knows where these nodes keep their files.
     const step = `append ${ca} to the ca.pem of every node too, and once all have loaded it, replace their cert.pem and key.pem`;
-    return { issued, members, next: [], notes: notes.toSpliced(1, 0, step) };
+    return { next: [], notes: notes.toSpliced(1, 0, step) };
   }
-  return { issued, members, next: next.length === 0 ? [] : [...trustCommands, "sleep 30", ...next], notes };
+  if (switchCommands.length === 0) return { next: [], notes };
+  return { next: [...trustCommands, "sleep 30", ...switchCommands], notes };
 }
 
 async function report(

@@ -37,7 +37,12 @@ export async function findAt(address: string, question: Question): Promise<Found
   return named.probe.ok ? named : direct;
 }
 
-/** Asks a member at its advertised address, and through `entrance` if that address does not lead to it (C13). */
+/**
+ * Asks a member at its advertised address, and through `entrance` if that address does not lead to it (C13).
+ * 1. The direct attempt runs alone for a head start, and is returned if its result is final.
+ * 2. Otherwise the relayed attempt joins it. The first to come wins: a final direct result, or a relayed success.
+ * 3. If both end without winning, `chooseAttempt` decides what to report.
+ */
 export async function findMember(
   { address, name }: { readonly address: string; readonly name: string },
   entrance: Entrance,
@@ -47,7 +52,8 @@ export async function findMember(
   const { signal } = cancellation;
   const isMember = ({ probe }: Found): boolean =>
     probe.ok && probe.value.name === name && probe.value.clusterId === entrance.status.clusterId;
-  // A refusal or a bad certificate at the member's address is a fault that another route must not hide.
+  // A result is final if the member has answered. So is a refusal or a bad certificate at the member's address, which
+  // is a fault that another route must not hide.
   const isFinal = (attempt: Attempt): boolean =>
     attempt.probe.ok ? isMember(attempt) : !isOutOfReach(attempt.error);
   const direct = ask({ address }, { ...question, signal });
@@ -56,7 +62,8 @@ export async function findMember(
   try {
     const earlyAttempt = await Promise.race([direct, pause(headStartMs, null, { signal })]);
     if (earlyAttempt !== null && isFinal(earlyAttempt)) return earlyAttempt;
-    const timeoutMs = question.timeoutMs - (earlyAttempt === null ? headStartMs : 0);
+    const isHeadStartUsedUp = earlyAttempt === null;
+    const timeoutMs = question.timeoutMs - (isHeadStartUsedUp ? headStartMs : 0);
     const relayed = ask({ address: entrance.address, member: name }, { ...question, timeoutMs, signal });
     return await Promise.race([
       direct.then(async (attempt) =>
@@ -72,6 +79,7 @@ export async function findMember(
 }
 
 interface Attempt extends Found {
+  /** Null if a response has arrived, even one that reports a failure. */
   readonly error: NodeJS.ErrnoException | null;
 }
 
@@ -95,6 +103,7 @@ function chooseAttempt(direct: Attempt, relayed: Attempt, entrance: Entrance): F
   return { route: direct.route, probe: { ok: false, reason } };
 }
 
+/** Recognizes a timeout or a network error, as opposed to a refusal by the server or a bad certificate. */
 function isOutOfReach(error: Attempt["error"]): boolean {
   if (error === null) return false;
   const { code, syscall } = error;

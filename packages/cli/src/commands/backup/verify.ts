@@ -1,3 +1,5 @@
+// `raftkv backup verify` rehearses a restore. A location holds a backup for each cluster that has written there, and a
+// restore creates a new cluster. `--all` verifies the earlier clusters too, since their moments can still be restored.
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -17,37 +19,47 @@ interface VerifyArguments extends BackupArguments {
   readonly json: boolean;
 }
 
-/**
- * With `--all`, the clusters from before a restore are verified too, since their moments can still be restored.
- * `--max-age` applies only to the last, newest one. A cluster of `undefined` leaves the choice to `withBackup`.
- */
+/** As a `lastMomentMinMs`, this accepts a backup of any age. */
+const ANY_AGE = 0;
+
 export async function verify(context: Context, argv: VerifyArguments): Promise<ExitCode> {
-  const oldestMs = argv.maxAge === undefined ? 0 : Date.now() - parseLongDuration("--max-age", argv.maxAge);
-  const every = (): Promise<(string | undefined)[]> =>
-    withCatalog(context, argv.location, async ({ cluster, clusters }) =>
-      cluster !== null || clusters.length < 2 ? [undefined] : clusters.map(({ clusterId }) => clusterId),
-    );
+  const lastMomentMinMs =
+    argv.maxAge === undefined ? ANY_AGE : Date.now() - parseLongDuration("--max-age", argv.maxAge);
+  const clusters = argv.all && argv.cluster === undefined ? await allClusters(context, argv) : [argv.cluster];
   let exitCode: ExitCode = EXIT.done;
-  const clusters = argv.all && argv.cluster === undefined ? await every() : [argv.cluster];
-  for (const cluster of clusters)
-    if (
-      (await verifyOne(context, { ...argv, cluster }, cluster === clusters.at(-1) ? oldestMs : 0)) !==
-      EXIT.done
-    )
-      exitCode = EXIT.negative;
+  for (const cluster of clusters) {
+    const isNewest = cluster === clusters.at(-1);
+    const outcome = await verifyOne(context, { ...argv, cluster }, isNewest ? lastMomentMinMs : ANY_AGE);
+    if (outcome !== EXIT.done) exitCode = EXIT.negative;
+  }
   return exitCode;
 }
 
-async function verifyOne(context: Context, argv: VerifyArguments, oldestMs: number): Promise<ExitCode> {
+/** Returns a value of --cluster for each cluster, oldest first. `undefined` leaves the choice to `withBackup`. */
+function allClusters(context: Context, { location }: VerifyArguments): Promise<(string | undefined)[]> {
+  return withCatalog(context, location, async ({ cluster, clusters }) => {
+    const namesOneCluster = cluster !== null;
+    return namesOneCluster || clusters.length < 2 ? [undefined] : clusters.map(({ clusterId }) => clusterId);
+  });
+}
+
+/** Verifies one cluster's backup, and prints the result. It is stale if it ends before `lastMomentMinMs`. */
+async function verifyOne(
+  context: Context,
+  argv: VerifyArguments,
+  lastMomentMinMs: number,
+): Promise<ExitCode> {
   const { clusterId, compared, entries, last, problems, snapshots } = await withBackup(
     context,
     argv,
     { doing: "verifying", point: null },
     async ({ backup, folder, node, unfinished, work }) => {
       const verdict = await node.verifyBackup(folder, backup, argv.all, work);
+      // `unfinished` is a message if a newer cluster was skipped because it has no complete snapshot.
       const passedOver = unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }];
       const message = `nothing was backed up in the last ${argv.maxAge}: see \`raftkv status\``;
-      const stale = (verdict.last?.timeMs ?? Infinity) < oldestMs ? [{ code: "BACKUP_STALE", message }] : [];
+      const isStale = verdict.last !== null && verdict.last.timeMs < lastMomentMinMs;
+      const stale = isStale ? [{ code: "BACKUP_STALE", message }] : [];
       return {
         ...verdict,
         problems: [...verdict.problems, ...passedOver, ...stale],

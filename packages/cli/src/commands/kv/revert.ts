@@ -33,6 +33,8 @@ interface RevertArguments extends UndeleteArguments {
 
 /** The history keeps at most this much of a client's name. */
 const CLIENT_NAME_BYTES_MAX = 64;
+/** `--by undo:NAME` selects the writes that the undos and reverts of NAME have made. */
+const UNDO_AUTHOR_PREFIX = "undo:";
 
 function revisionsOf({ fromRevision, since, toRevision, until }: RevertArguments): Span {
   if ((since === undefined) === (fromRevision === undefined))
@@ -62,7 +64,14 @@ function printNote(context: Context, line: string): void {
   context.err.write(`${line}\n`);
 }
 
-/** One run of the command. It fixes the period, and records it in a resume file from which a later run can continue. */
+/**
+ * One run of the command. `--since 10m` selects other changes each time, so `send` fixes the period in three steps:
+ * 1. If a local resume file shows that the same command was interrupted, that run's period replaces the given one.
+ * 2. A period without an end gets the cluster's current revision as its end.
+ * 3. At the first progress report, the period goes into the resume file, unless this is a dry run or a continuation.
+ *
+ * The caller removes the file when there is nothing left to continue.
+ */
 class RevertRun {
   readonly keepUndos: boolean;
   /** The changes that a dry run would make. `send` sets it. */
@@ -72,6 +81,7 @@ class RevertRun {
   readonly #keys: ReturnType<typeof keyRangeOf>;
   readonly #by: string | undefined;
   readonly #ownName: string;
+  /** The period, by times or revisions. */
   #span: Span;
   #resumeFile: RevertNote | null = null;
   /** What an earlier run has left in the resume file, if anything. */
@@ -124,7 +134,8 @@ class RevertRun {
     });
     this.preview = result.preview;
     // The warnings are about a bad release's writes, and do not apply when an undo is taken back.
-    if (this.#by?.startsWith("undo:") !== true) await this.#warnOfWritesAround(client);
+    const isTakingBackUndo = this.#by?.startsWith(UNDO_AUTHOR_PREFIX) === true;
+    if (!isTakingBackUndo) await this.#warnOfWritesAround(client);
     return result;
   }
 
@@ -171,7 +182,7 @@ class RevertRun {
     const fromRevision = interrupted === null ? writtenRevisions[0] : interrupted.revision + 1;
     const toRevision = writtenRevisions.at(-1) ?? this.#startRevision;
     if (fromRevision !== undefined && fromRevision <= toRevision) {
-      const flags = flagsOf({ fromRevision, toRevision }, `undo:${this.#ownName}`);
+      const flags = flagsOf({ fromRevision, toRevision }, UNDO_AUTHOR_PREFIX + this.#ownName);
       printNote(this.#context, `to undo this: ${lineOnKeys(this.#context, this.#argv, "revert", flags)}`);
     }
   }
@@ -191,6 +202,7 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
   if (!argv.dryRun) revertRun.removeResumeFile();
 
   const { keepUndos, preview } = revertRun;
+  // After a conflict, `rest` has the keys that --partial would revert.
   if (!argv.json && (result.rest?.length ?? 0) > 0)
     printNote(context, `to select the same changes again: ${revertRun.exactCommand()}`);
   if (!argv.json && preview.length > 0) {

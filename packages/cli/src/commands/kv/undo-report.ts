@@ -1,4 +1,6 @@
-// Prints the result of `kv undo`, `kv undelete` and `kv revert`.
+// Prints the result of `kv undo`, `kv undelete` and `kv revert`. Each selected key was restored, needed no change, or
+// was skipped for one of `REASONS`. The command fails with a conflict if all keys were skipped, or if a skip is
+// "blocking" and --partial is not given. For `kv revert` only some skips are blocking, and for the others all are.
 import type { SkipReason, UndoResult } from "@raftkv/client";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
@@ -47,7 +49,8 @@ export async function report(
   const { restored, revisions, skipped, unchanged } = result;
   if (restored + unchanged + skipped.length === 0)
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, notFoundMessage);
-  const blockingSkips = revertExtras === undefined ? skipped : skipped.filter(revertExtras.stops);
+  const isBlocking = (skip: Result["skipped"][number]): boolean => revertExtras?.stops(skip) ?? true;
+  const blockingSkips = skipped.filter(isBlocking);
   const isAllSkipped = restored + unchanged === 0;
   const isConflict = isAllSkipped || (blockingSkips.length > 0 && !argv.partial);
 
@@ -59,15 +62,15 @@ export async function report(
     if (listedSkips.length < skipped.length)
       say(context, `skipped ${counted(skipped.length - listedSkips.length, "key")} of queues and streams`);
     for (const { key, reason } of listedSkips) {
-      const isBlocking = revertExtras?.stops({ key, reason }) ?? true;
-      const verdict = isConflict && isBlocking ? "cannot revert" : "skipped";
+      const verdict = isConflict && isBlocking({ key, reason }) ? "cannot revert" : "skipped";
       await sayChunk(context, `${verdict} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`);
     }
     if (!isConflict || restored > 0) say(context, summaryLine(argv, result));
   }
   if (!isConflict) return EXIT.done;
 
-  const problem = `${counted(blockingSkips.length || skipped.length, "key")} cannot be reverted`;
+  const conflictingSkips = blockingSkips.length > 0 ? blockingSkips : skipped;
+  const problem = `${counted(conflictingSkips.length, "key")} cannot be reverted`;
   const outcome = revisions.length === 0 ? "nothing was written" : "the undo stopped there";
   throw new CliError("UNDO_CONFLICT", EXIT.refused, `${problem}, so ${outcome}${partialHint(argv, result)}`);
 }
@@ -92,6 +95,7 @@ function summaryLine({ dryRun, keyEncoding }: ReportArguments, result: Result): 
 
 /** Says which keys --partial would revert, or returns "" if there are none. */
 function partialHint(argv: ReportArguments, { keys, rest = [], restored }: Result): string {
+  // A dry run reports these keys as restored, and a real run returns them as `rest`.
   const count = argv.dryRun ? restored : rest.length;
   if (count === 0) return "";
   const names = someKeys(argv.dryRun ? keys : rest, count, argv.keyEncoding, REST_KEYS_NAMED_MAX);

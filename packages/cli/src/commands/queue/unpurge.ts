@@ -1,5 +1,13 @@
 // `raftkv queue unpurge` reads the deleted jobs from the history, and writes them back as an import would. It does not
 // use an undo, because an import writes each job whole, and skips one whose id has been taken again (C15, F15).
+//
+// A queue keeps each job in several keys under its prefix (see `Layout`):
+//
+//   due/, dead/ or result/  the job itself, under one of them according to its state
+//   payload/, delay/        its large data, and an expiring key that delays it; they accompany the job
+//   job/                    the reservation of its id, which `JobImport` rebuilds
+//
+// `JobImport` takes these keys one by one, in key order, and writes those of each job in one transaction.
 import type { Client, Lock, WatchEvent } from "@raftkv/client";
 import { Layout, decodeJob } from "@raftkv/client/queue-layout";
 import type { Context } from "../../base/context.js";
@@ -20,14 +28,15 @@ import type { QueueArguments } from "./access.js";
 
 type Deletion = WatchEvent<string>;
 
+/** As a `toRevision`, this stands for the latest revision. */
+const LATEST = 0;
+
 /** The queue and the revisions in which it was purged. */
 interface Purge {
-  /** The prefixes of the queue's keys. A job is one key under `due`, `dead` or `result`, and others accompany that. */
   readonly layout: Layout;
-  /** The prefix that all of them share. */
+  /** The prefix that all of the queue's keys share. */
   readonly prefix: string;
   readonly fromRevision: number;
-  /** 0 stands for the latest revision. */
   readonly toRevision: number;
 }
 
@@ -41,7 +50,7 @@ export async function unpurge(
     layout,
     prefix: layout.due.slice(0, -"due/".length),
     fromRevision: wholeNumber("FROM", argv.from, 2),
-    toRevision: argv.to === undefined ? 0 : wholeNumber("TO", argv.to, 1),
+    toRevision: argv.to === undefined ? LATEST : wholeNumber("TO", argv.to, 1),
   };
   const report = throttled((line) => void context.err.write(`${line}\n`));
   // Without the lock, two commands could both find a job purged, and the second could restore it after it has run.
@@ -76,7 +85,8 @@ async function restoreJobs(purge: Purge, session: Session): Promise<number> {
   let restored = 0;
   for await (const deletions of deletionsIn(client, purge)) {
     const { key: firstKey, revision } = deletions[0] as Deletion;
-    if (firstKey.startsWith(`${lock.name}/`)) continue;
+    const isReleaseOfLock = firstKey.startsWith(`${lock.name}/`);
+    if (isReleaseOfLock) continue;
     // Workers also delete jobs during a purge, by finishing them. Only deletions by the command line count.
     const author = (await lastChange(client, firstKey, revision))?.author;
     if (author?.client?.startsWith("raftkv-cli ") !== true) continue;
@@ -88,16 +98,16 @@ async function restoreJobs(purge: Purge, session: Session): Promise<number> {
       const isPurgedJob = arePurgedJobs[at] === true;
       const accompaniesJob = name.startsWith(layout.payload) || name.startsWith(layout.delay);
       if (!previous || !(isPurgedJob || accompaniesJob)) continue;
-      // A key gets back the TTL that it had left.
+      // A key gets back the TTL that it had left. One listing of TTLs serves all keys but those written in the purge.
       const isOlderThanPurge = previous.modRevision < fromRevision;
       const lifetimes = isOlderThanPurge
         ? lifetimesBeforePurge
         : await lifetimesAt(session, name, revision - 1);
       const entry = importEntry(name, previous.value, lifetimes);
-      const isAccepted = await jobs.add(entry);
+      const isTakenByImport = await jobs.add(entry);
       if (!isPurgedJob) continue;
-      // `jobs` declines a key that it need not write along with others, such as a result.
-      if (!isAccepted) await batches.add(ifAbsent([entry.key], [entry]));
+      // The import declines a key that it need not write along with others, such as a result.
+      if (!isTakenByImport) await batches.add(ifAbsent([entry.key], [entry]));
       restored += 1;
       report(`${counted(restored, "job")} so far`);
     }
@@ -118,12 +128,13 @@ async function isStillPurgedJob(client: Client, layout: Layout, deletion: Deleti
   const isJob = [layout.dead, layout.due, layout.result].some((prefix) => key.startsWith(prefix));
   if (!previous || !isJob) return false;
   const { id } = decodeJob(previous.value);
-  const keys = id === null || key.startsWith(layout.result) ? [key] : [key, layout.job + id];
+  const reservesId = id !== null && !key.startsWith(layout.result);
+  const keys = reservesId ? [key, layout.job + id] : [key];
   const lastChanges = await Promise.all(keys.map((one) => lastChange(client, one)));
   return lastChanges.every((last) => (last?.revision ?? 0) <= revision);
 }
 
-async function lastChange(client: Client, key: string, toRevision = 0) {
+async function lastChange(client: Client, key: string, toRevision = LATEST) {
   return (await client.history(key, { toRevision, limit: 1 })).entries[0];
 }
 
@@ -132,17 +143,19 @@ function lifetimesAt({ client, timeoutMs }: Session, prefix: string, revision: n
   return Lifetimes.read(client, span, { asked: revision, timeoutMs, warn: () => {} });
 }
 
+/** Presents a deleted key as if it were a line of an export. */
 function importEntry(name: string, value: Uint8Array, lifetimes: Lifetimes) {
   const key = Buffer.from(name);
   const ttlMs = lifetimes.remainingMs({ key, lease: 0, modRevision: 0 });
   return { kind: "entry", key, value: Buffer.from(value), ttlMs, line: 0, isRepeated: false } as const;
 }
 
-/** Yields the events of each revision that has only deleted keys, in the order of an export. */
+/** Yields the events of each revision that has only deleted keys, in key order. */
 async function* deletionsIn(
   client: Client,
   { fromRevision, prefix, toRevision }: Purge,
 ): AsyncGenerator<Deletion[]> {
+  // A watch never ends by itself, so it is stopped at the queue's last change within the range.
   const [last] = (await client.history({ prefix }, { toRevision, limit: 1 })).entries;
   if (last === undefined || last.revision < fromRevision) return;
   for await (const events of client.watch({ prefix }, { fromRevision, previous: true }).transactions()) {

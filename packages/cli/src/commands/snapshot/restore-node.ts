@@ -18,6 +18,7 @@ import { withNodeErrors } from "../../base/node-errors.js";
  */
 export const BUMP_REVISION = 100_000_000_000;
 
+type Members = readonly InitialMember[];
 type Overrides = Readonly<Record<"name" | "dataDir" | "initialCluster", string | undefined>>;
 
 export interface NodeRestore {
@@ -67,6 +68,7 @@ export async function beforeReplay(
   const { options } = await readSettings(context, config, overrides);
   const { advertisePeer, backupKeyFile, name } = options;
   await explainIfRunning(name, requireStopped(options));
+  // This call is made only for its errors.
   if (overrides.initialCluster === undefined) membersToRestore(options);
   const readingKeyFile = findKeyFile(context, argv);
   // The node will encrypt with the first key of its `backupKeyFile`. The user's key file should have that key too.
@@ -98,42 +100,53 @@ export async function restoreWithSettings(
   const { dataDir, initialCluster, name } = options;
   const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;
   const restored = await explainIfRunning(name, restoreNode(options, { ...restore, members }, approve));
-  const { about, aside, formerCluster, formerRevision, revision } = restored;
+  const { about, aside, formerCluster } = restored;
   const notes = updateSettingsFile(path, members);
-  const voters = members
-    .map((member) => member.name)
-    .filter((memberName) => !restored.standbys.includes(memberName));
-  // The voters are named whenever they may surprise the user: a member stays a standby (a permanent learner), the
-  // cluster has more members than the settings list, or their number is even. In the last two cases a standby may have
-  // become a voter, because only a cluster with a continuous backup records its standbys.
-  if (voters.length < members.length || members.length > initialCluster.length || members.length % 2 === 0)
-    notes.push(
-      `the voters are ${voters.join(", ")}${restored.standbys.map((memberName) => `; ${memberName} stays a learner`).join("")}`,
-    );
+  notes.push(...votersNotes(members, initialCluster, restored.standbys));
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
   if (formerCluster !== null && formerCluster !== about.clusterId)
     notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);
+  notes.push(...tokenNotes(name, restored, restore.bumpRevision));
+  notes.push(...omittedMembersNotes(name, members, initialCluster));
+  return { restored, name, dataDir, members, notes };
+}
+
+/** Names the voters if they may surprise the user. A standby is a member that is meant to stay a learner. */
+function votersNotes(members: Members, listedInSettings: Members, standbys: readonly string[]): string[] {
+  const voters = members.map(({ name }) => name).filter((name) => !standbys.includes(name));
+  const hasStandby = voters.length < members.length;
+  // Only a cluster with a continuous backup records its standbys. In any other, a restore makes them voters.
+  const mayHavePromotedStandby = members.length > listedInSettings.length || members.length % 2 === 0;
+  if (!hasStandby && !mayHavePromotedStandby) return [];
+  const learners = standbys.map((name) => `; ${name} stays a learner`).join("");
+  return [`the voters are ${voters.join(", ")}${learners}`];
+}
+
+/** Warns if the new `revision` is too close to `formerRevision`, which the node had reached before the restore. */
+function tokenNotes(
+  name: string,
+  { formerRevision, revision }: { readonly formerRevision: number; readonly revision: number },
+  bumpRevision: number,
+): string[] {
   // The node may have missed many of its cluster's last writes, so the new revision must be well above its old one. A
   // tenth of the bump counts as enough.
-  const headroomMin = Math.min(restore.bumpRevision, BUMP_REVISION) / 10;
-  if (formerRevision > 0 && revision < formerRevision + headroomMin) {
-    // The quotient estimates how many earlier restores have raised the revision. The advice adds one more bump.
-    const suggestedBump = (Math.round(formerRevision / BUMP_REVISION) + 1) * BUMP_REVISION;
-    notes.push(
-      `${name} had reached revision ${formerRevision}, so fencing tokens may repeat. To keep them rising, ` +
-        `restore every member again with --bump-revision ${suggestedBump}`,
-    );
-  }
-  const omittedMembers = initialCluster.filter(
-    (listed) => !members.some((member) => member.name === listed.name),
-  );
-  if (omittedMembers.length > 0) {
-    const names = omittedMembers.map((member) => member.name).join(", ");
-    notes.push(
-      `the settings also list ${names}, which ${name} last did not know as members; --initial-cluster chooses the members`,
-    );
-  }
-  return { restored, name, dataDir, members, notes };
+  const headroomMin = Math.min(bumpRevision, BUMP_REVISION) / 10;
+  const mayRepeatTokens = formerRevision > 0 && revision < formerRevision + headroomMin;
+  if (!mayRepeatTokens) return [];
+  const earlierBumps = Math.round(formerRevision / BUMP_REVISION);
+  return [
+    `${name} had reached revision ${formerRevision}, so fencing tokens may repeat. To keep them rising, ` +
+      `restore every member again with --bump-revision ${(earlierBumps + 1) * BUMP_REVISION}`,
+  ];
+}
+
+function omittedMembersNotes(name: string, members: Members, listedInSettings: Members): string[] {
+  const omitted = listedInSettings.filter((listed) => !members.some((member) => member.name === listed.name));
+  if (omitted.length === 0) return [];
+  const names = omitted.map((member) => member.name).join(", ");
+  return [
+    `the settings also list ${names}, which ${name} last did not know as members; --initial-cluster chooses the members`,
+  ];
 }
 
 /**
@@ -141,7 +154,7 @@ export async function restoreWithSettings(
  * would override the restored ones at the first start. It sets `join` instead, because a node with neither data nor a
  * cluster id could otherwise form a new cluster.
  */
-function updateSettingsFile(path: string, members: readonly InitialMember[]): string[] {
+function updateSettingsFile(path: string, members: Members): string[] {
   const settingText = (option: string): string | null =>
     openConfigFile(path, undefined)?.given(option)?.text ?? null;
   const hasOldId = settingText("clusterId") !== null;

@@ -1,5 +1,12 @@
 // `snapshot restore` and `backup restore`. The source is a snapshot file or the location of a continuous backup. The
 // target is a node with a settings file (--config), one member given by flags (--name), or a whole local cluster.
+//
+// Fencing tokens are revisions, and the lost cluster may have given out higher ones than the backup holds. A restore
+// can therefore raise ("bump") the revision. Unless --bump-revision says how far, it is raised as follows:
+//
+//   from a location                above all revisions that the location holds
+//   from a file, with --config     by `BUMP_REVISION`
+//   from a file, without --config  not at all
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
@@ -69,9 +76,8 @@ export async function restoreBackup(
   context: Context,
   argv: Omit<RestoreArguments, "file"> & { readonly location: string },
 ): Promise<ExitCode> {
-  const isFile =
-    statSync(resolve(context.cwd, unescapeText(argv.location)), { throwIfNoEntry: false })?.isDirectory() ===
-    false;
+  const stats = statSync(resolve(context.cwd, unescapeText(argv.location)), { throwIfNoEntry: false });
+  const isFile = stats !== undefined && !stats.isDirectory();
   // An argument that is neither a file nor a backup is opened as a location, for its more helpful error.
   if (!isFile && argv.location !== "-" && !isLocation(context, argv.location))
     await withCatalog(context, argv.location, async ({ clusters, node, url }) =>
@@ -98,7 +104,8 @@ function approve(context: Context, argv: RestoreArguments, source: string, linea
   const sourceText = `the backup is of cluster ${source}`;
   if (!source.startsWith(idPrefix))
     throw usageError(`${sourceText}, and not of ${idPrefix}`, "BACKUP_MISSING");
-  if (idPrefix !== "" || lineage.length === 0 || lineage.includes(source)) return;
+  const isNamedByUser = idPrefix !== "";
+  if (isNamedByUser || lineage.length === 0 || lineage.includes(source)) return;
   const text = `${sourceText}, but this node belongs to ${lineage[0]}, which is not known to descend from it`;
   if (argv.isStrict)
     throw usageError(`${text}. To take its data, give --cluster ${source}`, "BACKUP_AMBIGUOUS");
@@ -108,16 +115,19 @@ function approve(context: Context, argv: RestoreArguments, source: string, linea
 async function restoreNode(context: Context, argv: RestoreArguments, config: string): Promise<ExitCode> {
   refuseLocalOptions(argv, "--config");
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
-  // A location's replay takes long, so the node is checked first. For a file, --cluster is normally refused. With
-  // `backup restore` it is hidden from that check, because there it confirms the file's cluster to `approve`.
-  const { notes: replayNotes, ...sourceArguments } = isLocation(context, argv.file)
-    ? await beforeReplay(context, config, overrides, argv)
-    : { notes: [], cluster: argv.isStrict ? undefined : argv.cluster };
+  const isFile = !isLocation(context, argv.file);
+  // A location's replay takes long, so the node is checked first. That check also returns the node's identity.
+  const { notes: replayNotes, ...identity } = isFile
+    ? { notes: [] }
+    : await beforeReplay(context, config, overrides, argv);
+  // Opening a file refuses --cluster. `backup restore` hides it from that step, since `approve` takes it as consent.
+  const cluster = isFile && argv.isStrict ? undefined : argv.cluster;
+  const approveSource = (source: string, lineage: readonly string[]): void =>
+    approve(context, argv, source, lineage);
   const { dataDir, members, name, notes, restored } = await withRestoreOptions(
     context,
-    { ...argv, ...sourceArguments },
-    (options) =>
-      restoreWithSettings(context, config, overrides, options, (...ids) => approve(context, argv, ...ids)),
+    { ...argv, ...identity, cluster },
+    (options) => restoreWithSettings(context, config, overrides, options, approveSource),
   );
   const others = members.map((member) => member.name).filter((other) => other !== name);
   report(context, argv, restored, dataDir, [
@@ -245,7 +255,7 @@ function withRestoreOptions<T>(
   const requestedOptions = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
   const source = { ...argv, location: argv.file };
   return withSnapshotOf(context, source, readPointOf(argv) || null, async (file, fetched) => {
-    // `fetched` is null for a snapshot file. A restore from a location begins by default above all revisions there.
+    // `fetched` is null for a snapshot file. For a location, its `nextRevision` is above all revisions there.
     const options =
       fetched === null || argv.bumpRevision !== undefined
         ? requestedOptions
@@ -270,6 +280,19 @@ function withRestoreOptions<T>(
   });
 }
 
+/** Returns a warning that fencing tokens may be given out again, or null if a bump has provided against that. */
+function tokensNoteOf(context: Context, argv: RestoreArguments, revision: number): string | null {
+  // A location knows nothing of a restored cluster that never stored an object there (B9).
+  const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
+  if (isAboveLocation)
+    return `Fencing tokens go on above ${revision}. They repeat only if a cluster was restored from here before, and stored nothing here: then restore with --mark-compacted --bump-revision ${revision + BUMP_REVISION}.`;
+  if (bumpOf(argv) !== 0) return null;
+  return (
+    `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
+    `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`
+  );
+}
+
 function report(
   context: Context,
   argv: RestoreArguments,
@@ -279,16 +302,9 @@ function report(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
-  // The new revision is above all those in the location. But the location knows nothing of a restored cluster that
-  // never stored an object there, so tokens could still repeat (B9).
-  const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
-  const mayRepeatTokens = isAboveLocation || bumpOf(argv) === 0;
-  const tokensNote = isAboveLocation
-    ? `Fencing tokens go on above ${revision}. They repeat only if a cluster was restored from here before, and stored nothing here: then restore with --mark-compacted --bump-revision ${revision + BUMP_REVISION}.`
-    : `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
-      `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;
+  const tokensNote = tokensNoteOf(context, argv, revision);
   if (json) {
-    if (mayRepeatTokens) context.err.write(`note: ${tokensNote}\n`);
+    if (tokensNote !== null) context.err.write(`note: ${tokensNote}\n`);
     sayJson(context, {
       directory,
       fromCluster: about.clusterId,
@@ -311,7 +327,7 @@ function report(
     `The backup was saved at ${about.savedAt}. With these options, its fingerprint on every member is ${source}.`,
   );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
-  if (mayRepeatTokens) say(context, tokensNote);
+  if (tokensNote !== null) say(context, tokensNote);
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, nextStep);
 }

@@ -1,3 +1,5 @@
+// Reads the first lines for `stream append` before any is sent. That shows whether the input has already ended, as
+// after `echo`, or is a live pipe, as from `tail -F`, for which the command waits out outages of the cluster.
 import { ReadStream } from "node:fs";
 import { finished } from "node:stream";
 import type { Readable } from "node:stream";
@@ -6,8 +8,8 @@ import { recordLines } from "./record-lines.js";
 
 /** A program that prints one line and exits, such as `echo`, closes its pipe within this time. */
 const ENDS_WITHIN_MS = 100;
-/** The maximum number of reads in the first batch. A pipe delivers up to 64 KiB per read. */
-const PIECES_MAX = 16;
+/** The most batches of lines that are read ahead. A batch comes from one read, which is up to 64 KiB of a pipe. */
+const FIRST_BATCHES_MAX = 16;
 /**
  * The most bytes buffered from a pipe. The limit is high because we cannot see that the pipe has closed until we have
  * read all of its data.
@@ -68,19 +70,20 @@ class Backlog {
 
 /** Waits for the first lines of the input, and then briefly to see whether the input ends there. */
 export async function readAhead(input: Readable, isVerbatim: boolean): Promise<Ahead> {
-  const backlog = input instanceof ReadStream ? null : new Backlog(input);
+  const isFile = input instanceof ReadStream;
+  const backlog = isFile ? null : new Backlog(input);
   const lines = recordLines(backlog ?? input, isVerbatim);
-  const pieces: Lines[] = [];
+  const firstBatches: Lines[] = [];
   let pendingRead = lines.next();
-  // A read error is ignored here, because `rest` throws it later.
-  let piece = await pendingRead.catch(() => null);
+  // `read` is null if the time is up or the read has failed. The error is ignored here, because `rest` throws it later.
+  let read = await pendingRead.catch(() => null);
   const timeout = sleep(ENDS_WITHIN_MS, null, { ref: false });
-  while (piece?.done === false && pieces.length < PIECES_MAX) {
-    pieces.push(piece.value);
+  while (read?.done === false && firstBatches.length < FIRST_BATCHES_MAX) {
+    firstBatches.push(read.value);
     pendingRead = lines.next();
-    piece = await Promise.race([pendingRead.catch(() => null), timeout]);
+    read = await Promise.race([pendingRead.catch(() => null), timeout]);
   }
-  // The last read is never part of `pieces`, whether or not it has finished, so the rest begins with it.
+  // The last read is never part of `firstBatches`, whether or not it has finished, so the rest begins with it.
   async function* rest(): AsyncGenerator<Lines, void, undefined> {
     const { done, value } = await pendingRead;
     if (done === true) return;
@@ -88,7 +91,7 @@ export async function readAhead(input: Readable, isVerbatim: boolean): Promise<A
     yield* lines;
   }
   return {
-    first: pieces.flat(),
+    first: firstBatches.flat(),
     rest: rest(),
     isLive: () => backlog?.hasEnded === false,
   };
