@@ -1,7 +1,16 @@
-// Imports the jobs of work queues. A job consists of several keys, which lie far apart in an export
-// (docs/reference/queues.md): its entry under `due/` or `dead/`, and possibly a `job/` key that reserves its id, a
-// `payload/` key with large data, and a `delay/` key. A worker that saw the entry first would find no data, or would
-// finish the job before its id is reserved. So each job's keys are collected and written in one transaction (C15).
+// Imports the jobs of work queues. These keys lie under a queue's prefix, its "root" (docs/reference/queues.md), and
+// appear in an export in this order:
+//
+//   claim/…, claimed/…   the jobs that a worker has taken, as lines of an ENTRY and its key's modRevision
+//   cron/NAME            a schedule
+//   dead/ID              a job that has failed for good
+//   delay/ENTRY          holds a job back until this key expires
+//   due/ENTRY            a job that is waiting, delayed or active
+//   job/ID               reserves a job's id, unless that id is its ENTRY; holds the ENTRY, or nothing if it is dead
+//   payload/ID           a job's data, if that is too large for the key under `due/` or `dead/`
+//
+// The keys of one job thus lie far apart. A worker that saw the `due/` key first would find no data, or would finish
+// the job before its id is reserved. So each job's keys are collected and written in one transaction (C15).
 import { compare } from "@raftkv/client";
 import { isNameInLine } from "@raftkv/client/internal";
 import type { Compare } from "@raftkv/client/internal";
@@ -30,8 +39,9 @@ interface SkipTally {
 }
 
 /**
- * Relies on the export's key order, in which a job's `delay/` key precedes its entry under `due/`, and its `job/` and
- * `payload/` keys follow. `isNameInLine` recognizes the name of such an entry.
+ * Relies on the key order above: a job is written when its `due/` or `dead/` key arrives, or else with its payload.
+ * `isNameInLine` recognizes an ENTRY. `ifAbsent(keys, entries, compares)` writes `entries` together if none of `keys`
+ * exists and `compares` hold, and otherwise the change's `onSkipped` is called.
  */
 export class JobImport {
   /** The number of keys of the jobs that were left out so far. */
@@ -66,14 +76,8 @@ export class JobImport {
       this.#claims.push({ entry, root });
       return true;
     }
-    // An existing schedule is kept. It may have fired since the export, and would then fire for that time again (C19).
     if (kind === "cron") {
-      const onSkipped = (): void => {
-        this.leftOutKeys += 1;
-        this.#skippedSchedules.count += 1;
-        this.#skippedSchedules.example ||= quoted(entry.key);
-      };
-      await this.#batches.add({ ...ifAbsent([entry.key], [entry]), onSkipped });
+      await this.#writeSchedule(entry);
       return true;
     }
     // The export's `job/` keys are dropped and rebuilt in `#addJob`, so that no id is reserved without its job.
@@ -113,15 +117,11 @@ export class JobImport {
     const decodedJob = decodeJob(entry.value);
     if (decodedJob.isDamaged === true) return false;
     this.#roots.add(root);
-    // A dead job's key is named by its id. So is the key of a due job that stores no id, which needs no `job/` key. A
-    // `job/` key holds the name under `due/`, or nothing if the job is dead.
+    // The key's name is the id if the job is dead, or if its value has no id.
     const id = isDead || decodedJob.id === null ? rest : Buffer.from(decodedJob.id).toString("latin1");
-    const idReservation = { ...entry, key: bytesOf(`${root}job/${id}`), value: bytesOf(isDead ? "" : rest) };
-    const job: Job = {
-      root,
-      id,
-      entries: isDead || decodedJob.id !== null ? [idReservation, entry] : [entry],
-    };
+    const needsReservation = isDead || decodedJob.id !== null;
+    const reservation = { ...entry, key: bytesOf(`${root}job/${id}`), value: bytesOf(isDead ? "" : rest) };
+    const job: Job = { root, id, entries: needsReservation ? [reservation, entry] : [entry] };
     const delay = this.#delays.get(entry.key.toString("latin1"));
     if (delay !== undefined) job.entries.push(delay);
     if (decodedJob.data.length > 0) await this.#write(job, this.#skippedDuplicates);
@@ -138,6 +138,7 @@ export class JobImport {
     tally: SkipTally,
     extraCompares: readonly Compare[] = [],
   ): Promise<void> {
+    // An id that has the form of an ENTRY may also be taken by a job without a `job/` key.
     const conflictingKeys = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
     const onSkipped = (): void => {
       tally.count += 1;
@@ -148,6 +149,16 @@ export class JobImport {
       ...ifAbsent(conflictingKeys.map(bytesOf), entries, extraCompares),
       onSkipped,
     });
+  }
+
+  /** An existing schedule is kept. It may have fired since the export, and would fire for that time again (C19). */
+  #writeSchedule(entry: ExportEntry): Promise<void> {
+    const onSkipped = (): void => {
+      this.leftOutKeys += 1;
+      this.#skippedSchedules.count += 1;
+      this.#skippedSchedules.example ||= quoted(entry.key);
+    };
+    return this.#batches.add({ ...ifAbsent([entry.key], [entry]), onSkipped });
   }
 
   /**

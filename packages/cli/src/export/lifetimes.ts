@@ -4,8 +4,26 @@ import { counted } from "../input/numbers.js";
 import { isIn, unlessTooOld } from "./chunks.js";
 import type { Span } from "./chunks.js";
 
-/** The remaining milliseconds by key. A key that is overdue has 1, because 0 means that a key does not expire. */
-type Remaining = ReadonlyMap<string, number>;
+/** As a revision to read at, 0 means the current one. */
+const CURRENT = 0;
+/** The remaining lifetime of a key that does not expire. */
+const PERMANENT = 0;
+/** The remaining lifetime of a key that is overdue, which must not be mistaken for `PERMANENT`. */
+const OVERDUE_MS = 1;
+
+/** The remaining milliseconds of the keys that expire, by their names in Latin-1. */
+type Listing = ReadonlyMap<string, number>;
+
+/** What `Lifetimes.read` has found, in the order in which it reads the first four. */
+interface Readings {
+  readonly revisionBefore: number;
+  readonly firstListing: Listing;
+  /** The revision to export. */
+  readonly revision: number;
+  readonly secondListing: Listing;
+  /** The time from the start of the first listing to the end of the second. */
+  readonly tookMs: number;
+}
 
 /**
  * The remaining lifetimes of the keys in an export. For a past revision, the leader reads them from the keys. For the
@@ -15,20 +33,11 @@ type Remaining = ReadonlyMap<string, number>;
  */
 export class Lifetimes {
   readonly revision: number;
-  readonly #firstListing: Remaining;
-  readonly #secondListing: Remaining;
-  /** The store's revision before the first listing. */
-  readonly #revisionBefore: number;
-  readonly #tookMs: number;
+  readonly #readings: Readings;
 
-  private constructor(
-    revisions: readonly [number, number],
-    lists: readonly [Remaining, Remaining],
-    tookMs: number,
-  ) {
-    [this.#revisionBefore, this.revision] = revisions;
-    [this.#firstListing, this.#secondListing] = lists;
-    this.#tookMs = tookMs;
+  private constructor(readings: Readings) {
+    this.revision = readings.revision;
+    this.#readings = readings;
   }
 
   /** @param asked the revision to export, or 0 for the current one. */
@@ -37,42 +46,34 @@ export class Lifetimes {
     span: Span,
     { asked, timeoutMs, warn }: { asked: number; timeoutMs: number; warn: (text: string) => void },
   ): Promise<Lifetimes> {
+    if (asked !== CURRENT) {
+      const pastKeys = expiringKeysAt(client, span, { revision: asked, timeoutMs });
+      const past = await unlessTooOld(listingOf(pastKeys, span), null);
+      if (past !== null) {
+        warnOfOverdue(past, warn);
+        // This listing is exact, so it stands for both.
+        const listings = { firstListing: past, secondListing: past };
+        return new Lifetimes({ revisionBefore: asked, revision: asked, ...listings, tookMs: 0 });
+      }
+      warn(
+        "the leader is older than 0.4.0: a key that has been deleted or changed since is exported without its TTL",
+      );
+    }
     const revisionAt = async (revision: number): Promise<number> =>
       (await client.getRange(span, { limit: 1, keysOnly: true, revision, timeoutMs })).revision;
-    const list = async (
-      keys: AsyncIterable<ExpiringKey> = client.expiringKeys({ timeoutMs }),
-    ): Promise<Remaining> => {
-      const listing = new Map<string, number>();
-      for await (const { key, remainingMs } of keys)
-        if (isIn(span, key)) listing.set(nameOf(key), Math.max(1, remainingMs));
-      return listing;
-    };
-    if (asked !== 0) {
-      const past = await unlessTooOld(
-        list(expiringKeysAt(client, span, { revision: asked, timeoutMs })),
-        null,
-      );
-      if (past === null)
-        warn(
-          "the leader is older than 0.4.0: a key that has been deleted or changed since is exported without its TTL",
-        );
-      else {
-        const expired = [...past.values()].filter((remainingMs) => remainingMs === 1).length;
-        if (expired > 0)
-          warn(`the TTL of ${counted(expired, "key")} has run out since: an import lets them expire at once`);
-        return new Lifetimes([asked, asked], [past, past], 0);
-      }
-    }
+    const listIndex = (): Promise<Listing> =>
+      unlessTooOld<Listing>(listingOf(client.expiringKeys({ timeoutMs }), span), new Map());
     const revisionBefore = await revisionAt(asked);
     const beganMs = performance.now();
-    const before = await unlessTooOld(list(), new Map());
-    const revision = asked === 0 ? await revisionAt(0) : asked;
-    const after = revision === revisionBefore ? before : await unlessTooOld(list(), new Map());
-    return new Lifetimes([revisionBefore, revision], [before, after], performance.now() - beganMs);
+    const firstListing = await listIndex();
+    const revision = asked === CURRENT ? await revisionAt(CURRENT) : asked;
+    const secondListing = revision === revisionBefore ? firstListing : await listIndex();
+    const tookMs = performance.now() - beganMs;
+    return new Lifetimes({ revisionBefore, firstListing, revision, secondListing, tookMs });
   }
 
   get isEmpty(): boolean {
-    return this.#firstListing.size === 0 && this.#secondListing.size === 0;
+    return this.#readings.firstListing.size === 0 && this.#readings.secondListing.size === 0;
   }
 
   /** Returns the key's remaining lifetime, or 0 if it does not expire. */
@@ -81,15 +82,29 @@ export class Lifetimes {
     lease,
     modRevision,
   }: Pick<KeyValue<Uint8Array>, "key" | "lease" | "modRevision">): number {
-    if (this.isEmpty || lease !== 0) return 0;
+    if (this.isEmpty || lease !== 0) return PERMANENT;
+    const { firstListing, revisionBefore, secondListing, tookMs } = this.#readings;
     const name = nameOf(key);
-    const before = this.#firstListing.get(name) ?? 0;
-    if (modRevision <= this.#revisionBefore) return before;
+    const firstMs = firstListing.get(name) ?? PERMANENT;
+    if (modRevision <= revisionBefore) return firstMs;
     // The key was written after the first listing began, so its lifetime comes from the second listing. If the key is
-    // missing there, it is either permanent or has just expired. We assume that it expired if its old lifetime
-    // (`before`) was no longer than the time that the listings took.
-    return this.#secondListing.get(name) ?? (before <= this.#tookMs ? before : 0);
+    // missing there, it is either permanent or has just expired. We assume that it expired if its old lifetime was no
+    // longer than the time that the listings took.
+    return secondListing.get(name) ?? (firstMs <= tookMs ? firstMs : PERMANENT);
   }
+}
+
+async function listingOf(keys: AsyncIterable<ExpiringKey>, span: Span): Promise<Listing> {
+  const listing = new Map<string, number>();
+  for await (const { key, remainingMs } of keys)
+    if (isIn(span, key)) listing.set(nameOf(key), Math.max(OVERDUE_MS, remainingMs));
+  return listing;
+}
+
+function warnOfOverdue(listing: Listing, warn: (text: string) => void): void {
+  const overdue = [...listing.values()].filter((remainingMs) => remainingMs === OVERDUE_MS).length;
+  if (overdue > 0)
+    warn(`the TTL of ${counted(overdue, "key")} has run out since: an import lets them expire at once`);
 }
 
 function nameOf(key: Uint8Array): string {

@@ -56,39 +56,48 @@ export async function importFormat(
     argv.ifAbsent
       ? { ...ifAbsent([entry.key], [entry]), onSkipped: () => (sparedKeys += 1) }
       : changeOf(entry);
-  // A trial pass puts each change into a transaction's unused branch, so the cluster checks its limits and the user's
-  // permissions before any key is written. Only the largest value is sent in that pass. A change's `weight` counts its
-  // operations and compares, so the wrapping transaction adds one.
+  // A trial pass makes the cluster check its limits and the user's permissions before any key is written. Of the
+  // values, only the largest is sent in that pass.
   const largest = entries.reduce((one, other) => (other.value.length > one.value.length ? other : one));
-  const trial = (entry: ExportEntry): KeyChange => {
-    const {
-      operation,
-      weight = 1,
-      ...rest
-    } = change(entry === largest ? entry : { ...entry, value: NO_VALUE });
-    return { ...rest, operation: toOperation(txn().else(operation)), weight: weight + 1 };
-  };
-  const send = async (client: Client, doing: string, toChange: typeof change): Promise<void> => {
-    const format = (total: number): string => `${doing} {bar} {percentage}% of ${total} keys`;
-    const progress = new ProgressBar(context.err, { shownFrom: 10_000, format });
-    const batches = new KeyBatches(client, { pipelineSize: 4, keysMax });
-    try {
-      for (const [at, entry] of entries.entries()) {
-        await batches.add(toChange(entry));
-        progress.at(at + 1, entries.length);
-      }
-      await batches.flush();
-    } finally {
-      progress.end();
-    }
-  };
+  const trial = (entry: ExportEntry): KeyChange =>
+    inUnusedBranch(change(entry === largest ? entry : { ...entry, value: NO_VALUE }));
   await withClient(context, argv, async (client) => {
-    await send(client, "checking", trial);
-    await send(client, "importing", change);
+    await sendAll(context, client, entries, { doing: "checking", toChange: trial, keysMax });
+    await sendAll(context, client, entries, { doing: "importing", toChange: change, keysMax });
   });
   if (sparedKeys > 0) context.err.write(`left ${counted(sparedKeys, "existing key")} alone\n`);
   if (argv.json) sayJson(context, { keys: entries.length - sparedKeys });
   else say(context, `imported ${summary(entries.length - sparedKeys)}`);
+}
+
+/**
+ * Wraps a change in the `else` branch of a transaction without compares, where the cluster checks it but never runs it.
+ * A change's `weight` counts its operations and compares, so the wrapping transaction adds one.
+ */
+function inUnusedBranch({ operation, weight = 1, ...rest }: KeyChange): KeyChange {
+  return { ...rest, operation: toOperation(txn().else(operation)), weight: weight + 1 };
+}
+
+/** Sends one change for each entry, and shows the progress. */
+async function sendAll(
+  context: Context,
+  client: Client,
+  entries: readonly ExportEntry[],
+  pass: { doing: string; toChange: (entry: ExportEntry) => KeyChange; keysMax: number },
+): Promise<void> {
+  const { doing, keysMax, toChange } = pass;
+  const format = (total: number): string => `${doing} {bar} {percentage}% of ${total} keys`;
+  const progress = new ProgressBar(context.err, { shownFrom: 10_000, format });
+  const batches = new KeyBatches(client, { pipelineSize: 4, keysMax });
+  try {
+    for (const [at, entry] of entries.entries()) {
+      await batches.add(toChange(entry));
+      progress.at(at + 1, entries.length);
+    }
+    await batches.flush();
+  } finally {
+    progress.end();
+  }
 }
 
 function prefixOf(into: string | undefined): Buffer {

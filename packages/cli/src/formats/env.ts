@@ -67,21 +67,22 @@ function quotedValue(text: string, start: number, line: number): Value {
   return { typed, value: parse(`value=${typed}`)["value"] ?? "" };
 }
 
-/** Finds the quote that closes the one at `start`. Only spaces or a comment may follow it on its line. */
+/**
+ * Finds the quote that closes the one at `start`. Only spaces or a comment may follow it on its line. That is normally
+ * the first unescaped quote. But a Windows path may end in a backslash, as in "C:\dir\", so an escaped quote that ends
+ * the opening line is preferred to an unescaped one on a later line.
+ */
 function closingQuote(text: string, start: number): number | null {
   const quote = text.charAt(start);
   const lineEnd = endOfLine(text, start);
-  const endsLine = (at: number): boolean =>
-    at > start && COMMENT.test(text.slice(at + 1, endOfLine(text, at)));
+  const canClose = (at: number): boolean =>
+    at !== -1 && COMMENT.test(text.slice(at + 1, endOfLine(text, at)));
   const first = text.indexOf(quote, start + 1);
   let unescaped = first;
   while (text[unescaped - 1] === "\\") unescaped = text.indexOf(quote, unescaped + 1);
-  // The first unescaped quote closes the value. But a Windows path may end in a backslash, so the very first quote
-  // counts instead if it is on this line, and the unescaped one is missing, misplaced or on a later line.
-  const isUnescapedDoubtful = !endsLine(unescaped) || (unescaped > lineEnd && endsLine(first));
-  const mayFirstClose = first < lineEnd && text[first + 1] !== "#";
-  const close = isUnescapedDoubtful && mayFirstClose ? first : unescaped;
-  return endsLine(close) ? close : null;
+  if (unescaped < lineEnd && canClose(unescaped)) return unescaped;
+  if (first < lineEnd && canClose(first) && text[first + 1] !== "#") return first;
+  return canClose(unescaped) ? unescaped : null;
 }
 
 /** Dialects of .env disagree on `$`, `#` and backslash escapes, except in single quotes. Returns the first of these. */

@@ -40,8 +40,13 @@ function exists(target: number): boolean {
 }
 
 /**
- * The command and all of its descendants, except daemons that leave the session with setsid(2). A process group is
- * signalled only if it was created for the command. All other processes are signalled individually.
+ * The command and all of its descendants, except daemons that leave the session with setsid(2). There are two cases:
+ * - The command has its own session and process group (`sharedSession` is null). The work is that session, and the
+ *   group is signalled as a whole.
+ * - The command shares the caller's session, which has unrelated processes too. The work is then found through parents
+ *   and the mark, and each process is signalled individually.
+ *
+ * The process table is empty if the system cannot list processes.
  */
 export class Work {
   readonly identity: WorkIdentity;
@@ -78,11 +83,19 @@ export class Work {
     this.#scan();
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
-    // A command with its own session also has its own group, which one call signals as a whole.
-    if (sharedSession === null) this.#send(-pid, signal);
-    // If the system cannot list processes, only the command itself can be signalled.
-    else if (this.#processes.length === 0) this.#send(pid, signal);
-    const signalledGroup = sharedSession === null ? pid : skipGroup;
+    if (sharedSession === null) {
+      this.#send(-pid, signal);
+      this.#sendOutside(pid, signal);
+    } else if (this.#processes.length > 0) {
+      this.#sendOutside(skipGroup, signal);
+    } else {
+      // Without a process table, only the command itself can be signalled.
+      this.#send(pid, signal);
+    }
+  }
+
+  /** Signals the known processes, except those in a group that has the signal already. */
+  #sendOutside(signalledGroup: number | null, signal: NodeJS.Signals): void {
     for (const row of this.#processes) if (row.group !== signalledGroup) this.#send(row.pid, signal);
   }
 
@@ -95,15 +108,20 @@ export class Work {
     }
   }
 
+  /** Updates `#processes` and `#isOver`. */
   #scan(): void {
     if (this.#isOver) return;
-    const { pid, started, sharedSession } = this.identity;
-    const table = processTable();
-    if (sharedSession !== null) {
-      this.#processes = this.#descendants(table);
-      this.#isOver = table.length === 0 ? !exists(pid) : this.#processes.length === 0;
-      return;
-    }
+    if (this.identity.sharedSession === null) this.#scanOwnSession(processTable());
+    else this.#scanSharedSession(processTable());
+  }
+
+  #scanSharedSession(table: readonly ProcessRow[]): void {
+    this.#processes = this.#descendants(table);
+    this.#isOver = table.length === 0 ? !exists(this.identity.pid) : this.#processes.length === 0;
+  }
+
+  #scanOwnSession(table: readonly ProcessRow[]): void {
+    const { pid, started } = this.identity;
     // The command leads its own session, whose id is the command's pid. The kernel does not reuse that pid while the
     // session has any process. So if another process now has the pid, the session has ended.
     const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);

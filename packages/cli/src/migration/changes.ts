@@ -8,15 +8,22 @@ const REOPEN_MS = 250;
 /** The watch reads this far ahead, so that a busy etcd is copied in large rounds. */
 const AHEAD_BYTES = 4 * 1024 * 1024;
 
-/** A watch on the imported keys in etcd, which reopens itself after a failure. */
+/**
+ * A watch on the imported keys in etcd, which reopens itself after a failure. It is in one of these states:
+ * - closed (`#stream` is null), until `next` opens it;
+ * - reading, where `#read` collects responses in the background;
+ * - paused, from when the buffer has `AHEAD_BYTES` until `next` empties it;
+ * - ended (`#end` is set), where `next` returns what is still buffered, and on a later call closes the watch.
+ */
 export class Changes {
   readonly #source: Link;
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
   #responses: WatchResponse[] = [];
-  /** The size of the buffered `#responses`. Reading pauses once it reaches `AHEAD_BYTES`. */
+  /** The size of the buffered `#responses`. */
   #bufferedBytes = 0;
   /** Set when the stream has ended, with its error if it failed. */
   #end: { readonly error?: unknown } | null = null;
+  /** Ends the wait of `next`. */
   #wake: (() => void) | null = null;
 
   constructor(source: Link) {
@@ -50,7 +57,10 @@ export class Changes {
 
   close(): void {
     this.#stream?.cancel();
-    [this.#stream, this.#responses, this.#bufferedBytes, this.#end] = [null, [], 0, null];
+    this.#stream = null;
+    this.#responses = [];
+    this.#bufferedBytes = 0;
+    this.#end = null;
   }
 
   async #open(start_revision: number): Promise<GrpcStream<WatchRequest, WatchResponse>> {
@@ -63,6 +73,7 @@ export class Changes {
     return stream;
   }
 
+  /** Reads one response, and goes on unless the buffer is full. A stream that has been closed since is ignored. */
   #read(stream: GrpcStream<WatchRequest, WatchResponse>): void {
     const onResponse = (response: WatchResponse | null, error?: unknown): void => {
       if (this.#stream !== stream) return;

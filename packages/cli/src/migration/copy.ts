@@ -12,6 +12,10 @@ import type { Link } from "./link.js";
 const CACHED_BYTES_MAX = 128 * 1024 * 1024;
 export const ROUND_KEYS = 1_000;
 const ROUND_BYTES = 8 * 1024 * 1024;
+/** Updates and deletions create no key, so they may all share a revision. A creation's group is its source revision. */
+const UNORDERED_GROUP = 0;
+/** The create revision that a key will get in the target when this copy creates it: later than any that exists. */
+const YET_TO_BE_CREATED = Infinity;
 
 export interface Change {
   readonly key: Buffer;
@@ -115,21 +119,23 @@ export async function planCopy(
 }
 
 /**
- * Marks for "recreate" each key that the target has created before a key that is older in the source. `keys` must be
- * sorted by their creation in the source.
+ * Marks for "recreate" each key that is misplaced: in the target, it would not come after all keys that are older in
+ * the source. Once one key has to be created or recreated, every younger key that the target has is misplaced too.
+ * `keys` must be sorted by their creation in the source. Keys of one source transaction have no order among themselves.
  */
 function markMisplaced(keys: readonly PlannedKey[]): void {
-  // The highest create revision in the target among all keys so far, and among the strictly older keys. A key that is
-  // yet to be created counts as Infinity.
+  // Both are the highest create revision in the target: of all keys so far, and of those from earlier transactions.
   let highestSoFar = 0;
   let highestOfOlder = 0;
   for (const [at, key] of keys.entries()) {
-    if (key.created !== keys[at - 1]?.created) highestOfOlder = highestSoFar;
+    const beginsTransaction = key.created !== keys[at - 1]?.created;
+    if (beginsTransaction) highestOfOlder = highestSoFar;
     // A large transaction is split when it is imported, so a tie is allowed, except for leased keys such as a lock's.
-    const isEarly =
-      key.createdThere < highestOfOlder || (key.createdThere === highestOfOlder && key.lease !== 0);
-    if (key.step !== "create" && isEarly) key.step = "recreate";
-    highestSoFar = key.step === "create" || isEarly ? Infinity : Math.max(highestSoFar, key.createdThere);
+    const mayTie = key.lease === 0;
+    const isMisplaced = mayTie ? key.createdThere < highestOfOlder : key.createdThere <= highestOfOlder;
+    if (isMisplaced && key.step !== "create") key.step = "recreate";
+    const createdAfterCopy = isMisplaced || key.step === "create" ? YET_TO_BE_CREATED : key.createdThere;
+    highestSoFar = Math.max(highestSoFar, createdAfterCopy);
   }
 }
 
@@ -163,7 +169,7 @@ function endOfRound(puts: readonly PlannedKey[], from: number): number {
 }
 
 function deletionOf(key: string): Change {
-  return { key: Buffer.from(key, "latin1"), value: null, lease: 0, exists: true, group: 0 };
+  return { key: Buffer.from(key, "latin1"), value: null, lease: 0, exists: true, group: UNORDERED_GROUP };
 }
 
 async function putOf(planned: PlannedKey, source: Link, revision: number): Promise<Change> {
@@ -173,7 +179,8 @@ async function putOf(planned: PlannedKey, source: Link, revision: number): Promi
       ? ((await source.call(KV.Range, { key, revision })).kvs[0] as KeyValue).value
       : Buffer.from(planned.value, "latin1");
   const isUpdate = planned.step === "update";
-  return { key, value, lease: planned.lease, exists: isUpdate, group: isUpdate ? 0 : planned.created };
+  const group = isUpdate ? UNORDERED_GROUP : planned.created;
+  return { key, value, lease: planned.lease, exists: isUpdate, group };
 }
 
 /**

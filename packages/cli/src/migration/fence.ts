@@ -27,10 +27,13 @@ const NO_SUCH_LEASE = 2 ** 51 - 1;
  * Before each round of writes, a check looks for foreign changes since the previous check, and records the revision
  * that it reached in `state.checked`. Each write is then conditional on its key being unchanged since that revision.
  *
+ * Two kinds of change that this run did not make are harmless: an expiry, and a write of an earlier run of the same
+ * import. They do not stop the import, but set `hasDrifted`.
+ *
  * `client` and `target` reach the same cluster: the first through the native protocol, the second through etcd's API.
  */
 export class Fence {
-  /** Whether keys have expired, or an earlier run has written, so that only a new copy makes both sides equal. */
+  /** Whether only a new copy makes both sides equal, after a harmless change or a failed round. `Mirror` resets it. */
   hasDrifted = false;
   readonly #client: Client;
   readonly #target: Link;
@@ -38,8 +41,9 @@ export class Fence {
   readonly #stopped: AbortSignal;
   /** Serializes checks and writes. A check would mistake our own write for a foreign one until its reply arrives. */
   readonly #inTurn = oneAtATime();
-  /** The revisions that were written since the last check, and the number of keys that they have added. */
+  /** The revisions that `write` has created since the last check. */
   readonly #ownRevisions = new Set<number>();
+  /** The keys that `write` has created since the last check, less those that it has deleted. */
   #addedKeys = 0;
   /** The most keys in one transaction. Null until the first write has learned it from the cluster. */
   #keysMax: number | null = null;
@@ -107,23 +111,27 @@ export class Fence {
   async #check(): Promise<void> {
     const revision = await this.#target.revision();
     const { checked } = this.#state;
-    let keys = checked.keys + this.#addedKeys;
+    const expectedKeys = checked.keys + this.#addedKeys;
+    // Each write takes a revision, so if the cluster has advanced only by the number of ours, nobody else has written.
     const areAllRevisionsOwn = revision - checked.revision === this.#ownRevisions.size;
     if (!areAllRevisionsOwn) {
       const keysByRevision =
         (await this.#changesFromWatch(checked.revision, revision)) ??
-        (await this.#changesFromKeys(checked.revision, revision, keys));
+        (await this.#changesFromKeys(checked.revision, revision, expectedKeys));
       for (const [changeRevision, key] of keysByRevision)
         if (!this.#ownRevisions.has(changeRevision)) await this.#requireHarmless(key, changeRevision);
     }
-    if (this.hasDrifted) keys = await countKeys(this.#target, revision);
+    const keys = this.hasDrifted ? await countKeys(this.#target, revision) : expectedKeys;
     this.#stopped.throwIfAborted();
     this.#ownRevisions.clear();
     this.#addedKeys = 0;
     this.#state.checked = { revision, keys };
   }
 
-  /** Returns a key of each revision in (from, to] that has changed the range, or null if they are compacted. */
+  /**
+   * Returns a key of each revision in (from, to] that has changed the range, or null if they are compacted. A watch
+   * replays those changes but has no end, so progress marks are requested until one has reached `to`.
+   */
   #changesFromWatch(from: number, to: number): Promise<Map<number, Buffer> | null> {
     if (to < from) throw new Stop("OTHER_WRITER", `the cluster has gone back from revision ${from} to ${to}`);
     return this.#target.attempt(async (client, options) => {
@@ -164,7 +172,8 @@ export class Fence {
     const isExpiry = author?.kind === "leaseExpiry" || author?.kind === "expiry";
     const isOwn = author?.client === this.#state.author;
     if (!isExpiry && !isOwn) {
-      const where = this.#target.range.key[0] === 0 ? "to the cluster" : "below the prefix";
+      const importsAllKeys = this.#target.range.key[0] === 0;
+      const where = importsAllKeys ? "to the cluster" : "below the prefix";
       throw new Stop(
         "OTHER_WRITER",
         `another client is writing ${where}: it changed ${quoted(key)} at revision ${revision}`,

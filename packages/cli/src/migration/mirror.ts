@@ -7,6 +7,12 @@
 //   done
 //
 // Each returns to `copying` if changes cannot be fetched or applied. A `Stop` ends the import in any of them (E8).
+//
+// Three things go on beside the copying of keys:
+// - The fence (fence.ts) writes the keys to the cluster, and throws a `Stop` if another client has written there.
+// - etcd's leases are copied and renewed (leases.ts). If a copy expires and takes its keys along, the cluster has
+//   "drifted" from etcd, and only a new full copy repairs that.
+// - A "bump" raises the cluster's revision far above etcd's, and compacts the history below it. It precedes the writes.
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { EVENT_TYPE, KV, STATUS, StatusError } from "@raftkv/etcd";
@@ -39,6 +45,8 @@ const SKIP_EVERY_MS = 10_000;
 /** If applying a backlog takes longer than this, the mirror makes a full copy, which skips intermediate versions. */
 const APPLY_MS_MAX = 20_000;
 const COPIES_IN_A_ROW_MAX = 6;
+/** In etcd's API, a read at revision 0 is a read at the latest revision. */
+const LATEST = 0;
 /** An earlier run may have renewed leases for this long after it last saved its state. */
 const UNSAVED_MS = 3_000;
 const COMPACTED = "etcd has compacted revisions that were not copied yet";
@@ -78,7 +86,6 @@ export class Mirror {
   readonly leases: Leases;
   readonly #options: MirrorOptions;
   readonly #ended = new AbortController();
-  /** Writes to the target, and throws a `Stop` if another client has written there. */
   readonly #fence: Fence;
   readonly #changes: Changes;
   readonly #report: (line: string) => void;
@@ -91,7 +98,7 @@ export class Mirror {
    * the cluster has no history or the operator asked for the bump.
    */
   #mayBump: boolean;
-  /** The revision up to which the target is compacted. */
+  /** The revision up to which this run has compacted the target, or 0 before its first bump. */
   #floor = 0;
   #failuresInARow = 0;
   /** Whether the leases have been checked against `#lastRun`. Until then, `state.alive` must not be overwritten. */
@@ -121,10 +128,26 @@ export class Mirror {
   }
 
   async run(): Promise<void> {
+    const { signal } = this.#ended;
+    this.#startBackgroundTasks();
+    try {
+      while (this.#phase !== "done")
+        this.#phase = await this.#step(this.#phase).catch((error: unknown) => this.#afterFailure(error));
+    } catch (error) {
+      throw signal.aborted ? signal.reason : error;
+    } finally {
+      this.#ended.abort();
+      this.#changes.close();
+    }
+  }
+
+  /**
+   * These tasks run in the background, because a phase may wait for etcd indefinitely. They end the import only for a
+   * `Stop`. Any other lasting error is reported by the phase itself.
+   */
+  #startBackgroundTasks(): void {
     const { source } = this.#options;
     const { signal } = this.#ended;
-    // These tasks run in the background, because a phase may wait for etcd indefinitely. They end the import only for a
-    // `Stop`. Any other lasting error is reported by the phase itself.
     const stop = (error: unknown): void => {
       if (!(error instanceof Stop) || this.#phase === "comparing") return;
       this.#ended.abort(error);
@@ -137,15 +160,6 @@ export class Mirror {
       () => this.leases.renewDue(this.#phase === "comparing" ? ALLOW_OTHERS : REFUSE_OTHERS),
       stop,
     );
-    try {
-      while (this.#phase !== "done")
-        this.#phase = await this.#step(this.#phase).catch((error: unknown) => this.#afterFailure(error));
-    } catch (error) {
-      throw signal.aborted ? signal.reason : error;
-    } finally {
-      this.#ended.abort();
-      this.#changes.close();
-    }
   }
 
   #step(phase: Exclude<Phase, "done">): Promise<Phase> {
@@ -183,8 +197,11 @@ export class Mirror {
     const { err, follow, source, state, target } = this.#options;
     const isFinalCopy = follow === null || this.#switchSignal?.aborted === true;
     await this.#fence.check();
+    // This copy repairs any drift so far.
     this.#fence.hasDrifted = false;
     this.leases.hasLost = false;
+
+    // Read both sides, and plan the writes.
     const revision = await this.#fetchSourceRevision();
     const steps = stepsFrom(source, revision, err);
     const noteAndAccept = (kv: KeyValue): boolean => {
@@ -194,16 +211,21 @@ export class Mirror {
     };
     const keys = steps.keys("reading", noteAndAccept);
     await this.leases.compare();
-    const plan = await planCopy(pairsOf(keys, allKeys(target, 0)), { reordersAll: !state.replaces });
+    const plan = await planCopy(pairsOf(keys, allKeys(target, LATEST)), { reordersAll: !state.replaces });
+
+    // Prepare the target: a key's lease must exist there before the key is put.
     if (!this.#hasCheckedLastRun) await this.leases.refuseOtherRenewals(this.#orphanedLeases(plan));
     this.#hasCheckedLastRun = true;
     await this.leases.copy(plan.leases);
     await this.leases.renewAll(REFUSE_OTHERS);
     await this.#bump();
+
+    // Write. Until that is complete, the target equals no revision of etcd, and the saved state must say so.
     state.copied = 0;
     this.#save();
     await steps.write(plan, (changes) => this.#fence.write(changes));
     state.copied = revision;
+
     await this.#poll();
     if (isFinalCopy) return "comparing";
     this.#failuresInARow = 0;
@@ -386,6 +408,7 @@ export class Mirror {
     const floorMin = Math.floor(latest + 1 + bump / 2);
     if (!this.#mayBump || this.#floor > floorMin) return;
     // If an earlier import has compacted far enough, compacting again would only discard other prefixes' history.
+    // A read at `floorMin` shows that: it then fails as compacted.
     const mayFollowAnImport = prefix !== null || this.#lastRun.atMs > 0;
     if (mayFollowAnImport) {
       const probe = { key: target.range.key, revision: floorMin, count_only: true };

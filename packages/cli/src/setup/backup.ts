@@ -85,6 +85,21 @@ export function readBackup(directory: string, members: readonly Machine[]): Back
   return { location: readTextFile(path).trim(), key: keyIn(directory, members) ?? "" };
 }
 
+/** Takes the key from `keyFile` if that is given, or else from the directory. A random key is the last resort. */
+function chooseKey(
+  directory: string,
+  members: readonly Machine[],
+  location: string,
+  keyFile: string | null,
+): string {
+  if (keyFile === null) return keyIn(directory, members) ?? newBackup(location, null).key;
+  const keyOf = (path: string): string => newBackup(location, path).key;
+  const key = keyOf(keyFile);
+  const conflictingFile = keyFilesIn(directory, members).find((path) => keyOf(path) !== key);
+  if (conflictingFile === undefined) return key;
+  throw usageError(`${conflictingFile} holds other keys, and setup does not overwrite it`, "FILE_EXISTS");
+}
+
 /** Gives an existing directory a backup, or another location. It replaces neither a key nor credentials. */
 export function setBackup(
   directory: string,
@@ -92,13 +107,7 @@ export function setBackup(
   location: string,
   keyFile: string | null,
 ): void {
-  // The key comes from `keyFile` if that is given, or else from the directory. A random key is the last resort.
-  const candidateKey = newBackup(location, keyFile).key;
-  const key = keyFile === null ? (keyIn(directory, members) ?? candidateKey) : candidateKey;
-  const conflictingFile =
-    keyFile && keyFilesIn(directory, members).find((path) => newBackup(location, path).key !== key);
-  if (conflictingFile)
-    throw usageError(`${conflictingFile} holds other keys, and setup does not overwrite it`, "FILE_EXISTS");
+  const key = chooseKey(directory, members, location, keyFile);
   const files = new Map<string, string>();
   const add = (folder: string, contents: Readonly<Record<string, string>>): void => {
     for (const [name, text] of Object.entries(contents)) {
