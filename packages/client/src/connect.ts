@@ -27,17 +27,23 @@ export async function connectOnly(
   const settings = { ...toSettings(options), whyForeign };
   const { signal } = options;
   signal?.throwIfAborted();
+  // The channel calls this whenever a node may have become available. It does nothing outside the wait below.
   let onChange = (): void => {};
   const channel = new Channel(settings, () => onChange());
   const { finder } = channel;
   const client = new Client(channel);
+  // The wait has two phases:
+  // 1. Until the first node completes its handshake, which sets `finder.limits`. The timeout is a failure here.
+  // 2. Until all other endpoints have reported their cluster or failed. `othersTimer` and the timeout cut this phase
+  //    short, and count as success.
+  // A refusal or the signal fails it in either phase.
   try {
     await new Promise<void>((resolve, reject) => {
       const startedAt = performance.now();
       let othersTimer: Timer | undefined;
       let finalRead: Immediate | undefined;
       const cleanUp = (): void => {
-        clearTimeout(timer);
+        clearTimeout(timeoutTimer);
         clearTimeout(othersTimer);
         clearImmediate(finalRead);
         signal?.removeEventListener("abort", onAbort);
@@ -57,15 +63,15 @@ export async function connectOnly(
         cleanUp();
         reject(error);
       };
-      const timer = setTimeout(() => {
+      const timeoutTimer = setTimeout(() => {
         if (finder.limits === null) fail(unavailable(finder, settings.timeoutMs));
         else succeed();
       }, settings.timeoutMs);
       const onAbort = (): void => fail(signal?.reason);
       signal?.addEventListener("abort", onAbort, { once: true });
       onChange = () => {
-        // `finder.limits` is null until the first node has completed its handshake.
         const hasNode = finder.limits !== null;
+        // With a node, the endpoints may turn out to span several clusters. Without one, all may have failed for good.
         const refusalOfNodes = hasNode ? finder.otherClusters.mixture : finder.refusalOfAll;
         const refusal = refusalOfNodes ?? channel.logins?.failure ?? null;
         if (refusal !== null) return fail(refusal);
@@ -75,6 +81,7 @@ export async function connectOnly(
         const waitMs = Math.max(settings.headStartMs, performance.now() - startedAt);
         othersTimer ??= setTimeout(succeedAfterReading, waitMs);
       };
+      // Only a client that has not named its cluster needs to hear from every endpoint.
       if (settings.clusterId === null) finder.askAll();
       else finder.seek();
     });

@@ -21,13 +21,21 @@ const EMPTY_POSITION: Position = {
 };
 /** Stored in place of a worker's id while no copy of the consumer is active. */
 const NO_WORKER = 0;
-/** While an import may be running, the stream is polled every `lookMs` until `looks` polls in a row see no growth. */
-const IMPORT = { lookMs: 250, looks: 20 };
+/** While an import may be running, the stream is polled until this many polls in a row see no growth. */
+const IMPORT_IDLE_POLLS = 20;
+const IMPORT_POLL_MS = 250;
 
 /**
- * Reads and writes the key that stores a consumer's position in a stream (C12). The position is adjusted if the stream
- * has been recreated, or if `raftkv import` has copied the stream and the key from another cluster. A stored position
- * `isOriginal` if a consumer wrote this very version of the key. A stream has the records [`first`, `next`).
+ * Reads and writes the key that stores a consumer's position in a stream (C12). A stream has the records
+ * [`first`, `next`), and a position's `next` is the first record that the consumer has not handled.
+ *
+ * The position may belong to another stream of the same name: the stream may have been recreated, or `raftkv import`
+ * may have copied the stream and the key from another cluster. An import writes the key before the records, keeps their
+ * sequence numbers, and may lower their timestamps but never raises them. A position has two means to recognize its
+ * stream, and either may be missing:
+ * - `stream`, the stream's id. It counts only if the position `isOriginal`, which means that a consumer, and not an
+ *   import or a user, wrote this very version of the key.
+ * - `timestampMs` and `digest`, which describe the last consumed record.
  */
 export class PositionKey {
   readonly key: Uint8Array;
@@ -100,6 +108,7 @@ export class PositionKey {
     // No record is that recent yet, so the time stays in the position.
     if (by === "timestampMs" && chunk >= stream.next)
       return { ...(await this.#positionAt(stream, stream.next)), fromTimestampMs: at };
+    // Here `at` is a number of records for "last", and a start at or before `first` means the first record.
     const next = { first: 0, last: stream.next - at, timestampMs: chunk }[by];
     return next > stream.first ? this.#positionAt(stream, next) : atFirst(stream);
   }
@@ -110,8 +119,8 @@ export class PositionKey {
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
     let lastNext = streamAtStart.next;
     let pollsWithoutGrowth = 0;
-    while (pollsWithoutGrowth < IMPORT.looks) {
-      await delay(IMPORT.lookMs, {});
+    while (pollsWithoutGrowth < IMPORT_IDLE_POLLS) {
+      await delay(IMPORT_POLL_MS, {});
       const { stream } = await this.#peek(null);
       if (stream?.id !== streamAtStart.id || !mayBeUnderImport(stream, stored)) return true;
       pollsWithoutGrowth = stream.next === lastNext ? pollsWithoutGrowth + 1 : 0;
@@ -122,18 +131,16 @@ export class PositionKey {
 
   /** Returns the stored position if it belongs to this stream, and otherwise the start of this stream. */
   async #resolveIn(stream: StreamInfo, stored: StoredPosition): Promise<Position> {
-    // A position can identify its stream in two ways: by the stream's id, which is valid only if a consumer of this
-    // cluster wrote it, and by the timestamp and digest of the last consumed record.
     const hasStreamId = stored.isOriginal && stored.stream !== null;
     if (hasStreamId && stored.stream === stream.id) return stored;
+    // The id is another stream's, or says nothing. Only the last consumed record can still confirm the position.
     const hasLastRecord = stored.timestampMs !== null;
     if (hasStreamId && !hasLastRecord) return atFirst(stream);
-    if (hasLastRecord && stream.next < stored.next)
-      return this.#restart(stream, stored, stream.lastTimestampMs);
+    const endsBeforePosition = stream.next < stored.next;
+    if (hasLastRecord && endsBeforePosition) return this.#restart(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
-    // The record before the position would show whether this is the same stream, but it has been trimmed. The stream
-    // thus starts at or after the position, so no record is skipped, whether the consumer restarts or keeps its
-    // position.
+    // If that record has been trimmed, there is nothing to compare. The stream then starts at or after the position, so
+    // no record is skipped, whether the consumer restarts or keeps its position.
     if (record === null) return hasStreamId ? atFirst(stream) : { ...stored, stream: stream.id };
     if (hasLastRecord && !(await this.#isLastConsumed(record, stored)))
       return this.#restart(stream, stored, record.timestampMs);
@@ -193,6 +200,7 @@ export class PositionKey {
       : positionAfter(record, stream.id);
   }
 
+  /** Returns the record `next` - 1, or null if the stream does not have it. */
   async #recordBefore(stream: StreamInfo, next: number): Promise<StreamRecord | null> {
     if (next <= stream.first || next > stream.next) return null;
     const from = { by: "seq", at: next - 1 } as const;
@@ -201,6 +209,7 @@ export class PositionKey {
     return null;
   }
 
+  /** Reads the stream's state, which is null if it is missing, and with `seek` also looks up a place in it. */
   #peek(seek: StreamSeek | null): Promise<StreamInfoReply> {
     return this.#source().peek(seek);
   }

@@ -41,6 +41,7 @@ const WAIT_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
 });
 
 const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
+const NO_TIMEOUT = 0;
 
 /** Lets an appender detect that it is being called from inside one of its own callbacks. */
 const callbackScope = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
@@ -55,7 +56,7 @@ const callbackScope = new AsyncLocalStorage<{ readonly appender: Appender; isOve
 class Batch {
   readonly call: TxnCall;
   readonly callback: AppendCallback | null;
-  /** Called as soon as the reply arrives, without waiting for the callbacks of earlier batches. */
+  /** Settles an `append` that an earlier batch's callback awaits. It is called as soon as the reply arrives. */
   readonly onAnswer: AppendCallback | null;
   answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
   /** `flush` and `close` wait in these two lists for the phase of that name. A refusal calls both lists. */
@@ -69,6 +70,7 @@ class Batch {
   }
 }
 
+/** An `append` that found the pipeline full. `accept` and `refuse` settle its wait. */
 interface Waiter {
   readonly batch: Batch;
   readonly accept: () => void;
@@ -148,7 +150,8 @@ export class Appender {
         settle(result, error);
         return defaultCallback?.(result, error);
       };
-      this.#accept(operations, onReported, options, this.#isInCallback ? settle : null).catch(reject);
+      const onAnswer = this.#isInCallback ? settle : null;
+      this.#accept(operations, onReported, options, onAnswer).catch(reject);
     });
   }
 
@@ -185,6 +188,7 @@ export class Appender {
     return scope !== undefined && scope.appender === this && !scope.isOver;
   }
 
+  /** Checks a batch, and sends it now or once the pipeline has room. Resolves when the batch is accepted. */
   #accept(
     operations: readonly Operation[],
     callback: AppendCallback,
@@ -192,7 +196,7 @@ export class Appender {
     onAnswer: AppendCallback | null = null,
   ): Promise<void> {
     const isInCallback = this.#isInCallback;
-    return new Promise((resolve, reject) => {
+    try {
       toCallback("the callback", callback);
       toSignal(signal);
       if (this.#closed) throw closedError();
@@ -200,14 +204,23 @@ export class Appender {
       signal?.throwIfAborted();
       const batch = new Batch(toCall(operations, this.#requests), callback, onAnswer);
       const waitList = isInCallback ? this.#callbackWaiters : this.#waiters;
-      if (waitList.length === 0 && this.#hasRoom(isInCallback)) {
-        this.#send(batch);
-        resolve();
-        return;
-      }
-      const waitMs = toMilliseconds("timeoutMs", timeoutMs, 0);
+      if (waitList.length > 0 || !this.#hasRoom(isInCallback))
+        return this.#waitForRoom(batch, waitList, toMilliseconds("timeoutMs", timeoutMs, NO_TIMEOUT), signal);
+      this.#send(batch);
+      return Promise.resolve();
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /**
+   * Queues a batch in `waitList`. The wait can end in three ways: `#admit` sends the batch, `#refuseWaiters` rejects
+   * it because the appender has ended, or the caller gives up through the signal or the timeout.
+   */
+  #waitForRoom(batch: Batch, waitList: Waiter[], waitMs: number, signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
       const forgetSignal = signal ? whenAborted(signal, () => giveUp(signal.reason)) : null;
-      const timer = waitMs === 0 ? null : setTimeout(() => giveUp(noRoomError(waitMs)), waitMs);
+      const timer = waitMs === NO_TIMEOUT ? null : setTimeout(() => giveUp(noRoomError(waitMs)), waitMs);
       const stopWaiting = (): void => {
         if (timer !== null) clearTimeout(timer);
         forgetSignal?.();
@@ -240,7 +253,8 @@ export class Appender {
    */
   #hasRoom(isInCallback: boolean): boolean {
     if (this.#unansweredCount >= this.pipelineSize) return false;
-    return isInCallback || this.#batches.length - this.#unansweredCount < this.pipelineSize;
+    const awaitingCallbackCount = this.#batches.length - this.#unansweredCount;
+    return isInCallback || awaitingCallbackCount < this.pipelineSize;
   }
 
   #send(batch: Batch): void {
@@ -266,6 +280,7 @@ export class Appender {
     if (!this.#isRunningCallbacks) void this.#runCallbacks();
   }
 
+  /** Sends as many waiting batches as there is room for. */
   #admit(): void {
     while (this.#callbackWaiters.length > 0 && this.#hasRoom(true)) this.#admitFirst(this.#callbackWaiters);
     while (this.#waiters.length > 0 && this.#hasRoom(false)) this.#admitFirst(this.#waiters);

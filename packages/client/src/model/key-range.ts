@@ -1,4 +1,5 @@
 // Converts the keys and ranges that callers pass into byte ranges, and detects misplaced or misspelled fields in them.
+// By default `refuseOption` throws INVALID_ARGUMENT, while `warnOfOption` and `tolerateFields` only warn (refusal.ts).
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import { misspeltOption, nearestName } from "@raftkv/protocol/options";
@@ -70,7 +71,10 @@ function strayBound(range: Range): "start" | "end" | null {
   return end === null || isEndOfPrefix || isWithin(prefixKeys, end) ? null : "end";
 }
 
-/** Checks the option names of the method named `call`, and the fields of its range. */
+/**
+ * Checks the option names of the method named `call`, and the fields of its range. A field that the call accepts as an
+ * option (`names.passes`) is at most misplaced. All other fields go to `checkFields`.
+ */
 export function checkKeysAndOptions<Options extends object>(
   call: string,
   keys: Bytes | Range,
@@ -113,24 +117,36 @@ export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range
     const message = `${call}() was given a prefix and "${stray}" outside it: a bound is a whole key that begins with the prefix`;
     throw invalid(message);
   }
-  const refuse = (name: string, advice = `it ${verb} all keys of the range`): void =>
-    refuseOption(`${call}() has no option "${name}": ${advice}`);
-  for (const name of Object.keys(keys)) {
-    if (RANGE_FIELDS.includes(name) || (Reflect.get(keys, name) ?? null) === null) continue;
-    const intendedName = misspeltOption(keys, name, ["start", "end"]);
-    const advice =
-      intendedName === null ? whyNotIgnored(call, keys, name) : `did you mean "${intendedName}"?`;
-    if (advice !== null) refuse(name, advice);
-    else if (selectsPart(keys, name)) refuse(name);
-  }
+  refuseRestrictionsInRange(call, verb, keys);
+  if (typeof options !== "object" || options === null) return;
   // In a call like `delete(plan.keys, plan)`, the options are the caller's own object, so its fields are tolerated.
-  if (typeof options !== "object" || options === null || Object.values(options).includes(keys)) return;
+  if (!Object.values(options).includes(keys)) refuseRestrictionsInOptions(call, verb, keys, options);
+}
+
+/** Refuses a misspelled bound, a condition such as `dryRun`, and a field that selects keys, such as `limit`. */
+function refuseRestrictionsInRange(call: string, verb: string, range: Range): void {
+  for (const name of Object.keys(range)) {
+    if (RANGE_FIELDS.includes(name) || (Reflect.get(range, name) ?? null) === null) continue;
+    const intendedName = misspeltOption(range, name, ["start", "end"]);
+    const advice =
+      intendedName === null ? whyNotIgnored(call, range, name) : `did you mean "${intendedName}"?`;
+    if (advice !== null) refuseField(call, name, advice);
+    else if (selectsPart(range, name)) refuseField(call, name, `it ${verb} all keys of the range`);
+  }
+}
+
+/** Refuses an option that selects keys, unless it only repeats what the range says. */
+function refuseRestrictionsInOptions(call: string, verb: string, range: Range, options: object): void {
   for (const name of Object.keys(options)) {
     if (!selectsPart(options, name)) continue;
-    if (!RANGE_FIELDS.includes(name)) refuse(name);
-    else if (!isImpliedByRange(keys, options, name))
-      refuse(name, "give { prefix } in the place of the key, with start and end beside it");
+    if (!RANGE_FIELDS.includes(name)) refuseField(call, name, `it ${verb} all keys of the range`);
+    else if (!isImpliedByRange(range, options, name))
+      refuseField(call, name, "give { prefix } in the place of the key, with start and end beside it");
   }
+}
+
+function refuseField(call: string, name: string, advice: string): void {
+  refuseOption(`${call}() has no option "${name}": ${advice}`);
 }
 
 /**

@@ -1,6 +1,15 @@
 // Implements the client's `history`, `revisionAt` and three ways to take changes back: `undo` for one revision,
 // `undelete` for deletions, and `revert` for all changes of a period. These functions need full keys, so they add and
 // strip a namespace's prefix themselves.
+//
+// All three send an `UndoQuery`, whose fields select the changes to take back:
+//
+//              revision    fromRevision, toRevision   runs      selects
+//   undo       given       0                          set       the changes of that revision
+//   undelete   BY_PERIOD   the period                 missing   each key's last deletion in the period
+//   revert     BY_PERIOD   the period                 set       the puts and deletions in the period
+//
+// A bound of 0 leaves the period open at that end. `runs` lets the node select a run of several changes of one key.
 import { DEFAULT_LIMITS, HISTORY_REVISIONS_MAX, RaftKvError, isSingleKey } from "@raftkv/protocol";
 import type {
   Author,
@@ -47,6 +56,7 @@ import { hasConflict, runUndo } from "./undo.js";
 import type { UndoResult, UndoSource } from "./undo.js";
 
 const DEFAULT_LIMIT = 100;
+const BY_PERIOD = 0;
 /** Every cluster begins with this revision, which changes no key. */
 const FIRST_REVISION = 1;
 /** A dry run reads the values of this many keys, and stops earlier at this size. */
@@ -159,8 +169,9 @@ export async function history(
     time: timeMs === null ? null : new Date(timeMs),
     keys: entry.keys.map((key) => unprefixedKey(context, key, asText)),
   }));
-  const isComplete =
-    (since === null || !lacksChanges(since)) && floor <= Math.max(FIRST_REVISION, fromRevision - 1);
+  // The history is compacted up to `floor`.
+  const isUncompacted = floor <= Math.max(FIRST_REVISION, fromRevision - 1);
+  const isComplete = isUncompacted && (since === null || !lacksChanges(since));
   return { entries, more: revisions.length > limit, isComplete, ...foldingFlag };
 }
 
@@ -191,25 +202,25 @@ export async function undelete(
   const { asText, range } = prefixedRange(context, keys);
   if (options.since === undefined && !isSingleKey(range))
     throw invalid('undelete() of a range needs "since", or every deletion in the history would be reverted');
-  const query = { range, revision: 0, by: authorOf(options), ...(await spanOf(context, options)) };
+  const query = { range, revision: BY_PERIOD, by: authorOf(options), ...(await periodOf(context, options)) };
   return (await takeBack(context, query, asText, options)).result;
 }
 
-/** @param valueAt reads a key of the namespace at a revision. */
+/** Reads a key of the namespace at a revision. */
+type ValueReader = (key: Bytes, options: RequestOptions & { revision: number }) => Promise<Uint8Array | null>;
+
 export async function revert(
   context: PastContext,
   keys: Bytes | Range,
   options: RevertOptions,
-  valueAt: (key: Bytes, options: RequestOptions & { revision: number }) => Promise<Uint8Array | null>,
+  valueAt: ValueReader,
 ): Promise<RevertResult> {
   refuseOthers("revert", REVERT_OPTIONS, options);
   checkKeysAndOptions("revert", keys, REVERT_OPTIONS, options);
   refuseWiderRange("revert", "reverts", keys, {});
   const { asText, range } = prefixedRange(context, keys);
-  const [firstRevision, lastRevision] = [
-    toCount("fromRevision", options.fromRevision, 0),
-    toCount("toRevision", options.toRevision, 0),
-  ];
+  const firstRevision = toCount("fromRevision", options.fromRevision, 0);
+  const lastRevision = toCount("toRevision", options.toRevision, 0);
   if ((options.since === undefined) === (firstRevision === 0))
     throw invalid('revert() needs either "since" or "fromRevision"');
   if (options.until !== undefined && lastRevision !== 0)
@@ -222,18 +233,26 @@ export async function revert(
     runs: { keepsUndos: toSwitch("keepUndos", options.keepUndos) },
   };
   // People give the time of the first bad change, so that millisecond belongs to the period.
-  const span = await spanOf(context, options, 1);
-  // Revision 0 selects a period. `takeBack` explains `runs` and `rest`.
+  const period = await periodOf(context, options, 1);
   const query = {
     ...selection,
-    revision: 0,
-    fromRevision: firstRevision || span.fromRevision,
-    toRevision: lastRevision || span.toRevision,
+    revision: BY_PERIOD,
+    fromRevision: firstRevision || period.fromRevision,
+    toRevision: lastRevision || period.toRevision,
   };
   const { rest, result } = await takeBack(context, query, asText, options);
+  return { ...result, preview: await previewOf(context, rest, { asText, options, valueAt }) };
+}
+
+/** Reads the current and the restored values of the first of `changes`, which have not been reverted. */
+async function previewOf(
+  context: PastContext,
+  changes: readonly CheckedChange[],
+  { asText, options, valueAt }: { asText: boolean; options: RevertOptions; valueAt: ValueReader },
+): Promise<RevertResult["preview"]> {
   const preview = [];
   let bytes = 0;
-  for (const change of rest.slice(0, PREVIEW_KEYS_MAX)) {
+  for (const change of changes.slice(0, PREVIEW_KEYS_MAX)) {
     const key = unprefixedKey(context, change.key, asText);
     const read = (revision: number) =>
       valueAt(unprefixedKey(context, change.key, false), { ...requestOptionsOf(options), revision });
@@ -246,7 +265,7 @@ export async function revert(
     bytes += (from?.length ?? 0) + (to?.length ?? 0);
     if (bytes >= PREVIEW_BYTES_MAX) break;
   }
-  return { ...result, preview };
+  return preview;
 }
 
 function authorOf({ by }: { readonly by?: string }): string | null {
@@ -262,7 +281,7 @@ function onNotUpgraded<Page>(ask: () => Promise<Page>): (error: unknown) => Prom
 }
 
 /** Converts `since` and `until` into revisions, where 0 means no bound. `since` is moved back by `earlierMs`. */
-async function spanOf(
+async function periodOf(
   context: PastContext,
   options: UndeleteOptions,
   earlierMs = 0,
@@ -282,9 +301,8 @@ async function spanOf(
 }
 
 /**
- * Runs an undo, undelete or revert. Throws UNDO_CONFLICT if skipped keys have stopped it. The query names either one
- * `revision` or, if that is 0, a period. With `runs`, it may select several changes of a key, and a period's puts as
- * well as its deletions. `rest` has the changes that could have been reverted but were not, as in a dry run.
+ * Runs an undo, undelete or revert. Throws UNDO_CONFLICT if skipped keys have stopped it. `rest` has the changes that
+ * could have been reverted but were not, as in a dry run.
  */
 async function takeBack(
   context: PastContext,
@@ -292,14 +310,16 @@ async function takeBack(
   asText: boolean,
   options: UndoOptions,
 ): Promise<{ readonly result: UndoResult; readonly rest: readonly CheckedChange[] }> {
-  const [isPartial, isDryRun] = [toSwitch("partial", options.partial), toSwitch("dryRun", options.dryRun)];
+  const isPartial = toSwitch("partial", options.partial);
+  const isDryRun = toSwitch("dryRun", options.dryRun);
   const onProgress = toCallback("onProgress", options.onProgress);
   const check = (page: UndoQuery) => context.submit(undoCheckCall(page), options) as Promise<UndoPage>;
   const source: UndoSource = {
     check(page) {
+      if (page.revision === BY_PERIOD) return check(page);
       // A node of 0.4.0 does not know `runs`. The undo of a single revision can do without them.
       const { runs: _, ...withoutRuns } = page;
-      return page.revision === 0 ? check(page) : check(page).catch(onNotUpgraded(() => check(withoutRuns)));
+      return check(page).catch(onNotUpgraded(() => check(withoutRuns)));
     },
     write: (step) => context.submit(undoCall(step), options) as Promise<UndoOutcome>,
     limits: () => context.limits() ?? DEFAULT_LIMITS,
