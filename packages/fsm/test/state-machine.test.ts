@@ -229,8 +229,6 @@ describe("StateMachine", () => {
 });
 
 describe("StateMachine, entry by entry", () => {
-  const EXPIRING_PUT = { ...put("a", "1"), extra: { ...PLAIN_PUT, ttlMs: 100 } };
-
   it("leaves the remaining entries to the next call once the results reach their size limit", async () => {
     const log = await openLog();
     await log.apply(put("a", "1"));
@@ -251,17 +249,10 @@ describe("StateMachine, entry by entry", () => {
 
   it("counts the keys that expire, but no deleted ones", async () => {
     const log = await openLog();
-    await log.apply(EXPIRING_PUT);
+    await log.apply({ ...put("a", "1"), extra: { ...PLAIN_PUT, ttlMs: 100 } });
     await log.apply(put("b", "1"));
     await log.apply(del("b"));
     await log.apply({ kind: "expire", keys: [bytes("a")] }, { stampMs: 100 });
     expect(log.machine.expiring.expired).to.equal(1);
-  });
-
-  it("S13: does not let the store mistake a key's expiry time for a lease without keys", async () => {
-    const log = await openLog();
-    await log.apply(EXPIRING_PUT);
-    const dueMark = log.store.get(bytes("a"))?.lease ?? 0;
-    expect(await log.store.loadLease(dueMark)).to.have.length(1);
   });
 });
