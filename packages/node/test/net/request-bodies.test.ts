@@ -56,7 +56,8 @@ const BYTES_MAX = 20;
 function setUp() {
   const limits = { partialBytes: Infinity };
   const monitored = new Set<{ readonly partialBytes: number; hold(isHeld: boolean): void }>();
-  const bodies = new RequestBodies({ limits, monitored, received() {}, throttle: { received() {} } } as never);
+  const host = { limits, monitored, received() {}, throttle: { received() {} } };
+  const bodies = new RequestBodies(host as never);
   const readJson = (req = new FakeRequest()) => ({
     req,
     outcome: bodies.read({ req } as never, "sender", { bytes: BYTES_MAX, depth: 9, parts: 9 }),
