@@ -196,6 +196,9 @@ describe("forming a cluster with --auto (R31)", () => {
       await pause(1_000);
       for (const name of ["n1", "n3"]) cluster.launch(name);
       await pause(700);
+      // The twin may still be waiting to redial. n1 sees no conflict later unless it has stored the twin's id.
+      const twin = JSON.parse(recordOf(cluster, "twin")) as { serverId: string };
+      await until("n1 knows the twin", () => recordOf(cluster, "n1").includes(twin.serverId));
 
       // n1 meets the real n2 and abandons the round, while n3 hears from neither n2 nor the twin.
       const mendsOfTwinAndN3 = separate("twin", "n3");
