@@ -1,3 +1,11 @@
+// Terms used in this file:
+// - An entry's *envelope* precedes its command, and names its session, user and client. In each of these, 0 means none.
+// - A *stamp* is stored with each change, and gives its log time and its author (F16).
+// - A *batch* takes the changes of consecutive entries. `beginBatch` opens it, and `applyMutationsRaft` ends it. While
+//   it is open, only `writeAhead` may be awaited. Any other asynchronous step thus ends the batch and opens it again.
+// - A command that reads more than single keys is first *loaded* from the store, and then *decided*. A `Decision` has
+//   the changes to keys, and a `conclude` function that updates the other state and returns the result.
+// - Those changes are *written ahead*: over several event-loop turns, but unseen by readers until the entry begins.
 import type { Txn } from "@raftkv/protocol/model";
 import { authorizeEntry, ownerOf, withheld, withoutForbidden } from "./auth/authorize-entry.js";
 import type { UsersView } from "./auth/users.js";
@@ -11,7 +19,7 @@ import { SLICE_BYTES } from "./state/items-sample.js";
 import type { LeaseStatus } from "./state/leases.js";
 import { LOG_FORMAT } from "./command/log-format.js";
 import { load, mustLoad } from "./apply/loading.js";
-import type { LoadedCommand } from "./apply/loading.js";
+import type { Loaded, LoadedCommand } from "./apply/loading.js";
 import { MachineState } from "./state/machine-state.js";
 import type { MutationBatch, SmallStateSlices, Store } from "@raftkv/store";
 import type { Alarm } from "./state/alarms.js";
@@ -27,6 +35,9 @@ import type { CommandResult, Refused } from "./command/result.js";
 import type { Settings } from "./state/settings.js";
 import type { CalendarView } from "./time/calendar.js";
 import { readTxn } from "./apply/txn.js";
+
+/** Stands in for the command of a put. Puts are so common that their fields are read from the entry's bytes. */
+const UNDECODED_PUT = null;
 
 export interface CommittedEntry {
   readonly index: number;
@@ -66,7 +77,6 @@ export class StateMachine {
   readonly streams: StreamReads;
   readonly expiring: ExpiringKeys;
   readonly past: PastReads;
-  /** Builds the "stamp" that is stored with each change: its log time and its author (F16). */
   readonly #stamp = new EntryStamp();
   readonly #store: Store;
   readonly #state: MachineState;
@@ -193,10 +203,8 @@ export class StateMachine {
    * configurations yield null, but also advance the applied index (F2). Calls must not overlap. Once the results reach
    * `answerBytesMax`, the call returns early and leaves the remaining entries to the next call.
    *
-   * The entries share one write batch, unless an entry reads more than single keys. In that case the batch so far is
-   * submitted and the entry's data is loaded. The entry's changes are then written over several event-loop turns, and
-   * all take effect at once. Changes are readable immediately, but results may be sent to clients only when the promise
-   * resolves (see `Store.applyMutationsRaft`).
+   * Changes are readable immediately, but results may be sent to clients only when the promise resolves, which in
+   * `sync` mode means that they are on disk.
    *
    * An invalid request yields a refusal, so an exception means that this replica is at fault. It puts the store in a
    * failed state, and the node must stop, or its replica would diverge (F4).
@@ -216,7 +224,7 @@ export class StateMachine {
           continue;
         }
 
-        // Read the envelope and the command.
+        // 1. Read the entry. Before the first stamped change, the store must switch to a format with stamps.
         const reader = this.#reader;
         reader.open(entry.source, entry.bodyFrom, entry.end);
         if (this.#state.hasStamps && !this.#store.isStamped) {
@@ -226,10 +234,9 @@ export class StateMachine {
         }
         batch.stamp = this.#state.hasStamps ? this.#stamp.of(reader, this.#state) : null;
         const { revision } = batch;
-        // A put is not decoded here. A null command makes the later steps read its fields directly from `reader`.
-        let command = reader.kind === "put" ? null : reader.command();
+        let command = reader.kind === "put" ? UNDECODED_PUT : reader.command();
 
-        // Authorize it. If that depends on the keys of leases, those keys must be read first.
+        // 2. Authorize it. A user may use a lease only if they may write all its keys, which may have to be read.
         const access = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
         let denial = access?.kind === "refused" ? access : null;
         if (access?.kind === "leases") {
@@ -241,19 +248,18 @@ export class StateMachine {
           batch = this.#store.beginBatch();
         }
 
-        // If it reads more than single keys, load its data and write its changes ahead.
+        // 3. If it reads more than single keys, load its data and write its changes ahead.
         let decision: Decision | null = null;
-        if (denial === null && command !== null && this.#mustLoad(command)) {
+        if (denial === null && command !== UNDECODED_PUT && this.#mustLoad(command)) {
           await this.#store.applyMutationsRaft(batch);
           const logTimeMs = this.#logTimeAfter(reader);
           const loaded = await load(command, this.#store, this.#state, logTimeMs);
           batch = this.#store.beginBatch();
-          const renewedMs = entry.term === this.#appliedTerm ? null : this.#state.logTimeMs;
-          decision = decide(command, { batch, state: this.#state, logTimeMs, renewedMs }, loaded);
+          decision = this.#decide(batch, entry, command, loaded, logTimeMs);
           await this.#store.writeAhead(batch, decision.changes);
         }
 
-        // Make it take effect.
+        // 4. Make it take effect.
         const result =
           denial === null ? this.#execute(batch, entry, command, decision) : this.#deny(batch, entry, denial);
         if (reader.client !== 0 && batch.revision > revision)
@@ -279,6 +285,18 @@ export class StateMachine {
     const session = sessions.find(reader.session);
     if (session === null || sessions.answerTo(session, reader, settings) !== null) return false;
     return sessions.predecessorRefusal(session, reader) === null;
+  }
+
+  /** The first entry of a term renews all leases only when it begins, so the decision must anticipate that (F5). */
+  #decide(
+    batch: MutationBatch,
+    entry: CommittedEntry,
+    command: LoadedCommand,
+    loaded: Loaded,
+    logTimeMs: number,
+  ): Decision {
+    const renewedMs = entry.term === this.#appliedTerm ? null : this.#state.logTimeMs;
+    return decide(command, { batch, state: this.#state, logTimeMs, renewedMs }, loaded);
   }
 
   #logTimeAfter({ stampMs }: { readonly stampMs: number }): number {
@@ -345,17 +363,14 @@ export class StateMachine {
     return denial;
   }
 
-  /**
-   * Runs a command that is not a retry. `command` is null for a put, whose fields are still in `#reader`. `decision` is
-   * set if the command's data had to be loaded, and its changes to keys have then been written already.
-   */
+  /** Runs a command that is not a retry. With a `decision`, its changes to keys have been written ahead already. */
   #evaluate(
     batch: MutationBatch,
     index: number,
     command: Command | null,
     decision: Decision | null,
   ): CommandResult {
-    if (command === null) return this.#evaluatePut(batch);
+    if (command === UNDECODED_PUT) return this.#evaluatePut(batch);
     const state = this.#state;
     state.calendar.noteCommand(command);
     if (decision !== null) return decision.conclude();

@@ -1,5 +1,14 @@
 // Executes transactions. The three entry points differ in whether data was loaded first (loading.ts) and in whether
 // they write. All run a `TxnPlan`, whose outcome is a `TxnOutcome` or a `Refused`. Only the latter has a `kind`.
+//
+// Single keys are read on demand through a `TxnView`, which also shows the transaction's own writes. Everything else is
+// in `Loaded`, which was read beforehand. An operation is "stale" if an earlier write of the transaction overlaps it.
+//
+//   operation                          what was loaded
+//   compares                           `branches`: whether they hold, for each transaction on the executed path
+//   past get, or range get not stale   `ranges`: the whole result
+//   stale range get, or range delete   `keys`: the keys that the range had before the transaction
+//   append that creates a stream       `occupied`: whether the stream's range already holds ordinary keys
 import type {
   Compare,
   GetExtra,
@@ -99,7 +108,7 @@ function tooManyKeysOfLease(
 /** Evaluates one transaction. Its writes collect in `view`, and the caller commits them only if `run` succeeds. */
 class TxnPlan {
   readonly view: TxnView;
-  /** Once set, the whole transaction is refused. */
+  /** Once set, evaluation stops, the results so far are discarded, and the whole transaction is refused. */
   refusal: Refused | null = null;
   readonly #state: MachineState;
   /** Null if the transaction needed no loading, because it reads only single keys. */
@@ -234,12 +243,8 @@ class TxnPlan {
     const loadedKeys = this.#loaded?.keys.get(op);
     if (loadedKeys !== undefined) {
       this.#countScanned(loadedKeys);
-      // If no earlier write overlaps the range, the loaded keys are still exact and can be deleted in bulk.
-      if (!wantPrevious && this.#loaded?.stale.has(op) === false) {
-        this.refusal ??= yield* refuseStreamKeys(loadedKeys.entries.keys(), this.#state);
-        this.view.empty(range, loadedKeys.entries);
-        return { kind: "delete", deleted: loadedKeys.entries.length, previous: [] };
-      }
+      const areKeysExact = this.#loaded?.stale.has(op) === false;
+      if (areKeysExact && !wantPrevious) return yield* this.#deleteInBulk(range, loadedKeys);
     }
     const previous: KeyValue[] = [];
     let deleted = 0;
@@ -262,6 +267,12 @@ class TxnPlan {
     return { kind: "delete", deleted, previous };
   }
 
+  *#deleteInBulk(range: KeyRange, { entries }: FoundKeys): Steps<OpResult> {
+    this.refusal ??= yield* refuseStreamKeys(entries.keys(), this.#state);
+    this.view.empty(range, entries);
+    return { kind: "delete", deleted: entries.length, previous: [] };
+  }
+
   /** Answers a get whose whole result was loaded, because the transaction's own writes cannot affect it. */
   #getLoaded({ limit }: TxnGet, { entries, more, count }: Found): OpResult {
     const { answerBytesMax } = this.#state.settings;
@@ -271,10 +282,7 @@ class TxnPlan {
     return { kind: "get", entries, more, count };
   }
 
-  /**
-   * Answers a get whose range overlaps the transaction's own writes, so that only its keys were loaded. If none were
-   * loaded, the range is the single key `range.start`.
-   */
+  /** Answers a stale range get from its loaded keys. If none were loaded, the range is the single key `range.start`. */
   *#getFromView(op: TxnGet): Steps<OpResult> {
     const { range, limit, keysOnly } = op;
     const loadedKeys = this.#loaded?.keys.get(op);
@@ -299,7 +307,10 @@ class TxnPlan {
     return { kind: "get", entries, more: false, count };
   }
 
-  /** Scans every key, since any of them may sort first. */
+  /**
+   * Answers a get with `extra` options: a sort target, or `countAll`, which also counts the keys that the revision
+   * filters exclude. It scans every key, since any of them may sort first.
+   */
   *#getSorted(op: TxnGet, { sortBy, countAll }: GetExtra, keys: readonly Uint8Array[]): Steps<OpResult> {
     const { answerBytesMax } = this.#state.settings;
     const matching: KeyValue[] = [];

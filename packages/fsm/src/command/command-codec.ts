@@ -1,5 +1,13 @@
 // An encoded command has its log format, its kind, its log time, an envelope and then its own fields. The envelope says
 // who sent the command (user and client), and gives its place in a session, which makes retries safe (F3).
+//
+//   byte      the log format
+//   byte      the kind, plus the flags WITH_USER and WITH_CLIENT
+//   6 bytes   the log time
+//   varint    with WITH_USER: the user, followed by a byte that says whether a member forwarded the command
+//   varint    with WITH_CLIENT: the client's number, or 0 followed by its label
+//   varint    the session, or 0
+//   varints   with a session: `number`, `answeredBelow` and `predecessor`
 import type { KeySet } from "../auth/key-set.js";
 import { readUsersChange, writeUsersChange } from "../auth/users-change.js";
 import { ByteReader } from "../bytes/byte-reader.js";
@@ -222,7 +230,6 @@ function write(writer: ByteWriter, command: Command, envelope: Envelope, stampMs
   writeCommand(writer, command);
 }
 
-/** A client is encoded as its number, or as 0 followed by its label. */
 function writeClient(writer: ByteWriter, client: ClientRef): void {
   writer.varint(typeof client === "number" ? client : 0);
   if (typeof client === "string") writer.text(client);

@@ -214,22 +214,30 @@ function writesOf(ops: readonly TxnOp[]): Writes {
   return { puts: new Set(putterOf.keys()), deletes };
 }
 
-/** The keys are sorted, since comparing each put with each delete would block the node for seconds (C5). */
+/**
+ * Throws if one operation deletes a key that another puts. An operation's own puts do not count, because a nested
+ * transaction may delete in one branch what it puts in the other. The keys are sorted and searched, since comparing
+ * each put with each delete would block the node for seconds (C5).
+ */
 function checkDeletes(writesPerOp: readonly Writes[], putterOf: ReadonlyMap<string, Writes>): void {
   const names = [...putterOf.keys()].sort();
   const putters = names.map((name) => putterOf.get(name));
-  // A nested transaction may delete in one branch what it puts in the other, so its own puts are skipped.
-  // `nextOther[i]` is the index of the next name that is put by a different operation than name i.
-  const nextOther = names.map((_name, at) => at + 1);
-  for (let at = names.length - 2; at >= 0; at -= 1)
-    if (putters[at] === putters[at + 1]) nextOther[at] = nextOther[at + 1]!;
-  for (const writes of writesPerOp) {
-    for (const { start, end } of writes.deletes) {
+  const nextOther = nextDifferent(putters);
+  for (const deleter of writesPerOp) {
+    for (const { start, end } of deleter.deletes) {
       const first = lowerBound(names, start);
-      const name = names[putters[first] === writes ? nextOther[first]! : first];
+      const firstOfOthers = putters[first] === deleter ? nextOther[first]! : first;
+      const name = names[firstOfOthers];
       if (name !== undefined && (end === null || name < end)) throw duplicate(name, "is put and deleted");
     }
   }
+}
+
+/** Returns for each item the index of the next item that differs from it, or the length if there is none. */
+function nextDifferent(items: readonly unknown[]): number[] {
+  const next = items.map((_item, at) => at + 1);
+  for (let at = items.length - 2; at >= 0; at -= 1) if (items[at] === items[at + 1]) next[at] = next[at + 1]!;
+  return next;
 }
 
 function writesOfOp(op: TxnOp): Writes {
@@ -253,6 +261,7 @@ function writesOfOp(op: TxnOp): Writes {
   }
 }
 
+/** Returns the index of the first name that is at or above `start`. */
 function lowerBound(names: readonly string[], start: string): number {
   let [low, high] = [0, names.length];
   while (low < high) {

@@ -1,6 +1,12 @@
 // Answers queries about the past: the history of a range, the revision at a time, and the dry run of an undo.
 // A "stamp" is stored with a change, and gives its time and author. The "viewer" is the user who asks. `past.demand`
-// throws unless a revision is readable, and `past.pause` lets other work run. selection.ts explains "runs".
+// throws unless a revision is readable, and `past.pause` lets other work run. `past.floor` is the compaction floor.
+//
+// An `UndoQuery` asks for one of three things. A "run" is a series of changes to one key that are taken back together.
+// - An undo (`revision` is not 0) takes back the changes of that revision.
+// - An undelete (no `runs`) takes back each key's last deletion in the span from `fromRevision` to `toRevision`.
+// - A revert (with `runs`) takes back each key's last run in that span.
+// In every query, a `toRevision` of 0 means the current revision.
 import type {
   CheckedChange,
   HistoryPage,
@@ -10,6 +16,7 @@ import type {
   UndoQuery,
 } from "@raftkv/protocol/model";
 import type { Past, Store, Version } from "@raftkv/store";
+import type { Rights } from "../auth/rights.js";
 import { REVERT_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { ClientRef } from "./authors.js";
@@ -93,6 +100,7 @@ export class PastReads {
    */
   momentOf(timeMs: number, viewer: Viewer): Promise<Moment> {
     return this.#store.readPast(async (past) => {
+      // The changes below `low` are not later than `timeMs`, and those from `high` on are later.
       let low = Math.max(1, past.floor);
       let high = past.revision + 1;
       let isTooEarly = true;
@@ -101,7 +109,8 @@ export class PastReads {
         const middle = low + Math.floor((high - low) / 2);
         const change = await past.firstChangeFrom(middle);
         const changedMs = change === null ? null : this.#timeAndAuthor(past, change, viewer).timeMs;
-        if (change !== null && (changedMs ?? 0) <= timeMs) {
+        const isAtOrBefore = change !== null && (changedMs ?? 0) <= timeMs;
+        if (isAtOrBefore) {
           low = change.modRevision + 1;
           isTooEarly = changedMs === null;
         } else {
@@ -122,17 +131,16 @@ export class PastReads {
    * @param isWanted ends the search early. The page is then incomplete, and the caller must drop it.
    */
   checkUndo(query: UndoQuery, viewer: Viewer, isWanted: () => boolean = () => true): Promise<UndoPage> {
-    const state = this.#state;
-    const rights = state.users.rightsOf(viewer.user);
+    const rights = this.#state.users.rightsOf(viewer.user);
     return this.#store.readPast(async (past) => {
       const authorOf = (change: Version): Author => this.#timeAndAuthor(past, change, viewer).author;
       const search = new UndoSearch(past, query, authorOf, isWanted);
       const { oldestRevision, toRevision: revision } = search;
-      // A query selects either the changes of one revision, or a span, whose keys are found by their latest versions.
       const isSpan = query.revision === 0;
       past.demand(isSpan ? revision : query.revision);
       // The floor must be below the oldest change to revert, because the version before that change is needed.
       if (oldestRevision !== 0) past.demand(oldestRevision - 1);
+      // A span's keys are found by their latest versions, from which the search walks back.
       const page = isSpan ? await latestIn(past, query.range, oldestRevision) : null;
 
       const changes: CheckedChange[] = [];
@@ -152,21 +160,26 @@ export class PastReads {
         const run = await this.#select(change, query, search);
         if (search.isAbandoned) return { revision, changes, next: key };
         if (run === null) continue;
-        const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
-        const wouldWrite = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
-        const isDenied = wouldWrite && rights.toUndo(key) !== null;
-        changes.push({ key, ...run, verdict: isDenied ? "denied" : verdict, bytes });
+        const checked = this.#check(key, run, past, rights);
+        changes.push(checked);
         keyBytes += key.length;
-        valueBytes += bytes;
+        valueBytes += checked.bytes;
       }
       return { revision, changes, next: page?.next ?? null };
     });
   }
 
-  /**
-   * Picks what to take back of one key. A query with a `revision` is an undo of that revision. Without one, it is a
-   * revert if it has `runs`, and otherwise an undelete.
-   */
+  /** Says what taking back the run would do to the key, or that the viewer lacks the permission for it. */
+  #check(key: Uint8Array, run: Run, past: Past, rights: Rights): CheckedChange {
+    const state = this.#state;
+    const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
+    // If the version before a run has expired, taking back the run deletes the key.
+    const wouldWrite = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
+    const isDenied = wouldWrite && rights.toUndo(key) !== null;
+    return { key, ...run, verdict: isDenied ? "denied" : verdict, bytes };
+  }
+
+  /** Picks what an undelete, a revert or an undo takes back of one key. Null means nothing. */
   #select(change: Version, { revision, runs }: UndoQuery, search: Search): Promise<Run | null> | Run {
     if (revision === 0) return runs === undefined ? lastDeletion(change, search) : lastRun(change, search);
     const mayUndoRun = runs !== undefined && this.#state.settings.logFormat >= REVERT_FORMAT;
@@ -185,6 +198,7 @@ class UndoSearch implements Search {
   readonly toRevision: number;
   /** The number of steps back so far. */
   visited = 0;
+  /** Set once `isWanted` has returned false. From then on `back` finds nothing. */
   isAbandoned = false;
   readonly #query: UndoQuery;
   /** The NAME in `by: "undo:NAME"`, which selects only the undos that NAME made. */

@@ -41,6 +41,13 @@ export async function lastDeletion(
  * Returns the key's last run of selected changes. A change that is not selected ends a run, unless it is an expiry, an
  * undo, or a change that an undo took back. If the run was overwritten or wholly undone, the result has no `last`, so a
  * revert will not write the key.
+ *
+ * In these examples the oldest change comes first, and the selected changes are in capitals:
+ *
+ *   a B C                  { revision: B, last: C }
+ *   a B C d                { revision: B }                the run was overwritten
+ *   a B c (undo of c)      { revision: B, last: undo }    c does not count
+ *   a B (undo of B)        { revision: B }                the run was wholly undone
  */
 export async function lastRun(latest: Version, { back, isSelected, past }: Search): Promise<Run | null> {
   const last = await back(latest, past.revision);
@@ -60,7 +67,8 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
     change = await back(change, change.modRevision - 1)
   ) {
     if (undo !== null && isSameState(past, undo, change)) undo = null;
-    if (undo !== null) {
+    const wasTakenBack: boolean = undo !== null;
+    if (wasTakenBack) {
       if (isSelected(change)) firstUndone = change.modRevision;
       continue;
     }
@@ -77,15 +85,18 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
 /**
  * Returns the run for undoing the change `target`. It is that change alone, unless undos have since returned the key to
  * it. The run then extends to the key's last change, so that `target` can still be undone.
+ *
+ * To find out, it replays the key's later changes on a stack of the revisions that still stand, with `target` at the
+ * bottom. A write pushes its revision, and an undo pops what it took back. In the end, only `target` may be left.
  */
 export async function runFrom(target: Version, search: Search): Promise<Run> {
   const { back, past } = search;
   const revision = target.modRevision;
   const last = past.lastChange(past.keyOf(target), past.revision);
+  // Only an undo that restored the state of `target` can have returned the key to it.
   if (last === null || !isOfUndo(past.stampOf(last)) || !isSameState(past, target, last)) return { revision };
   const laterRevisions = await revisionsAfter(revision, last, search);
   if (laterRevisions === null || laterRevisions.length === 0) return { revision };
-  // Replay the later changes on a stack of the revisions that still stand. A write pushes, and an undo pops.
   let stack: number[] | null = [revision];
   for (const at of laterRevisions) {
     const change = await back(last, at);

@@ -1,5 +1,9 @@
 // A chunk holds the records of one append. This file encodes a chunk's key and header, as described in
 // docs/internals/command-format.md. Clients decode them with `chunk.ts` in the protocol package.
+//
+// The key is the stream's name, a zero byte, and the first record's sequence number in 16 decimal digits. The value has
+// a format byte, `count` (4 bytes), `timestampMs`, `offset` and `ordinal` (6 bytes each), and then the records. Its
+// numbers are little-endian.
 import type { KeyRange } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import { ByteReader } from "../bytes/byte-reader.js";
