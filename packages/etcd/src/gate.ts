@@ -16,7 +16,13 @@ import type { LocalMember } from "./api/local-member.js";
 const ELECTIONS_WITHOUT_LEADER = 3;
 const CHECK_INTERVAL_MS = 250;
 
-/** Applies the checks that etcd makes before every call: the `hasleader` header and the limits on learners. */
+/**
+ * Applies the checks that etcd makes before every call. A learner serves only a few methods. While no leader is known,
+ * a call with the `hasleader` header is treated by its kind:
+ * - A unary call fails at once.
+ * - A call with one request and a stream of responses waits for a leader, and fails when the grace period is over.
+ * - A call with a stream of requests is served, and also fails when the grace period is over.
+ */
 export class Gate {
   readonly #member: LocalMember;
   readonly #leaderRequiredStreams = new Set<Call<unknown>>();
@@ -26,6 +32,7 @@ export class Gate {
   #leaderSeenMs: number | null = null;
   #isGraceOver = false;
   #nextCheckMs = 0;
+  /** These two are cached, so that the usual call, to a voter with a leader, skips the checks. */
   #isLearner = false;
   #hasLeader = false;
 
@@ -89,6 +96,7 @@ export class Gate {
     const refusal = isVoterWithLeader ? null : this.#refusalOf(call, method, request);
     if (isStream && requiresLeader(call)) this.#leaderRequiredStreams.add(call);
     if (refusal !== null) return call.fail(refusal);
+    // `tick` begins the waiting streams, so none waits before the first tick.
     const mustWait = isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call);
     if (mustWait) this.#streamsAwaitingLeader.set(call, () => handle(request, call));
     else handle(request, call);

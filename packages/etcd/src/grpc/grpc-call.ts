@@ -28,7 +28,16 @@ const SECOND_REQUEST: Status = {
   message: "grpc: more than one request came for a method that takes one",
 };
 
-/** A gRPC call on one HTTP/2 stream. Flow-control window is granted as the stream's messages are dispatched. */
+/**
+ * A gRPC call on one HTTP/2 stream. A duplex call receives any number of messages, and every other call exactly one.
+ *
+ * `ServedCall.dispatch` passes a request to the handler. That is allowed only while `mayDispatch` returns true.
+ * Otherwise the bytes wait in `#received`, and `pump` is called later. `cancel`, like every other end of the call, runs
+ * `finish` synchronously, which drops `#received`.
+ *
+ * The client gets more flow-control window only when no whole message is waiting. A message that exceeds the usual
+ * window is "long". It gets its window only once the connection's `longMessages` admits it, at once or with `onRoom`.
+ */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
   readonly connection: GrpcConnection;
   readonly isGateway = false;
@@ -40,7 +49,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
   #wantedBytes = PREFIX_BYTES;
   /** The memory of this call's headers and buffer, as last reported to the connection. */
   #keptBytes = 0;
-  /** Whether the arriving message exceeds the usual window, so that it needs admission by `longMessages`. */
+  /** Whether the arriving message is long, so that this call has or awaits admission by `longMessages`. */
   #isLong = false;
   #hasResponded = false;
 
@@ -148,7 +157,10 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return hasRoom;
   }
 
-  /** Returns whether the first message is complete. A non-duplex call also waits for the end of the stream. */
+  /**
+   * Returns whether the first message is complete, and sets `#wantedBytes`. A non-duplex call also waits for the end of
+   * the stream. A message that is too large, or a second one that is not allowed, cancels the call.
+   */
   #hasMessage(received: ByteQueue): boolean {
     this.#wantedBytes = PREFIX_BYTES;
     if (received.length < PREFIX_BYTES) return false;
@@ -216,8 +228,8 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     const missingBytes = this.#wantedBytes - (this.#received?.length ?? 0);
     if (this.#wantedBytes <= windowBytes) {
       const { receiveWindow } = this.#stream;
-      if (receiveWindow < missingBytes || 2 * receiveWindow < windowBytes)
-        streams.grant(this.#stream, windowBytes);
+      const isMostlyUsed = 2 * receiveWindow < windowBytes;
+      if (receiveWindow < missingBytes || isMostlyUsed) streams.grant(this.#stream, windowBytes);
       return;
     }
     this.#isLong = true;

@@ -42,7 +42,14 @@ export interface GrpcConnectionOptions {
   readonly onDirty: (connection: GrpcConnection) => void;
 }
 
-/** Turns the requests on one HTTP/2 connection into calls, and passes requests for HTTP pages to the node. */
+/**
+ * Serves one HTTP/2 connection. A request is a gRPC call, a call of the JSON gateway, or a request for one of the
+ * node's HTTP pages. The last two run through an `Http2Exchange`, which imitates `node:http`.
+ *
+ * The `on…` methods are called by `Http2Connection`. The node calls `hold` to throttle the connection, by the CPU cost
+ * that `worked` reports, and `look` periodically for the timeouts. The calls report the memory that they retain, and
+ * `WideWindow` enlarges the flow-control windows of a distant client unless its requests pile up.
+ */
 export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly streams: Streams;
   /** A message is "long" if it exceeds a stream's window. This lets only a few of them arrive at a time. */
@@ -156,12 +163,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     const { limits, streams } = this.shared;
     if (this.streams.size > CALLS_MIN && streams.open > limits.allCalls)
       return this.#refuse(stream, TOO_MANY_CALLS);
-    const type = headerValue(head.fields, "content-type") ?? "";
-    if (head.method !== "POST" || (type !== "application/grpc" && !GRPC.test(type)))
-      return this.#serveHttp(stream, head);
-    // A web page can build a gRPC request too (C16). The node's routes refuse it.
-    if (this.#mayBeBrowser && headerValue(head.fields, "sec-fetch-site") !== null)
-      return this.#serveHttp(stream, head);
+    if (!this.#isGrpc(head)) return this.#serveHttp(stream, head);
     const { refusal, routes } = this.#options;
     if (refusal !== null) return this.#refuse(stream, refusal);
     const served = routes.get(head.path);
@@ -205,6 +207,14 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     return this.longMessages.hasWaiting || this.#keptBytes > this.shared.limits.longMessagesBytes;
   }
 
+  #isGrpc({ fields, method }: RequestHead): boolean {
+    const type = headerValue(fields, "content-type") ?? "";
+    if (method !== "POST" || (type !== "application/grpc" && !GRPC.test(type))) return false;
+    // A web page can build a gRPC request too (C16). It is served as HTTP, where the node's routes refuse it.
+    const isFromWebPage = this.#mayBeBrowser && headerValue(fields, "sec-fetch-site") !== null;
+    return !isFromWebPage;
+  }
+
   #refuse(stream: Stream, status: Status): null {
     this.worked(CALL_WORK_BYTES);
     this.streams.end(stream, trailersOf(status, false));
@@ -216,11 +226,12 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     // Until its handler starts, only the stream's window limits how much of this request's body is buffered.
     this.#wideWindow.narrow();
     const served = this.#options.jsonRoute(head.path);
+    const isForGateway = served !== null;
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const { refusal } = this.#options;
       if (refusal !== null)
         response.writeHead(403, { "content-type": "text/plain" }).end(`${refusal.message}\n`);
-      else if (served !== null) this.#serveJson(exchange, gatewayCallOf(this, request, response, served));
+      else if (isForGateway) this.#serveJson(exchange, gatewayCallOf(this, request, response, served));
       // A rendered page stays in memory until the client reads it, and no other limit covers that memory. So abort the
       // response if the client already has too much unread data.
       else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
@@ -229,7 +240,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     const { socket, streams } = this;
     const { windowBytes } = this.shared.limits.http2;
     const exchange = new Http2Exchange(
-      { socket, streams, windowBytes, mayStream: served !== null, onRequest },
+      { socket, streams, windowBytes, mayStream: isForGateway, onRequest },
       stream,
       head,
     );

@@ -60,7 +60,19 @@ export interface Http2Events {
   onBug(error: unknown): void;
 }
 
-/** The server side of an HTTP/2 connection (RFC 9113), without push or priorities. Respond through `streams`. */
+/**
+ * The server side of an HTTP/2 connection (RFC 9113), without push or priorities. Respond through `streams`. Output is
+ * buffered until the owner calls `flush`, and the owner calls `look` periodically to enforce the timeouts.
+ *
+ * A connection goes through these phases, but can end in any of them:
+ * - handshake: the client has until `#deadlineMs` to send its SETTINGS.
+ * - open (`#hasSettings`): requests are served, and an idle client is pinged.
+ * - draining (`streams.isDraining`): GOAWAY has been sent. The connection ends with its last stream.
+ * - ended (`#hasEnded`): our side is closed. The client has until `#deadlineMs` to close its side.
+ *
+ * Reading pauses while the owner holds the connection or too much output is unsent. `#reader` keeps the frames that had
+ * already arrived, and `#read(null)` continues with them.
+ */
 export class Http2Connection {
   readonly streams: Streams;
   lastReadAtMs = performance.now();
@@ -69,11 +81,11 @@ export class Http2Connection {
   readonly #events: Http2Events;
   readonly #reader = new FrameReader();
   readonly #writer: FrameWriter;
+  /** Limits the frames that do no useful work. `spend` throws once the client has sent too many. */
   readonly #budget: ControlBudget;
   readonly #blocks: HeaderBlocks;
   readonly #pings: PingAnswers;
   #bytesSinceWindowUpdate = 0;
-  /** The deadline for the client's SETTINGS or, after we have closed our side, for the client's close. */
   #deadlineMs: number;
   #hasSettings = false;
   /** The time of our ping to an idle client, or null if no sign of life is awaited. */
@@ -82,9 +94,7 @@ export class Http2Connection {
   #goAwayLastId = Infinity;
   /** Whether the owner has stopped the reading, with `hold`. */
   #isHeld = false;
-  /** Whether the socket is paused, because of `#isHeld` or of too much unsent output. */
   #isPaused = false;
-  /** Whether our side of the connection has closed. */
   #hasEnded = false;
 
   constructor(socket: Duplex, limits: Http2Limits, count: StreamCount, events: Http2Events) {

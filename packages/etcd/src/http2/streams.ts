@@ -30,9 +30,17 @@ export interface StreamsOptions {
   readonly onRequest: (stream: Stream, head: RequestHead) => StreamListener | null;
 }
 
-/** Manages the lifecycle of one connection's streams (RFC 9113, 5.1). The frame handlers throw `ConnectionError`. */
+/**
+ * Manages the lifecycle of one connection's streams (RFC 9113, 5.1). The frame handlers throw `ConnectionError` for an
+ * error of the connection. An error of one stream only resets that stream, through `#fault` or `#refuse`.
+ *
+ * It also keeps the streams' receive windows, while `sender` keeps the send windows. A new stream starts with the usual
+ * window, `options.windowBytes`, or with a larger one between `widen` and `narrow`. Both send SETTINGS. Widening takes
+ * effect at once, and narrowing only when the client has acknowledged all our SETTINGS.
+ */
 export class Streams {
   readonly sender: Sender;
+  /** The highest stream ID that the client has used. */
   lastId = 0;
   /** True after GOAWAY has been sent. New streams are then refused. */
   isDraining = false;
@@ -55,6 +63,7 @@ export class Streams {
   #windowSlackBytes: number;
   /** The receive window of a new stream. */
   #windowBytes: number;
+  /** It starts at 1, because the connection sends SETTINGS as its first frame. */
   #unacknowledgedSettings = 1;
   /** True from `narrow` until the client has acknowledged all our SETTINGS. */
   #isNarrowing = false;
@@ -122,7 +131,10 @@ export class Streams {
     this.#unacknowledgedSettings -= 1;
     this.#windowSlackBytes = 0;
     this.roundTripMs ||= performance.now() - this.#openedAtMs;
-    if (!this.#isNarrowing || this.#unacknowledgedSettings > 0) return;
+    if (this.#isNarrowing && this.#unacknowledgedSettings === 0) this.#finishNarrowing();
+  }
+
+  #finishNarrowing(): void {
     this.#isNarrowing = false;
     this.#setWindow(this.#options.windowBytes);
     for (const stream of this.#roster.all()) {
@@ -162,11 +174,13 @@ export class Streams {
     stripPadding(frame);
     const stream = this.#find(frame.streamId);
     if (stream === undefined) {
-      if (frame.streamId > this.#lastResetId) this.#refuse(frame.streamId, ERROR.streamClosed);
-      else this.#options.budget.spend();
+      const mayHaveCrossedReset = frame.streamId <= this.#lastResetId;
+      if (mayHaveCrossedReset) this.#options.budget.spend();
+      else this.#refuse(frame.streamId, ERROR.streamClosed);
       return;
     }
-    if (frame.from === frame.to && !isEnd) this.#options.budget.spend();
+    const isUseless = frame.from === frame.to && !isEnd;
+    if (isUseless) this.#options.budget.spend();
     stream.receiveWindow -= windowBytes;
     const exceedsWindow = windowBytes > 0 && stream.receiveWindow < -this.#windowSlackBytes;
     if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);

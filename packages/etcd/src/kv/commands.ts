@@ -1,4 +1,8 @@
-/** Translates validated requests into state machine commands. Operations map one to one. */
+// Translates validated requests into state machine commands. Operations map one to one.
+//
+// `rangeOf` returns null for a range that can hold no key, and `clamped` limits an int64 to a safe integer from 0 up.
+// A get's `extra` is set only where needed. It holds a past `revision` (0 is the current one), a sort target, and
+// `countAll`, which asks for the number of all keys in the range.
 import { EVERYTHING, PLAIN_PUT, singleKey } from "@raftkv/protocol";
 import type { Compare, CompareRelation, NestedTxn, TxnGet, TxnOp, TxnPut } from "@raftkv/protocol";
 import { leaseNumberOf } from "../api/lease-ids.js";
@@ -8,6 +12,7 @@ import type { RequestOp, TxnRequest } from "../wire/index.js";
 import { rangeOf } from "./keys.js";
 import { SORT_TARGETS, boundsOf, clamped, hasBounds, sortsFirstKeysOnly } from "./selection.js";
 
+/** The relations are indexed by etcd's `COMPARE_RESULT`. */
 const RELATIONS: readonly CompareRelation[] = ["=", ">", "<", "!="];
 
 export function putOf(request: PutRequest): TxnPut {
@@ -65,9 +70,8 @@ function getOf(request: RangeRequest): TxnGet {
   const isOneKey = request.range_end.length === 0;
   const sortBy = countOnly || isOneKey ? "key" : (SORT_TARGETS[request.sort_target] ?? "key");
   const countAll = !countOnly && (hasBounds(request) || (limit > 0 && !isOneKey));
-  return revision === 0 && sortBy === "key" && !countAll
-    ? get
-    : { ...get, extra: { revision, sortBy, countAll } };
+  const needsExtra = revision !== 0 || sortBy !== "key" || countAll;
+  return needsExtra ? { ...get, extra: { revision, sortBy, countAll } } : get;
 }
 
 /** Returns a cheap get that replaces an operation on an empty range, so that `revision` is still validated. */
@@ -90,17 +94,21 @@ function comparesOf(request: CompareRequest): Compare[] {
     return [{ range, target: "value", relation, operand: request.value ?? NO_BYTES }];
   }
   if (relation === undefined) return settled(true);
-  const [target, operand] = numberOf(request);
+  const [target, operand] = targetAndOperand(request);
   if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
-  if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
-    return [{ range, target, relation, operand: leaseNumberOf(operand) }];
+  // A lease id may be negative, so a test for equality translates any operand to a lease number.
+  const namesLease = target === "lease" && (relation === "=" || relation === "!=" || operand > 0);
+  if (range !== null && namesLease) return [{ range, target, relation, operand: leaseNumberOf(operand) }];
   // Two cases need no keys, because their outcome is that of comparing 0 with the operand. In an empty range, the
   // target counts as 0. With a negative operand, every stored number is greater than the operand, just as 0 is.
   if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
   return [{ range, target, relation, operand: clamped(Number(operand)) }];
 }
 
-function numberOf(request: CompareRequest): readonly ["version" | "create" | "mod" | "lease" | null, Id] {
+type NumericTarget = "version" | "create" | "mod" | "lease";
+
+/** The target is null if the request's is unknown. */
+function targetAndOperand(request: CompareRequest): readonly [NumericTarget | null, Id] {
   switch (request.target) {
     case COMPARE_TARGET.VERSION:
       return ["version", request.version ?? 0];

@@ -3,10 +3,19 @@ import type { LeaseIds } from "../api/lease-ids.js";
 import type { Id } from "../wire/index.js";
 
 /**
- * A `RangeList` has this many `numbers` for each entry: the start and end offsets of its key (0, 1) and value (2, 3),
- * then createRevision, modRevision, version and lease (4 to 7). `sources` has the key's and the value's buffer.
+ * A `RangeList` has this many `numbers` for each entry, at the positions below. It also has two `sources` for each
+ * entry: the buffers with its key and its value, to which the first four numbers are offsets.
  */
 const NUMBERS = 8;
+const KEY_FROM = 0;
+const KEY_TO = 1;
+const VALUE_FROM = 2;
+const VALUE_TO = 3;
+const CREATE_REVISION = 4;
+const MOD_REVISION = 5;
+const VERSION = 6;
+const LEASE = 7;
+
 /** The maximum encoding overhead of an entry: seven tags, three lengths and four integers. */
 const OVERHEAD_BYTES_MAX = 7 + 3 * 5 + 4 * 10;
 /** Up to this size, a loop is faster than `Buffer.copy`. */
@@ -27,32 +36,35 @@ export function encodeList({ length, numbers, sources }: RangeList["entries"], i
   const number = (at: number): number => numbers[at] as number;
   let bytesMax = length * OVERHEAD_BYTES_MAX;
   for (let at = 0; at < length * NUMBERS; at += NUMBERS)
-    bytesMax += number(at + 1) - number(at) + number(at + 3) - number(at + 2);
+    bytesMax += number(at + KEY_TO) - number(at + KEY_FROM) + number(at + VALUE_TO) - number(at + VALUE_FROM);
   const target = Buffer.allocUnsafe(bytesMax);
   let to = 0;
   for (let index = 0, at = 0; index < length; index += 1, at += NUMBERS) {
-    const keyBytes = number(at + 1) - number(at);
-    const valueBytes = number(at + 3) - number(at + 2);
-    const lease = unsigned(ids.of(number(at + 7)));
+    const keyBytes = number(at + KEY_TO) - number(at + KEY_FROM);
+    const valueBytes = number(at + VALUE_TO) - number(at + VALUE_FROM);
+    const createRevision = number(at + CREATE_REVISION);
+    const modRevision = number(at + MOD_REVISION);
+    const version = number(at + VERSION);
+    const lease = unsigned(ids.of(number(at + LEASE)));
     // The 4 counts the tags of the key, the two revisions and the version.
     const size =
       4 +
       sizeOf(keyBytes) +
       keyBytes +
-      sizeOf(number(at + 4)) +
-      sizeOf(number(at + 5)) +
-      sizeOf(number(at + 6)) +
+      sizeOf(createRevision) +
+      sizeOf(modRevision) +
+      sizeOf(version) +
       (valueBytes === 0 ? 0 : 1 + sizeOf(valueBytes) + valueBytes) +
       (lease === 0 ? 0 : 1 + sizeOf(lease));
     to = writeField(target, to, TAG.kvs, size);
     to = writeField(target, to, TAG.key, keyBytes);
-    to = copy(sources[2 * index] as Buffer, number(at), keyBytes, target, to);
-    to = writeField(target, to, TAG.create, number(at + 4));
-    to = writeField(target, to, TAG.mod, number(at + 5));
-    to = writeField(target, to, TAG.version, number(at + 6));
+    to = copy(sources[2 * index] as Buffer, number(at + KEY_FROM), keyBytes, target, to);
+    to = writeField(target, to, TAG.create, createRevision);
+    to = writeField(target, to, TAG.mod, modRevision);
+    to = writeField(target, to, TAG.version, version);
     if (valueBytes > 0) {
       to = writeField(target, to, TAG.value, valueBytes);
-      to = copy(sources[2 * index + 1] as Buffer, number(at + 2), valueBytes, target, to);
+      to = copy(sources[2 * index + 1] as Buffer, number(at + VALUE_FROM), valueBytes, target, to);
     }
     if (lease !== 0) to = writeField(target, to, TAG.lease, lease);
   }
@@ -63,6 +75,7 @@ function unsigned(id: Id): Id {
   return id < 0 ? BigInt.asUintN(64, BigInt(id)) : id;
 }
 
+/** Returns the length of the value as a varint. */
 function sizeOf(value: Id): number {
   if (typeof value === "bigint") return Math.ceil(value.toString(2).length / 7);
   let bytes = 1;
@@ -70,6 +83,7 @@ function sizeOf(value: Id): number {
   return bytes;
 }
 
+/** Writes a tag and a varint, which is a number or the length of what follows. Returns the position after them. */
 function writeField(target: Buffer, from: number, tag: number, value: Id): number {
   let at = from;
   let rest = value;

@@ -16,6 +16,8 @@ const KEPT_BYTES_MIN = 64 * 1024;
  * Collects the encoded pieces of one response, which may contain several ranges, and accounts for their memory until it
  * is sent (C7). A response begins with its total length, so all pages are read before any is sent. A page that does not
  * fit in memory is only measured, and read again for sending. `ResponseMemory` has the rules for waiting.
+ *
+ * The owner calls `collect` for each range, `finish` before it sends the pieces, and `release` in any case.
  */
 export class RangeAnswer {
   readonly ids: StableLeaseIds;
@@ -27,6 +29,7 @@ export class RangeAnswer {
   /** The size of all pieces, and of those that are in memory. */
   #bytes = 0;
   #keptBytes = 0;
+  /** The first range need not wait after its last page, so a response of one page never waits. */
   #isFirstRange = true;
   /** False until `grow` has seen the current range's first page. A range that must wait at that page discards it. */
   #isPastFirstPage = false;
@@ -44,16 +47,21 @@ export class RangeAnswer {
    */
   async collect(scan: RangeScan, read: () => Promise<Uint8Array>): Promise<Piece[]> {
     this.#scans.push(scan);
-    const sizesBefore = [this.#bytes, this.#keptBytes] as const;
+    const bytesBefore = this.#bytes;
+    const keptBytesBefore = this.#keptBytes;
     this.#isFirstRange = this.#bytes === 0;
     this.#isPastFirstPage = false;
     const lastPiece = await read().catch(async (error: unknown) => {
       if (error !== NO_MEMORY) throw error;
-      [this.#pieces, this.#bytes, this.#keptBytes] = [[], ...sizesBefore];
+      // Drop the first page and wait without it. `#isPastFirstPage` stays set, so `grow` does not throw this again.
+      this.#pieces = [];
+      this.#bytes = bytesBefore;
+      this.#keptBytes = keptBytesBefore;
       await this.grow(false);
       return read();
     });
-    if (this.#keptBytes === this.#bytes) scan.release();
+    const needsNoRereading = this.#keptBytes === this.#bytes;
+    if (needsNoRereading) scan.release();
     return [...this.#pieces.splice(0), lastPiece];
   }
 
@@ -72,17 +80,17 @@ export class RangeAnswer {
    * @param sortedBytes the size of the entries that a sort holds and has not encoded yet.
    */
   async grow(isLast: boolean, sortedBytes = 0): Promise<void> {
-    const [memory, reservation, isPastFirstPage] = [this.#memory, this.#reservation, this.#isPastFirstPage];
+    const memory = this.#memory;
+    const reservation = this.#reservation;
+    const isFirstPage = !this.#isPastFirstPage;
     this.#isPastFirstPage = true;
-    if (Math.max(this.#bytes, this.#keptBytes + sortedBytes) > memory.answerBytesMax)
-      tooLarge(memory.answerBytesMax);
-    // The last term reserves a page for reading the dropped pieces again.
-    memory.resize(
-      reservation,
-      this.#keptBytes + sortedBytes + Math.min(PAGE_BYTES, this.#bytes - this.#keptBytes),
-    );
+    const heldBytes = this.#keptBytes + sortedBytes;
+    if (Math.max(this.#bytes, heldBytes) > memory.answerBytesMax) tooLarge(memory.answerBytesMax);
+    // The pieces that were not kept are read again one page at a time.
+    const rereadBytes = Math.min(PAGE_BYTES, this.#bytes - this.#keptBytes);
+    memory.resize(reservation, heldBytes + rereadBytes);
     if ((isLast && this.#isFirstRange) || memory.mayGrow(reservation)) return;
-    if (!isPastFirstPage) throw NO_MEMORY;
+    if (isFirstPage) throw NO_MEMORY;
     await this.#caller.wait<void>((resolve) => {
       reservation.proceed = resolve;
     });

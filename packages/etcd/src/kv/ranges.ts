@@ -66,6 +66,7 @@ export class Ranges {
         const take: TakePage = (entries) => send(encodeList(entries, ids));
         totals = encode(RangeResponse, await this.#inKeyOrder({ range, request, scan }, take));
       } else if (range !== null) {
+        // A sort or a count must see the whole range before anything can be sent.
         answer = new RangeAnswer(caller, this.#memory);
         const pieces = await this.#piecesOf({ request, range, scan, answer });
         answer.finish();
@@ -132,9 +133,11 @@ export class Ranges {
       });
     const { sawAll, seen } = await addSorted(job, this.#memory.keptBytesMax);
     const more = seen > (clamped(request.limit) || Infinity);
-    return { more, count: sawAll && !hasBounds(request) ? seen : await this.#count(scan, range) };
+    const sawEveryKey = sawAll && !hasBounds(request);
+    return { more, count: sawEveryKey ? seen : await this.#count(scan, range) };
   }
 
+  /** Passes the entries to `take`, page by page, until the request's limit. Then it counts the keys of the range. */
   async #inKeyOrder({ range, request, scan }: Omit<RangeJob, "answer">, take: TakePage): Promise<Totals> {
     const query: ScanQuery = {
       ...filterOf(request),
@@ -148,9 +151,11 @@ export class Ranges {
       return take(entries, isLast, page);
     });
     const more = unreadRange !== null;
+    // The count includes the keys that the revision filters exclude, so `takenCount` is of no use with filters.
     if (hasBounds(request)) return { more, count: await this.#count(scan, range) };
     if (unreadRange === null) return { more, count: takenCount };
     const count = this.#counts.get(range, scan.revision) ?? takenCount + (await scan.count(unreadRange));
+    // A client that lists in pages asks for `unreadRange` next.
     this.#counts.set(unreadRange, scan.revision, count - takenCount);
     return { more, count };
   }

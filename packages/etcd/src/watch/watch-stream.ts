@@ -55,6 +55,15 @@ interface OpenWatch {
 /**
  * One `Watch` call. It manages the stream's watches and the order of their responses (F6). The client's requests arrive
  * at `onRequest`, the node calls `tell`, `compacted` and `denied`, and the host calls the two progress methods.
+ *
+ * Events are encoded into their watch's `held` buffer. New events are sent as soon as their revision is complete.
+ * Historical events, which the store had before the watch was created, are sent in batches by `#sendCaughtUp`.
+ *
+ * A progress response promises that every event up to its revision has been sent. The node's `WatchGroup` knows how far
+ * it has delivered events to `tell`: `seenThrough` gives that revision for one watch, and `syncedRevision` for all of
+ * them, or null while any is behind.
+ *
+ * No request is read while the client is not reading responses, or while a new watch waits for this member to catch up.
  */
 export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #host: StreamHost;
@@ -71,10 +80,9 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #progressWanted: number[] = [];
   #nextId = 0;
   #nextNumber = 1;
-  /** True while the client is not reading responses. Either this or `#isAwaitingCatchUp` pauses the requests. */
-  #isBackpressured = false;
   #isSendScheduled = false;
-  /** True while a new watch waits for this member to catch up. Later requests on the stream wait too. */
+  /** These are the two reasons for which the requests are paused. */
+  #isBackpressured = false;
   #isAwaitingCatchUp = false;
   /** Whether the stream was opened with a valid token or while authentication was off. */
   readonly #wasAdmitted: boolean;
@@ -114,10 +122,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#sendCaughtUp();
   }
 
-  /**
-   * Takes a watch's next events from the node. New events are sent once their revision is complete, and historical ones
-   * are collected into batches.
-   */
+  /** Takes a watch's next events. With `moreOfRevision`, the last event's revision continues in the next call. */
   tell(number: number, events: readonly WatchEvent[], moreOfRevision: boolean): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
@@ -167,6 +172,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#sendCaughtUp();
     if (this.#catchingUp.size > 0) return false;
     const wanted = this.#progressWanted;
+    // A stream without watches has no progress to report, so its requests are dropped.
     if (this.#byId.size === 0) wanted.length = 0;
     const revision = wanted.length === 0 ? null : this.#watches.syncedRevision();
     if (revision === null) return wanted.length === 0;
@@ -206,7 +212,10 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#failStream(late)));
   }
 
-  /** `hasWaited` marks the retry by `#createLater`, and `lagError` is set if the catch-up before it failed. */
+  /**
+   * Opens a watch, or tells the client why not. A watch that is denied is tried once more after this member has caught
+   * up. `hasWaited` marks that second attempt, and `lagError` is set if the catch-up failed.
+   */
   #create(request: WatchCreateRequest, hasWaited = false, lagError: RequestRefusal | null = null): void {
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
     const range = rangeOf({ key, range_end: request.range_end });
@@ -222,12 +231,22 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       noPut: request.filters.includes(FILTER_TYPE.NOPUT),
       noDelete: request.filters.includes(FILTER_TYPE.NODELETE),
     });
-    if (typeof opened === "number") return this.#register(request, number, opened);
+    if (typeof opened === "number") this.#register(request, number, opened);
+    else this.#onNotOpened(request, opened, hasWaited, lagError);
+  }
 
-    const { code, message } = opened;
+  /** `#refuse` rejects only this watch. Failing the stream ends all its watches, and makes the client reopen it. */
+  #onNotOpened(
+    request: WatchCreateRequest,
+    refusal: RequestRefusal,
+    hasWaited: boolean,
+    lagError: RequestRefusal | null,
+  ): void {
+    const { code, message } = refusal;
     if (code === "TOO_LARGE") return this.#refuse(`raftkv: ${message}`);
     if (lagError !== null) return this.#failStream(lagError);
-    if (code !== "UNAUTHENTICATED" && code !== "PERMISSION_DENIED") return this.#failStream(opened);
+    const isDenied = code === "UNAUTHENTICATED" || code === "PERMISSION_DENIED";
+    if (!isDenied) return this.#failStream(refusal);
     if (!hasWaited) return this.#createLater(request);
     if (this.#failForLogin(code)) return;
     this.#refuse(reasonOfDenial(code, this.#host.member.identityOf(this.#call)));
@@ -281,6 +300,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       .then((lagError) => {
         this.#isAwaitingCatchUp = false;
         if (!this.#call.isOver) proceed(lagError);
+        // `proceed` may have paused the requests again, for either reason.
         return this.#isBackpressured || this.#isAwaitingCatchUp ? undefined : this.#call.resume();
       })
       .catch((error: unknown) => this.#host.member.node.fail(error));
