@@ -88,18 +88,17 @@ export class NodeBackup {
    * member has no `--backup-to`. Returns whether the change was committed.
    */
   async accept({ appliedIndex, time }: Group): Promise<boolean> {
-    const [ownSettings = null, nowMs] = [this.member?.recorder.own, Math.round(time.nowMs())];
+    const ownSettings = this.member?.recorder.own ?? null;
+    const nowMs = Math.round(time.nowMs());
     if (ownSettings !== null && !this.#record?.value) return false;
     // If there is nothing to accept, the record is left unchanged, so that its last verification still counts.
     const hasNothingToAccept = (record: BackupRecord): boolean =>
       this.promise?.findings.length === 0 &&
       damageIn(record).every((name) => indexOf(name) < record.verifiedIndex);
-    const isDone = await this.#record?.replace(
-      (record) =>
-        record &&
-        ownSettings &&
-        (hasNothingToAccept(record) ? record : accepted(record, ownSettings, nowMs, appliedIndex)),
-    );
+    const isDone = await this.#record?.replace((record) => {
+      if (record === null || ownSettings === null) return null;
+      return hasNothingToAccept(record) ? record : accepted(record, ownSettings, nowMs, appliedIndex);
+    });
     if (isDone) this.#host.logger.warn({ audit: "backupAccept" }, "the backup has been accepted as it is");
     return isDone === true;
   }

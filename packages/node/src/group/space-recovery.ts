@@ -6,6 +6,8 @@ import type { Group } from "./group.js";
 import { isStoreGone } from "./upkeep/store-gone.js";
 
 const ROUND_MS = 1_000;
+/** The `storeBytes` of a member that sees no lack of space. Every comparison with it is false. */
+const UNMEASURED = NaN;
 /** A snapshot that did not fit is tried again once the leader's store has shrunk to this fraction of its size. */
 const SHRUNK_PART = 3 / 4;
 
@@ -17,10 +19,13 @@ type AskStores = () => Promise<number[]>;
  * - It takes checkpoints, which compact the log and start the removal of compacted history.
  * - A member that is too full to accept entries never receives the `compact` command that would shrink its store. Once
  *   the leader's store is small enough to help, that member is called stranded, and gets it as a snapshot.
+ *
+ * Members send each other a `RoomReport`, which includes their `storeBytes`. That size is also a signal: a follower
+ * that lacks space reports its size, the leader then reports its own, and both can tell whether a snapshot would fit.
  */
 export class SpaceRecovery {
-  /** The size of this node's store. It is measured only while some member may lack space, and is NaN otherwise. */
-  storeBytes = NaN;
+  /** The size of this node's store. It is `UNMEASURED` unless some member may lack space. */
+  storeBytes = UNMEASURED;
   readonly #disk: DiskSpace;
   readonly #roomReports: ReadonlyMap<string, RoomReport>;
   readonly #askStores: AskStores;
@@ -29,7 +34,7 @@ export class SpaceRecovery {
   #nextRoundMs = 0;
   /**
    * Describes the last attempt to fetch a snapshot. `index` is this member's applied index at that attempt, and `bytes`
-   * is the largest size that the leader's store has had since.
+   * is the largest size that the leader's store has had since. Before the first attempt, no applied index matches.
    */
   #lastAttempt = { bytes: Infinity, index: -1 };
 
@@ -47,7 +52,7 @@ export class SpaceRecovery {
 
   /** Returns whether a member has no room for the log, but would have room with this node's store in place of its own. */
   isStranded(member: ServerId): boolean {
-    // `headroomBytes` is negative on a full disk. If either size is NaN, the comparison is false.
+    // `headroomBytes` is negative on a full disk.
     const report = this.#roomReports.get(member);
     return report?.room === ROOM.none && this.storeBytes < report.storeBytes + report.headroomBytes;
   }
@@ -64,27 +69,36 @@ export class SpaceRecovery {
 
   async #round(group: Group): Promise<void> {
     const { progress } = group.status;
-    const mayLackRoom = this.#mayAnyLackRoom(group, progress);
+    if (!this.#lacksSpace(group) && !progress.some(({ id }) => this.#reportsSize(id))) {
+      this.storeBytes = UNMEASURED;
+      return;
+    }
+
     const store = group.data?.replica.store;
-    const sizes = mayLackRoom ? await store?.sizes() : undefined;
-    // A follower without a usable store reports 0, so that the leader reports its own size.
-    const fallbackBytes = mayLackRoom && !group.leads ? 0 : NaN;
-    this.storeBytes = sizes === undefined ? fallbackBytes : sizes.historyBytes + sizes.latestBytes;
-    if (!mayLackRoom) return;
+    const sizes = await store?.sizes();
+    if (sizes !== undefined) this.storeBytes = sizes.historyBytes + sizes.latestBytes;
+    else if (group.leads) this.storeBytes = UNMEASURED;
+    // A follower without a usable store must still give the signal.
+    else this.storeBytes = 0;
+
     if (group.data?.snapshots.lacksRoom === true) await this.#fitSnapshot(group);
+
     const strandedMembers = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
-    // A snapshot includes compacted history until the store has removed it, and the removal begins at a checkpoint
-    // (S4).
+    // The store keeps compacted history, and puts it into snapshots, until a checkpoint starts its removal (S4).
     const hasNewCompaction = (store?.compactionFloor ?? 0) > (store?.checkpointed?.floor ?? 0);
     if (!this.#disk.admits || hasNewCompaction || strandedMembers.length > 0) await group.checkpoint();
+
     // A stranded member answers no append, so the core would never notice by itself that the member needs a snapshot.
     for (const { id: peer } of strandedMembers) group.happened({ kind: "unreachable", peer });
   }
 
-  #mayAnyLackRoom(group: Group, followers: readonly { readonly id: ServerId }[]): boolean {
-    if (!this.#disk.admits || group.data?.snapshots.lacksRoom === true) return true;
-    // A follower reports its store's size only while it may lack space, and NaN otherwise.
-    return followers.some(({ id }) => (this.#roomReports.get(id)?.storeBytes ?? NaN) >= 0);
+  /** Whether this member's disk is too full for client writes, or for the snapshot that it needs. */
+  #lacksSpace(group: Group): boolean {
+    return !this.#disk.admits || group.data?.snapshots.lacksRoom === true;
+  }
+
+  #reportsSize(member: ServerId): boolean {
+    return (this.#roomReports.get(member)?.storeBytes ?? UNMEASURED) >= 0;
   }
 
   /**
@@ -93,7 +107,7 @@ export class SpaceRecovery {
    */
   async #fitSnapshot(group: Group): Promise<void> {
     const index = group.appliedIndex;
-    const leaderBytes = this.#roomReports.get(group.status.leader ?? "")?.storeBytes ?? NaN;
+    const leaderBytes = this.#roomReports.get(group.status.leader ?? "")?.storeBytes ?? UNMEASURED;
     if (Number.isNaN(leaderBytes)) return;
     const hasAppliedSince = index !== this.#lastAttempt.index;
     const hasLeaderShrunk = leaderBytes < SHRUNK_PART * this.#lastAttempt.bytes;
@@ -103,8 +117,8 @@ export class SpaceRecovery {
       return;
     }
     if (leaderBytes > this.#lastAttempt.bytes) this.#lastAttempt = { bytes: leaderBytes, index };
-    if (leaderBytes < this.storeBytes + this.#disk.headroomBytes)
-      giveUpStoreIfRedundant(group, await this.#askStores());
+    const fitsInPlaceOfStore = leaderBytes < this.storeBytes + this.#disk.headroomBytes;
+    if (fitsInPlaceOfStore) giveUpStoreIfRedundant(group, await this.#askStores());
   }
 }
 

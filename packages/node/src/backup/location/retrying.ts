@@ -30,7 +30,8 @@ export class RetryingLocation implements Location {
   }
 
   async get(name: string): Promise<Buffer | null> {
-    for (const backOff = this.#newBackoff(RETRY_MS); ;) {
+    const backOff = this.#newBackoff(RETRY_MS);
+    for (;;) {
       const bytes = await this.#inner.get(name).catch(backOff);
       // Null is an answer: the object does not exist. Undefined comes from `backOff`, and means "try again".
       if (bytes !== undefined) return bytes;
@@ -39,14 +40,17 @@ export class RetryingLocation implements Location {
 
   async *pages(folder: string, listing: Listing = {}): AsyncGenerator<readonly Listed[], void, void> {
     let { after = "" } = listing;
-    for (let backOff = this.#newBackoff(this.#listingRetryMs); ;) {
+    let backOff = this.#newBackoff(this.#listingRetryMs);
+    for (;;) {
       try {
         for await (const page of this.#inner.pages(folder, { ...listing, after })) {
           this.#listingRetryMs = RETRY_MS;
           const last = page.at(-1);
           // An ordered listing can resume after its last name, so each page resets the backoff. Others start over.
-          if (this.isOrdered && last !== undefined)
-            [after, backOff] = [last.name, this.#newBackoff(RETRY_MS)];
+          if (this.isOrdered && last !== undefined) {
+            after = last.name;
+            backOff = this.#newBackoff(RETRY_MS);
+          }
           yield page;
         }
         return;

@@ -1,6 +1,10 @@
 // Three checks of a backup against the cluster's record of it (record.ts). `audit` checks names and sizes, `readBack`
 // downloads and decrypts objects, and `findRivals` looks for other clusters that write to the same location. The
 // *promised period* is the span that the record says can be restored. It starts at the snapshot `fromIndex`.
+//
+// A backup consists of log objects and snapshots. A snapshot is a small manifest plus its *parts*, which hold the data.
+// An object's name includes its last log index, by which names sort, and its size. An object is *cut* if its real size
+// is wrong. The record names only a few unreadable objects, and `unnamedIndex` is the highest index of the others.
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
@@ -16,6 +20,7 @@ const DAMAGED_MAX = 32;
 /** A directory is read whole for any listing, so an inactive cluster is listed once in this many checks for rivals. */
 const QUIET_TURNS = 60;
 
+/** Returns the `DAMAGED_MAX` names with the highest indexes, in ascending order and without duplicates. */
 const newest = (names: readonly string[]): string[] =>
   [...new Set(names)].sort((a, b) => indexOf(a) - indexOf(b) || (a < b ? -1 : 1)).slice(-DAMAGED_MAX);
 
@@ -41,6 +46,7 @@ async function keysOfSnapshots(
   for (const [at, { index, name }] of snapshots.entries()) {
     const id = await folder.keyOf(name);
     if (id === null) lockedIndex = index;
+    // A snapshot's key counts as used until the next snapshot.
     else lastIndexByKey.set(id, (snapshots[at + 1]?.index ?? endIndex + 1) - 1);
   }
   return {
@@ -67,6 +73,7 @@ export async function audit(folder: Folder, record: BackupRecord, reachedIndex: 
   const endIndex = Math.max(record.index, reachedIndex, snapshots.at(-1)?.index ?? 0);
   // `fromMs` is 0 while the promised period has no start yet, so the snapshots may be older than the record.
   const { keys, lockedIndex } = await keysOfSnapshots(folder, record.fromMs === 0 ? snapshots : [], endIndex);
+  // A usable snapshot has an unbroken log up to the end, and comes after every missing key and all unnamed damage.
   const start = Math.max(coverage.startFor(endIndex), lockedIndex + 1, record.unnamedIndex + 1);
   const from = snapshots.find(
     ({ index, name }) => index >= start && !incompleteSnapshots.includes(name) && !unreadable.has(name),
@@ -95,10 +102,11 @@ export async function readBack(
   // The cause may be a missing mount on this member alone, so fail instead of overwriting other members' results.
   if (newestSnapshot === undefined)
     throw new BackupError("BACKUP_MISSING", `${location.url} shows no snapshot of this cluster`);
-  // If more objects were unreadable than the record could name, everything is read again.
+  // Objects up to `doneIndex` have been read before. If some damage in the period is unnamed, all are read again.
   const doneIndex = record.unnamedIndex >= record.fromIndex ? 0 : record.verifiedIndex;
   const suspects = [newestSnapshot.name, ...record.unreadable];
   let damage: Damage = { unreadable: [], unnamedIndex: 0 };
+  /** Reads a log object or a manifest. A snapshot that is suspect or new is read with all its parts. */
   const read = async (name: string): Promise<void> => {
     const readsAllParts = suspects.includes(name) || indexOf(name) > doneIndex;
     const snapshot = readsAllParts ? snapshots.find((stored) => stored.name === name) : undefined;
@@ -113,6 +121,7 @@ export async function readBack(
 
   const snapshotNames = snapshots.map(({ name }) => name);
   for (const name of new Set([...snapshotNames, ...suspects])) await read(name);
+  // The log is read from the newest snapshot on, or from where it is unread if that is earlier.
   const after = sortable(Math.max(record.fromIndex, Math.min(doneIndex, newestSnapshot.index)));
   for await (const page of location.pages(`${clusterId}/log`, { after }))
     for (const { name } of page) if (parseName("log", name) !== null) await read(`log/${name}`);
@@ -131,6 +140,8 @@ function withUnreadable({ unreadable, unnamedIndex }: Damage, name: string): Dam
 
 /**
  * Finds the clusters that have written to the location since it was first listed (B15). It compares no clocks.
+ * The first search, at which `record.neighbours` is null, notes the highest index of every other cluster there. A
+ * cluster that is later found beyond its noted index, which is 0 for a newcomer, is a rival.
  * @param turn counts the calls. Each call rechecks at most one known cluster, so their number does not raise the cost.
  */
 export async function findRivals(
@@ -152,7 +163,6 @@ export async function findRivals(
     let highestIndex = recordedIndex || ((await listStored(place, "snapshots")).at(-1)?.index ?? 0);
     const after = sortable(highestIndex + 1);
     await visitStored(place, "log", { after }, ({ index }) => (highestIndex = Math.max(highestIndex, index)));
-    // The first listing only notes how far each cluster has written. One that goes further afterwards is a rival.
     if (record.neighbours === null) neighbours[clusterId] = highestIndex;
     else if (highestIndex > recordedIndex) rivals.push(clusterId);
   }

@@ -44,12 +44,18 @@ function auditTriggers(record: BackupRecord, view: View): string {
  *
  * The host's `slowMs` is a minute by default, and `rareMs` an hour. A record whose `fromMs` is 0 has no start yet: an
  * audit must first choose the snapshot at which the restorable period begins.
+ *
+ * Other members may change the record while a check runs. Each check therefore keeps its `recordAtStart`, and audits
+ * and searches drop their result if the fields that it rests on have changed since.
  */
 export class Inspector {
   readonly task: SerialTask;
   isStopping = false;
   readonly #host: BackupHost;
-  /** The monotonic times before which each task is not repeated. `reaudit` applies to an audit that is due early. */
+  /**
+   * The monotonic times before which each task is not repeated. 0 makes a task due at once. An audit whose triggers
+   * have changed waits only for `reaudit`. `audit` is Infinity during an audit, unless `suspect` is called meanwhile.
+   */
   readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
   /** The `auditTriggers` when the last audit began. */
   #auditedTriggers = "";
@@ -122,6 +128,7 @@ export class Inspector {
       .then(() => (this.#lastVerification = { failure: this.task.failure, seen: record }));
   }
 
+  /** Returns the time since the last successful verification, or since the record was made if there was none. */
   #ageMs({ sinceMs, verifiedMs }: BackupRecord): number {
     return Math.abs(this.#host.serving.group.time.nowMs() - (verifiedMs || sinceMs));
   }
@@ -162,8 +169,8 @@ export class Inspector {
     const { record: replicated, retrying, slowMs } = this.#host;
     const recordAtStart = replicated.value;
     if (recordAtStart?.location !== retrying.location.url) return "dropped";
-    // If `suspect` is called during the audit, it lowers this value, and the `finally` below keeps the lower one.
     this.#next.audit = Infinity;
+    // An audit that fails or is dropped is repeated after one period.
     let periods = 1;
     try {
       const found = await audit(retrying, recordAtStart, reachedIndex);
@@ -182,17 +189,22 @@ export class Inspector {
     }
   }
 
-  async #verify(recordAtStart: BackupRecord): Promise<void> {
-    const { logger, options, record: replicated, retrying, serving, slowMs } = this.#host;
-    const { group } = serving;
-    const beganMs = Math.round(group.time.nowMs());
+  /** Returns a function that waits after each read to keep the bandwidth limit, and may throw `Interrupted`. */
+  #newPace(): (bytes: number) => Promise<void> {
+    const { group } = this.#host.serving;
     const ledAtStart = group.leads;
-    const bandwidth = new Bandwidth(options.snapshotBytesPerSecond);
-    const pace = async (bytes: number): Promise<void> => {
+    const bandwidth = new Bandwidth(this.#host.options.snapshotBytesPerSecond);
+    return async (bytes) => {
       const wishes = { isQuiet: group.activity.isQuiet() };
       await delay(bandwidth.take(bytes + REQUEST_BYTES, performance.now(), wishes), { ref: false });
       if (this.isStopping || (group.leads && !ledAtStart)) throw new Interrupted();
     };
+  }
+
+  async #verify(recordAtStart: BackupRecord): Promise<void> {
+    const { logger, record: replicated, retrying, serving, slowMs } = this.#host;
+    const beganMs = Math.round(serving.group.time.nowMs());
+    const pace = this.#newPace();
     const readResult = await readBack(retrying, recordAtStart, pace).catch((error: unknown) => {
       if (!(error instanceof Interrupted)) throw error;
     });
@@ -202,6 +214,7 @@ export class Inspector {
     const unreadable = readResult.unreadable.filter(
       (name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0),
     );
+    // `verifiedIndex` is the newest snapshot, so damage before it does not affect a restore of the latest state.
     const isSound = unreadable.every((name) => indexOf(name) < readResult.verifiedIndex);
     const withResult = (record: BackupRecord): BackupRecord => ({ ...record, ...readResult, unreadable });
     if (!(await replicated.update(recordAtStart, withResult))) return;

@@ -6,7 +6,8 @@ import type { BackupRecord, OwnSettings } from "./record.js";
 
 /**
  * Keeps the cluster's replicated record of its backup (record.ts) up to date. Every member with data enters its
- * retention. The leader also creates the record, and enters its key, the members and the backup's progress (B12).
+ * retention, `keepMs`. The leader also creates the record, and enters its key, the members and the backup's progress,
+ * which is the last index and revision that can be restored (B12).
  */
 export class Recorder {
   readonly own: OwnSettings;
@@ -48,7 +49,9 @@ export class Recorder {
   /** Updates the record periodically. `view` is null unless this member is the leader that uploads the log. */
   tick(nowMs: number, view: View | null): void {
     const { options, record } = this.#host;
-    if (nowMs < this.#nextUpdateMs || !record.isWritable || (record.value ?? view) === null) return;
+    if (nowMs < this.#nextUpdateMs || !record.isWritable) return;
+    // Only the leader creates the record.
+    if (record.value === null && view === null) return;
     if (record.value !== null) this.#firstSeenMs = Math.min(this.#firstSeenMs, nowMs);
     this.#nextUpdateMs = Infinity;
     void record
@@ -101,11 +104,13 @@ export class Recorder {
       peers: members.map(({ peer }) => peer),
     };
     // The end of what this leader has uploaded counts as progress only if it is in the recorded location.
-    const { index = 0, revision = 0 } = (record.location === this.own.location && view.end) || {};
+    const end = record.location === this.own.location ? view.end : null;
+    if (end === null || end.index <= record.index) return record;
+    const { index, revision } = end;
     // Progress is entered every `slowMs` (a minute by default) while keys change, and otherwise every `rareMs` (an
     // hour). This update is itself a log entry that gets uploaded, so even an idle cluster writes to its backup.
     const periodMs = revision > record.revision ? slowMs : rareMs;
-    if (index <= record.index || nowMs - this.#lastProgressMs < periodMs) return record;
+    if (nowMs - this.#lastProgressMs < periodMs) return record;
     this.#lastProgressMs = nowMs;
     return { ...record, index, revision };
   }

@@ -84,7 +84,14 @@ interface ReplayContext {
   readonly onBytes: (bytes: number) => void;
 }
 
-/** Applies the log up to the point, and returns the time that it has reached. */
+/**
+ * Applies the log up to the point, and returns the time that it has reached. The point sets at most one of two limits,
+ * and a limit that is not set is Infinity:
+ * - `targetRevision`: `replay.apply` stops at that revision by itself.
+ * - `untilMs`: objects uploaded by then are applied in full. From the first later one on, `cut` names the last entry.
+ *
+ * A `return` in the loop means that the point was reached. If the log ends or the loop breaks, the last lines decide.
+ */
 async function advance(context: ReplayContext, point: Point): Promise<number> {
   const { backup, damage, folder, onBytes, replay, snapshot } = context;
   const targetRevision = typeof point === "number" ? point : Infinity;
@@ -95,7 +102,6 @@ async function advance(context: ReplayContext, point: Point): Promise<number> {
   let { timeMs } = snapshot;
   let cut = null as Cut | null;
   for await (const { frames, object } of unappliedEntries()) {
-    // The wanted time may fall inside the first object that is later, so read ahead to find the last entry to apply.
     if (object.timeMs > untilMs) cut ??= await lastIndexAt(untilMs, unappliedEntries(), replay);
     const framesToApply = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
     // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
@@ -107,12 +113,11 @@ async function advance(context: ReplayContext, point: Point): Promise<number> {
     onBytes(object.bytes);
 
     const hasReachedCut = framesToApply < frames.length;
-    if (hasReachedCut) {
-      if (cut?.isCertain === false) break;
-      return untilMs;
-    }
+    if (hasReachedCut && cut?.isCertain === false) break;
+    if (hasReachedCut) return untilMs;
     if (framesToApply > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
     if (isAtTargetRevision() && !endsAtRevision) return timeMs;
+    // An entry that raises the revision may have skipped the wanted one.
     if (replay.store.revision > targetRevision) break;
   }
   const isAtBackupEnd = replay.index >= backup.highestIndex && targetRevision === Infinity;
@@ -140,9 +145,11 @@ interface Cut {
 }
 
 /**
- * Finds the last entry that was written by `untilMs`. An entry's wall-clock time is its log time plus `originMs`, which
- * `calendar` commands set. While no origin is in force (0), as at the start of a term, entries are dated by the next
- * origin, as in the history (B8, F16). That origin may be in a later object.
+ * Reads ahead, without applying anything, to find the last entry that was written by `untilMs`.
+ *
+ * Entries carry *log time*, a replicated clock that is not a date. A `calendar` command sets the *origin*, and log time
+ * plus `originMs` is the date. While no origin is in force (0), as at the start of a term, entries are *undated*. They
+ * are dated by the next origin, as in the history (B8, F16), and that origin may be in a later object.
  */
 async function lastIndexAt(
   untilMs: number,

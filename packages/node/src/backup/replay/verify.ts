@@ -35,10 +35,18 @@ export async function verify(
 
 interface Problem {
   readonly error: BackupError;
-  /** The index of the snapshot from which the replay had started. */
+  /** The snapshot that had last been tried when the problem was found. The problem is in it, or in the log after it. */
   readonly startIndex: number;
 }
 
+/**
+ * Walks through the snapshots, oldest first, with one `Replay`: a temporary store that applies the backed-up log.
+ * At each snapshot, the replay is compared with the restored snapshot, which then becomes the replay. After the last
+ * snapshot, the rest of the log is applied.
+ *
+ * A problem does not end the walk. It is noted with the snapshot that was last tried, so that it can be dropped at the
+ * end if it concerns a part of the backup that nobody relies on.
+ */
 class Verification {
   readonly #folder: Folder;
   readonly #highestIndex: number;
@@ -52,9 +60,9 @@ class Verification {
   readonly #problems = new Map<string, Problem>();
   /** Null before the first snapshot, and after one that could be neither loaded nor reached through the log. */
   #replay: Replay | null = null;
-  /** The index of the snapshot that was last tried as the start of a replay. */
-  #startIndex = Infinity;
-  #last: Mark | null = null;
+  /** The index of the snapshot that was last tried as the start of a replay, or Infinity before the first. */
+  #lastTriedIndex = Infinity;
+  #lastRestored: Mark | null = null;
   #entries = 0;
   #compared = 0;
 
@@ -72,43 +80,49 @@ class Verification {
 
   async run(): Promise<Verdict> {
     try {
-      for (const [at, snapshot] of this.#snapshots.entries()) await this.#arriveAt(snapshot, at);
+      for (const [at, snapshot] of this.#snapshots.entries()) await this.#checkSnapshot(snapshot, at);
       if (this.#replay !== null) {
         await this.#replayUpTo(this.#replay, this.#highestIndex).catch(this.#noteProblem);
-        this.#excuseUnpromised(this.#replay);
+        this.#warnOfUnpromisedProblems(this.#replay);
       }
     } finally {
       await this.#replay?.close();
     }
     for (const { error } of this.#problems.values()) if (error.code === "BACKUP_KEY") throw error;
-    if (this.#problems.size > 0) await this.#excusePruned();
+    if (this.#problems.size > 0) await this.#dropProblemsOfPruned();
     if (this.#snapshots.length === 0) this.#noteGap("the backup has no complete snapshot yet");
     if (this.#isAll) await this.#readUnneededObjects();
     return {
       problems: [...this.#problems.values()].map(({ error }) => error),
-      last: this.#last,
+      last: this.#lastRestored,
       snapshots: this.#snapshots.length,
       entries: this.#entries,
       compared: this.#compared,
     };
   }
 
-  /** Replays the log up to a snapshot, restores the snapshot, and compares the two states. */
-  async #arriveAt(snapshot: Stored, at: number): Promise<void> {
+  /** Replays the log up to a snapshot, restores the snapshot in the directory `at`, and compares the two states. */
+  async #checkSnapshot(snapshot: Stored, at: number): Promise<void> {
     const previous = this.#replay;
     const hasArrived =
       previous !== null &&
       (await this.#replayUpTo(previous, snapshot.index).catch(this.#noteProblem)) === true;
     const replayedHash = hasArrived ? (await previous.store.hashState()).hash : null;
-    this.#startIndex = snapshot.index;
+
+    this.#lastTriedIndex = snapshot.index;
     const place = { directory: `${this.#work.directory}/${at}`, onBytes: this.#onBytes };
     const restored = await Replay.from(this.#folder, snapshot, place).catch(this.#noteProblem);
-    // A replay that has reached an unusable snapshot continues in its place.
-    if (restored === undefined && hasArrived) return;
+    if (restored === undefined) {
+      // The snapshot is unusable. A replay that has reached it continues in its place.
+      if (hasArrived) return;
+      await previous?.close();
+      this.#replay = null;
+      return;
+    }
+
     await previous?.close();
-    this.#replay = restored ?? null;
-    if (restored === undefined) return;
-    this.#last = snapshot;
+    this.#replay = restored;
+    this.#lastRestored = snapshot;
     if (replayedHash === null) return;
     if ((await restored.store.hashState()).hash === replayedHash) this.#compared += 1;
     else
@@ -128,21 +142,27 @@ class Verification {
       if (this.#unreadLogs.delete(object)) this.#onBytes(object.bytes);
       if (framesToApply.length > 0) {
         const { revision } = replay.store;
-        this.#last = { index: replay.index, revision, timeMs: replay.timeAfter(object) };
+        this.#lastRestored = { index: replay.index, revision, timeMs: replay.timeAfter(object) };
       }
+      // Overlapping objects are compared as they are read, so reading goes on until one begins at `index` or later.
       if (object.first >= index) break;
     }
-    if (replay.index < index && this.#problems.size === earlierProblems)
-      this.#noteGap(`the log after ${markText(this.#last as Mark)} is missing`);
+    const hasFoundCause = this.#problems.size !== earlierProblems;
+    if (replay.index < index && !hasFoundCause)
+      this.#noteGap(`the log after ${markText(this.#lastRestored as Mark)} is missing`);
     return replay.index === index;
   }
 
-  /** Turns the problems before the period that the cluster's record promises to restore into warnings (B12). */
-  #excuseUnpromised(finalReplay: Replay): void {
+  /**
+   * Turns the problems before the promised period into warnings (B12). The cluster's replicated record of its backup
+   * promises a restore from the snapshot at `fromIndex` on. Problems from the newest snapshot on stay.
+   */
+  #warnOfUnpromisedProblems(finalReplay: Replay): void {
     const record = parseRecord(finalReplay.machine.backupNote);
     if (this.#isAll || record?.clusterId !== this.#folder.clusterId) return;
+    const countsFromIndex = Math.min(record.fromIndex, this.#lastTriedIndex);
     for (const [message, { startIndex }] of this.#problems) {
-      if (startIndex >= Math.min(record.fromIndex, this.#startIndex)) continue;
+      if (startIndex >= countsFromIndex) continue;
       this.#problems.delete(message);
       this.#work.onWarning(`${message}, but that is before the period that the cluster promises`);
     }
@@ -152,16 +172,19 @@ class Verification {
    * Drops the problems found in a replay from a snapshot that is gone. The leader may have pruned during the
    * verification, and it deletes a snapshot before the objects that follow it (B7).
    */
-  async #excusePruned(): Promise<void> {
+  async #dropProblemsOfPruned(): Promise<void> {
     const [oldestSnapshot] = await this.#folder.list("snapshots");
     const oldestIndex = oldestSnapshot?.index ?? 0;
     for (const [message, { startIndex }] of this.#problems)
       if (startIndex < oldestIndex) this.#problems.delete(message);
-    if (this.#startIndex < oldestIndex)
+    if (this.#lastTriedIndex < oldestIndex)
       this.#noteGap("all snapshots were pruned while they were read: verify again");
   }
 
-  /** No restore needs these objects, but damage to them is a warning about the location. */
+  /**
+   * Reads the log objects that no replay has used, and the snapshot parts that belong to no complete snapshot. No
+   * restore needs them, but damage to them is a warning about the location.
+   */
   async #readUnneededObjects(): Promise<void> {
     const folder = this.#folder;
     const isOrphan = (name: string): boolean =>
@@ -175,7 +198,7 @@ class Verification {
       });
   }
 
-  /** Records an error that is a finding about the backup, and rethrows any other. */
+  /** Records a finding about the backup, and rethrows any other error. A step that it catches yields undefined. */
   readonly #noteProblem = (thrown: unknown): undefined => {
     const error = thrown as BackupError;
     const { code, message } = error;
@@ -183,7 +206,7 @@ class Verification {
     const isPostponed = code === "BACKUP_KEY" && !this.#isAll;
     const isFinding = isDamage(thrown) || code === "BACKUP_GAP" || code === "BACKUP_DIVERGED";
     if (!isFinding && !isPostponed) throw thrown;
-    this.#problems.set(message, { error, startIndex: this.#startIndex });
+    this.#problems.set(message, { error, startIndex: this.#lastTriedIndex });
   };
 
   #noteGap(message: string): void {

@@ -17,6 +17,10 @@ const SNAPSHOT_AFTER_BYTES = 256 * 1024 * 1024;
 /**
  * Uploads ("ships") the leader's applied log entries to the backup, for one term. `adopt` first checks that the backup
  * holds this cluster's history and finds its end. `ship` then continues from there.
+ *
+ * The log is stored in objects that each hold the entries from `first` to `index`, and may overlap. Shipping can go on
+ * from an index only if this member's log still has all later entries, which means that the index is at least
+ * `#baseIndex`. Otherwise the backup needs a snapshot, and `beginAt` starts the shipping there.
  */
 export class Shipper {
   readonly term: number;
@@ -47,6 +51,7 @@ export class Shipper {
     const { group } = this.#serving;
     if (group.leads) this.#offsetMs = group.time.nowMs() - performance.now();
     const machine = readableData(this.#serving)?.machine;
+    // This is the date of the last applied entry: its log time, plus the date at which log time was 0.
     const stampMs = machine === undefined ? 0 : machine.calendar.originMs + machine.logTimeMs;
     return Math.round(Math.max(stampMs, performance.now() + this.#offsetMs));
   }
@@ -56,14 +61,15 @@ export class Shipper {
    * the log still has it, so that a later leader has an entry to compare with its log (B3).
    */
   beginAt(index: number): void {
-    this.shipped ??= Math.max(index - 1, Math.min(index, this.#baseIndex));
+    this.shipped ??= index > this.#baseIndex ? index - 1 : index;
   }
 
   /**
    * Continues where the backup ends. Returns false if the leadership could not be confirmed.
    * @throws {BackupError} BACKUP_DIVERGED if the backup holds another history than this log (B3).
    */
-  async adopt({ end, highestIndex, lastLog }: View): Promise<boolean> {
+  async adopt(view: View): Promise<boolean> {
+    const { highestIndex, lastLog } = view;
     const { group } = this.#serving;
     if (highestIndex === 0) await this.#requireOwnLocation();
     const isConfirmed = await new Promise<boolean>((resolve) =>
@@ -77,17 +83,23 @@ export class Shipper {
     // Only applied entries are compared.
     if (highestIndex > group.appliedIndex) return false;
     if (lastLog !== null && lastLog.name !== this.#lastCheckedObject) await this.#compare(lastLog);
-    // Continue from the last restorable index, or else from the highest stored one, if this log reaches back that far.
-    // The latter is useful after a damaged snapshot, because a replay can start from an older one. It is also useful
-    // after a gap, because an earlier leader may still be uploading the snapshot that closes the gap.
+    this.#resumeFrom(view);
+    return true;
+  }
+
+  /**
+   * Sets `shipped` to the last restorable index, or else to the highest stored one, if this log reaches back that far.
+   * The latter is useful after a damaged snapshot, because a replay can start from an older one. It is also useful
+   * after a gap, because an earlier leader may still be uploading the snapshot that closes the gap.
+   */
+  #resumeFrom({ end, highestIndex, lastLog }: View): void {
     const resumeIndex = [end?.index ?? 0, highestIndex].find(
       (index) => index > 0 && index >= this.#baseIndex,
     );
     this.shipped = resumeIndex ?? this.shipped;
-    // An overlapping object bridges a damaged one (B2), which a later leader would not read again.
+    // If the last object is damaged, its entries are shipped again (B2), since a later leader would not read it again.
     const canBridge = lastLog?.index === this.#damagedIndex && lastLog.first >= this.#baseIndex;
     if (canBridge) this.shipped = Math.min(lastLog.first, this.shipped ?? Infinity);
-    return true;
   }
 
   /**

@@ -31,9 +31,13 @@ export async function upload(
 ): Promise<void> {
   const { index, revision } = reader.position;
   const facts = { index, first: index, revision, timeMs, id: newId() };
+  /** The names of the parts that were begun. */
   const parts: string[] = [];
+  /** The pieces of the snapshot that will form the next part. */
   let pieces: Uint8Array[] = [];
-  let [bytes, storedBytes] = [0, 0];
+  let bytes = 0;
+  let storedBytes = 0;
+
   const write = async (name: string, body: readonly Uint8Array[]): Promise<void> => {
     for (let attempt = 1; ; attempt += 1) {
       try {
@@ -44,6 +48,7 @@ export async function upload(
       }
     }
   };
+
   const storePart = async (): Promise<void> => {
     const name = partName(facts, parts.length + 1);
     parts.push(name);
@@ -55,8 +60,10 @@ export async function upload(
     const timer = setTimeout(giveUp, PART_MS_MAX).unref();
     await write(name, pieces).finally(() => clearTimeout(timer));
     if (isGivenUp) throw new BackupError("BACKUP_UNAVAILABLE", `storing ${name} took too long`);
-    [pieces, storedBytes] = [[], bytes];
+    pieces = [];
+    storedBytes = bytes;
   };
+
   const about = {
     clusterId: folder.clusterId,
     node,
@@ -64,6 +71,7 @@ export async function upload(
     savedAt: new Date(timeMs).toISOString(),
   };
   try {
+    // `handOut` reads the snapshot piece by piece, within the bandwidth limit, and closes the reader.
     await handOut({ about, reader, bandwidth: new Bandwidth(snapshotBytesPerSecond) }, async (piece) => {
       if (bytes - storedBytes >= OBJECT_BYTES) await storePart();
       pieces.push(piece);

@@ -77,6 +77,7 @@ export class LogCompaction {
   /** On a full disk, deletes leftover segments below the log's base now, rather than at the next compaction (W12). */
   async #makeRoom(): Promise<void> {
     const { group, hasSpare, log, raft } = this.#options;
+    // The last segment cannot be deleted.
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;
     const base = raft.baseAt(raft.status().base.index);
     // Compact only if the log already has this base. The core's base may be a snapshot that is not in the log yet.
@@ -87,20 +88,27 @@ export class LogCompaction {
   }
 
   /**
-   * Returns the index up to which the log may be compacted. Each reason to keep entries yields an index, and the lowest
-   * wins. `activeFloor` and `snapshotFloor` are the lowest indexes that the byte limits allow for an active member
-   * and for one that catches up from a snapshot.
+   * Returns the index up to which the log may be compacted. Each reason to keep entries yields an index, named `for…`,
+   * and the lowest wins. A *floor* is the lowest index that a reason may yield, so it limits the bytes kept for it.
+   *
+   *   reason                      wants the log after       floor
+   *   a slow follower             `logKeepEntries` back     `#tailBytes`
+   *   an active member            its match index           `activeFloor`
+   *   a receiver of a snapshot    that snapshot             `snapshotFloor`
+   *   the backup                  what it has stored        `snapshotFloor`
    */
   #compactionIndex(checkpoint: LogIndex): LogIndex {
     const { compactable, hasSpare, heldIndex, isFull, isWitness, policy, raft } = this.#options;
     const forTail = Math.max(checkpoint - policy.logKeepEntries, this.#indexBeforeTail(this.#tailBytes()));
     const { appliedIndex, dataDurableIndex, progress } = raft.status();
     if (isWitness) return logIndex(Math.min(checkpoint, forTail, dataDurableIndex));
+
     const activeBytes = Math.min(policy.logKeepActiveBytes, isFull() ? policy.walSegmentBytes : Infinity);
     const activeFloor = this.#indexBeforeTail(activeBytes);
     const snapshotFloor = hasSpare()
       ? Math.min(activeFloor, this.#indexBeforeTail(policy.logKeepSnapshotBytes))
       : activeFloor;
+
     const forMembers = progress.map((member) =>
       Math.max(this.#neededBy(member), member.catchingUp ? snapshotFloor : activeFloor),
     );

@@ -20,6 +20,7 @@ export async function recover(
   appliedIndex: LogIndex,
   logFormatOf: (server: string) => number | null,
 ): Promise<RaftRestart> {
+  // `recovered` has the log's hard state and base, and `shapes` the terms and sizes of its entries.
   const recovered = log.recovered(id);
   const shapes = log.shapes(id);
   const origin = record.restored ?? { index: 0, term: 0 };
@@ -38,18 +39,14 @@ export async function recover(
         `the store of group ${id} is at index ${appliedIndex}, before the snapshot of index ${origin.index} that it was restored from`,
       );
     }
-    const [index, firstIndex] = [logIndex(origin.index), logIndex(origin.index + 1)];
     const hardState = { currentTerm: term(origin.term), votedFor: null };
-    const base = { index, term: term(origin.term), configuration: initialConfiguration(record) };
-    // A restored cluster's log begins with an entry that moves its lease ids (F12). That entry has the snapshot's term,
-    // in which no member of this cluster leads. It is the same on every founder, so the first leader commits it before
-    // it grants a lease. It is left out if a founder's version is too old to apply it (F10).
-    const allSupportLeaseBase = record.members.every(
-      ({ serverId: member }) => (logFormatOf(member ?? "") ?? Infinity) >= LEASE_BASE_FORMAT,
-    );
-    const needsLeaseBase = record.restored !== null && record.start === "init" && allSupportLeaseBase;
+    const configuration = initialConfiguration(record);
+    const base = { index: logIndex(origin.index), term: term(origin.term), configuration };
+    const firstIndex = logIndex(origin.index + 1);
     const place = { group: id, term: base.term, index: firstIndex };
-    const initialEntries = needsLeaseBase ? [leaseBaseEntry(record.clusterId ?? "", place)] : [];
+    const initialEntries = needsLeaseBase(record, logFormatOf)
+      ? [leaseBaseEntry(record.clusterId ?? "", place)]
+      : [];
     log.append({ group: id, hardState, base, entries: initialEntries });
     await durable(log);
     const span = { from: firstIndex, to: logIndex(firstIndex + initialEntries.length) };
@@ -76,6 +73,18 @@ export async function recover(
   };
 }
 
+/**
+ * Whether a new log begins with the entry that moves a restored cluster's lease ids (F12). That entry has the
+ * snapshot's term, in which no member of this cluster leads. It is the same on every founder, so the first leader
+ * commits it before it grants a lease. It is left out if a founder's version is too old to apply it (F10).
+ */
+function needsLeaseBase(record: NodeRecord, logFormatOf: (server: string) => number | null): boolean {
+  const allSupportLeaseBase = record.members.every(
+    ({ serverId: member }) => (logFormatOf(member ?? "") ?? Infinity) >= LEASE_BASE_FORMAT,
+  );
+  return record.restored !== null && record.start === "init" && allSupportLeaseBase;
+}
+
 /** Checks that node.json and the log agree on this server's id. Under a wrong id the server could never rejoin. */
 function requireOwnLog(
   group: GroupId,
@@ -89,9 +98,9 @@ function requireOwnLog(
   // If the configuration has a `directory`, look up this server's id by name. The founding configuration has none, so
   // look for the id among the voters. A joining node starts with no voters at all, which is accepted.
   const idInLog = directory?.members.find((member) => member.name === name)?.id ?? null;
-  const mayDisagree =
-    directory === null ? voters.length > 0 && !voters.includes(serverId(ownId)) : idInLog !== null;
-  if (!mayDisagree || idInLog === ownId) return;
+  if (directory === null) {
+    if (voters.length === 0 || voters.includes(serverId(ownId))) return;
+  } else if (idInLog === null || idInLog === ownId) return;
   const whatLogSays = idInLog === null ? "does not list that server" : `knows it as ${idInLog}`;
   throw new DataDirectoryError(
     "DAMAGED",
