@@ -10,6 +10,9 @@ export interface Expression {
   readonly timeZone: string;
 }
 
+/** The first time of an expression after `afterMs`, or null if it has none. It holds for all times in between too. */
+type Answer = readonly [afterMs: number, nextMs: number | null];
+
 /**
  * Computes the times of cron expressions for many schedules (C19). Parsing is slow and its result is large, so the
  * computations run one at a time, yield to the event loop regularly, and keep only one parsed expression.
@@ -20,10 +23,8 @@ export class Calendar {
   readonly declarations = new Declarations();
   /** The last parsed expression. Each takes 100 KiB, and long-lived objects are garbage-collected late. */
   #parsed: { readonly key: string; readonly times: CronTimes } | null = null;
-  /**
-   * For each expression, the latest question to `after` and its answer, which is valid for all times between the two.
-   */
-  readonly #latestAnswers = new Map<string, Promise<readonly [afterMs: number, nextMs: number | null]>>();
+  /** The latest answer of `after` for each expression, which may be pending. */
+  readonly #latestAnswers = new Map<string, Promise<Answer>>();
   /** The end of the chain of computations. */
   #chainEnd: Promise<unknown> = Promise.resolve();
   #cacheHits = 0;
@@ -39,15 +40,14 @@ export class Calendar {
   /** Returns the first time after `ms`. Schedules that are declared together share one parse of each expression. */
   async after(expression: Expression, ms: number): Promise<number | null> {
     const key = textOf(expression);
-    // Another call may store a newer answer during the wait. That one is tried too before anything is computed.
-    for (
-      let answer = this.#latestAnswers.get(key);
-      answer !== undefined;
-      answer = this.#latestAnswers.get(key)
-    ) {
+    let answer = this.#latestAnswers.get(key);
+    while (answer !== undefined) {
       const [afterMs, nextMs] = await answer;
       if (afterMs <= ms && ms < (nextMs ?? Infinity)) return nextMs;
-      if (answer === this.#latestAnswers.get(key)) break;
+      // Another call may have stored a newer answer during the wait. That one is tried too before anything is computed.
+      const newestAnswer = this.#latestAnswers.get(key);
+      if (newestAnswer === answer) break;
+      answer = newestAnswer;
     }
     if (this.#latestAnswers.size >= ANSWERS_MAX) this.#latestAnswers.clear();
     const computed = this.use(expression, (times) => [ms, times.after(ms)] as const);
@@ -57,10 +57,14 @@ export class Calendar {
 
   async #timesOf(expression: Expression): Promise<CronTimes> {
     const key = textOf(expression);
-    const cachedTimes = this.#parsed?.key === key ? this.#parsed.times : undefined;
-    if (cachedTimes === undefined) this.#parsed = null;
-    if (cachedTimes === undefined || (this.#cacheHits += 1) % USES_PER_TURN === 0) await nextTurn();
-    if (cachedTimes !== undefined) return cachedTimes;
+    if (this.#parsed?.key === key) {
+      const cachedTimes = this.#parsed.times;
+      this.#cacheHits += 1;
+      if (this.#cacheHits % USES_PER_TURN === 0) await nextTurn();
+      return cachedTimes;
+    }
+    this.#parsed = null;
+    await nextTurn();
     const times = new (await import("./cron.js")).CronTimes(expression);
     this.#parsed = { key, times };
     return times;

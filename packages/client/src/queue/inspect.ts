@@ -45,6 +45,8 @@ export interface QueueStatus extends QueueCounts {
 }
 
 const NAMES_PAGE = 256;
+/** A queue's keys begin with `queues/<name>/v1/`. This matches from the name on. */
+const NAME_IN_KEY = /^([^/\p{Cc}]+)\/v1\//u;
 
 /** Lists the queues' names. It reads one key of each queue, and then jumps past that queue's other keys. */
 export async function* listQueues(
@@ -52,20 +54,28 @@ export async function* listQueues(
   given: RequestOptions,
 ): AsyncGenerator<string, void, undefined> {
   REQUEST_OPTIONS.check("queues", given);
-  const [options, end] = [{ ...requestOptionsOf(given), limit: 1, keysOnly: true }, endOf(QUEUES_PREFIX)];
-  for (let start = Buffer.from(QUEUES_PREFIX); ;) {
+  const options = { ...requestOptionsOf(given), limit: 1, keysOnly: true };
+  const end = endOf(QUEUES_PREFIX);
+  let start: Buffer = Buffer.from(QUEUES_PREFIX);
+  for (;;) {
     const [first] = (await client.getRange({ start, end }, options)).entries;
     if (first === undefined) return;
     const key = Buffer.from(first.key);
-    const slash = key.indexOf("/", QUEUES_PREFIX.length);
-    const name = /^([^/\p{Cc}]+)\/v1\//u.exec(key.toString("utf8", QUEUES_PREFIX.length))?.[1];
+    const name = NAME_IN_KEY.exec(key.toString("utf8", QUEUES_PREFIX.length))?.[1];
     if (name !== undefined) yield name;
-    // Continue at `<folder>/v1/` if a queue may still begin there, and otherwise after the folder ("0" follows "/").
-    const folder = key.subarray(0, slash === -1 ? key.length : slash);
-    const version = Buffer.concat([folder, Buffer.from("/v1/")]);
-    if (slash === -1) start = Buffer.concat([key, Buffer.of(0)]);
-    else start = key.compare(version) < 0 ? version : Buffer.concat([folder, Buffer.from("0")]);
+    start = nextPossibleQueue(key);
   }
+}
+
+/** Returns the first place after `key` at which another queue may begin. `key` need not belong to a queue. */
+function nextPossibleQueue(key: Buffer): Buffer {
+  const slash = key.indexOf("/", QUEUES_PREFIX.length);
+  if (slash === -1) return Buffer.concat([key, Buffer.of(0)]);
+  const folder = key.subarray(0, slash);
+  const queueRoot = Buffer.concat([folder, Buffer.from("/v1/")]);
+  if (key.compare(queueRoot) < 0) return queueRoot;
+  // "0" follows "/" in ASCII, so this is the first key after the folder.
+  return Buffer.concat([folder, Buffer.from("0")]);
 }
 
 /**
@@ -95,20 +105,27 @@ export async function countJobs(
   options: RequestOptions,
 ): Promise<QueueCounts> {
   const atRevision = { ...options, revision: claims.revision };
+  const ranges = countedRanges(reader.layout, nowMs);
   const [counts, active] = await Promise.all([
-    Promise.all(
-      countedRanges(reader.layout, nowMs).map(({ start, end }) =>
-        reader.client.count({ start, end }, atRevision),
-      ),
-    ),
+    Promise.all(ranges.map(({ start, end }) => reader.client.count({ start, end }, atRevision))),
     readVersions(reader, claims.heldByLiveEpochs(), atRevision),
   ]);
-  return sumCounts(counts, active, nowMs);
+  const total = (kind: string): number =>
+    counts.filter((_, at) => ranges[at]?.kind === kind).reduce((sum, count) => sum + count, 0);
+  // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
+  const activeNotDue = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
+  const activeDue = active.length - activeNotDue;
+  return {
+    waiting: Math.max(0, total("due") - total("held") - activeDue),
+    delayed: total("later") + total("held") - activeNotDue,
+    active: active.length,
+    dead: total("dead"),
+  };
 }
 
 /**
- * Returns the key ranges to count: first the dead jobs, and then three for each line. Those are the entries whose due
- * time has come, the later entries, and the keys under `delay` that still block an entry of the first kind.
+ * Returns the key ranges to count: the "dead" jobs, and three kinds for each line. Those are the entries whose time has
+ * come ("due"), the "later" entries, and the keys under `delay` that still block a due entry ("held").
  */
 export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
   const next = dueText(nowMs + 1);
@@ -118,20 +135,6 @@ export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
     { kind: "held", start: delay + start, end: delay + start + next },
   ]);
   return [{ kind: "dead", ...prefixed(dead) }, ...lineRanges];
-}
-
-/** `counts` has the number of keys in each of `countedRanges`. */
-function sumCounts(
-  [dead = 0, ...counts]: readonly number[],
-  active: readonly { readonly name: string }[],
-  nowMs: number,
-): QueueCounts {
-  const sum = (kind: number): number => LINES.reduce((all, _, at) => all + (counts[3 * at + kind] ?? 0), 0);
-  const [due, later, blocked] = [sum(0), sum(1), sum(2)];
-  // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
-  const activeNotDue = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
-  const waiting = Math.max(0, due - blocked - (active.length - activeNotDue));
-  return { waiting, delayed: later + blocked - activeNotDue, active: active.length, dead };
 }
 
 export async function readStatus(

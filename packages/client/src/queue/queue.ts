@@ -158,7 +158,8 @@ export class Queue<Input = unknown, Output = Input> {
 
   /** Returns null if the queue has no such job, which is so for a finished one without `keepMs`. Fails like `client.get`. */
   async get(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
-    const [name, request] = [toName("job's id", id), checkedRequestOptions("get", options)];
+    const name = toName("job's id", id);
+    const request = checkedRequestOptions("get", options);
     return readJob(this.#context, name, await timeOf(this.#context, request), request);
   }
 
@@ -241,17 +242,20 @@ export class Queue<Input = unknown, Output = Input> {
     SCHEDULE_OPTIONS.check("schedule", options);
     const cron = toText("cron", options?.cron);
     const { attempts, backoffMs, data = null, keepMs = 0, priority = "normal", timeZone = "UTC" } = options;
-    // Only false is stored. The default, true, becomes undefined.
-    const overlap = toChoice("overlap", options.overlap ?? true, [true, false]) && undefined;
+    const mayOverlap = toChoice("overlap", options.overlap ?? true, [true, false]);
+    // The default, true, is not stored.
+    const overlap = mayOverlap ? undefined : false;
     const extras: Extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs), overlap };
     const job = encodeJob(this.#checkedJob(data, { attempts, backoffMs }, extras));
     const declaration = { cron, timeZone: toText("timeZone", timeZone), job };
-    const [doubt, { declarations, doubted }] = [doubtAbout(cron), this.#context.calendar];
+    const { declarations, doubted } = this.#context.calendar;
+    const doubt = doubtAbout(cron);
     if (doubt !== null && !doubted.has(cron)) {
       doubted.add(cron);
       warnOfMisuse(this.name, `the cron expression ${JSON.stringify(cron)} ${doubt}`);
     }
-    const [key, request] = [toName("schedule's name", name), requestOptionsOf(options)];
+    const key = toName("schedule's name", name);
+    const request = requestOptionsOf(options);
     return declarations.run(() => declareSchedule(this.#context, key, declaration, request), request);
   }
 

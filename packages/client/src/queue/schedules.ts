@@ -40,8 +40,14 @@ export interface StoredSchedule extends Pick<Schedule, "cron" | "timeZone" | "ne
 type Earlier = readonly [missed: number, untilMs: number];
 
 const PAGE = 128;
+const NEWLINE = 0x0a;
+/** The `nextAtMs` of a schedule whose value cannot be read. */
+const DAMAGED_AT_MS = 0;
 
-/** Encodes `[cron, timeZone, nextAtMs, missed, untilMs, lastId]` as JSON, followed by a newline and the job. */
+/**
+ * Encodes `[cron, timeZone, nextAtMs, missed, untilMs, lastId]` as JSON, followed by a newline and the job. Missing
+ * fields are left out at the end of the array, and are null before a `lastId`.
+ */
 export function encodeSchedule({
   cron,
   earlier,
@@ -57,13 +63,13 @@ export function encodeSchedule({
 
 /** A value that another program has damaged gives a schedule that is due and has no valid expression. */
 export function decodeSchedule(value: Uint8Array): StoredSchedule {
-  const end = value.indexOf(0x0a);
+  const end = value.indexOf(NEWLINE);
   const fields = parsed(value.subarray(0, end));
   const [cron, timeZone, nextAtMs, missed, untilMs, id] = Array.isArray(fields) ? (fields as unknown[]) : [];
   const job = value.subarray(end + 1);
   const isTime = nextAtMs === null || Number.isSafeInteger(nextAtMs);
   if (typeof cron !== "string" || typeof timeZone !== "string" || !isTime)
-    return { cron: "", timeZone: "UTC", nextAtMs: 0, job };
+    return { cron: "", timeZone: "UTC", nextAtMs: DAMAGED_AT_MS, job };
   const earlier = [missed, untilMs].every(Number.isSafeInteger) ? ([missed, untilMs] as Earlier) : undefined;
   const lastId = typeof id === "string" ? id : undefined;
   return { cron, timeZone, nextAtMs: nextAtMs as number | null, job, earlier, lastId };
@@ -93,8 +99,8 @@ export function missedOf(
   schedule: StoredSchedule,
   nowMs: () => number,
 ): ReturnType<CronTimes["since"]> {
-  const [missed, sinceMs] = schedule.earlier ?? [0, schedule.nextAtMs ?? 0];
-  return calendar.use(schedule, (times) => times.since(sinceMs, nowMs(), missed));
+  const [missedEarlier, sinceMs] = schedule.earlier ?? [0, schedule.nextAtMs ?? 0];
+  return calendar.use(schedule, (times) => times.since(sinceMs, nowMs(), missedEarlier));
 }
 
 /**
@@ -125,14 +131,17 @@ export async function declareSchedule(
     if (hasSameTimes && asBuffer(oldSchedule.job).equals(declaration.job)) return false;
     await refreshWithin(clock, options);
     const nowMs = clock.latestMs;
-    const oldAtMs = oldSchedule?.nextAtMs ?? Infinity;
-    // A time that is already due is kept. Otherwise a deployment would skip a run that no worker has begun yet.
-    const isDue = oldAtMs > 0 && oldAtMs <= nowMs;
+    const oldAtMs = oldSchedule?.nextAtMs ?? null;
+    const isDue = oldAtMs !== null && oldAtMs > DAMAGED_AT_MS && oldAtMs <= nowMs;
     let nextAtMs: number | null;
     let earlier: Earlier | undefined;
-    if (oldSchedule !== null && (hasSameTimes || isDue)) {
+    if (hasSameTimes) {
       nextAtMs = oldSchedule.nextAtMs;
-      earlier = hasSameTimes ? oldSchedule.earlier : await earlierOf(calendar, oldSchedule, nowMs);
+      earlier = oldSchedule.earlier;
+    } else if (oldSchedule !== null && isDue) {
+      // A time that is already due is kept. Otherwise a deployment would skip a run that no worker has begun yet.
+      nextAtMs = oldSchedule.nextAtMs;
+      earlier = await earlierOf(calendar, oldSchedule, nowMs);
     } else {
       nextAtMs = await calendar.after(declaration, nowMs);
       if (nextAtMs === null)

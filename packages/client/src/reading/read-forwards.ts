@@ -13,6 +13,8 @@ import type { StreamRecord } from "../model/records.js";
  * report its deletion.
  */
 const EMPTY_POLL_MS = 5_000;
+/** This is below every sequence number. */
+const NO_CHUNK = -1;
 
 /** Caches decoded chunks. A client's watches share their event objects, so its followers decode a chunk only once. */
 const decodedChunks = new WeakMap<KeyValue, readonly StreamRecord[]>();
@@ -31,14 +33,17 @@ type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
  */
 export class ForwardReader {
   readonly #source: ChunkSource;
-  /** The position that `#locate` looks up. It begins as the plan's start, and moves on as records are read. */
+  /**
+   * The position that `#locate` looks up. It begins as the plan's start, and moves on as records are read. "first" and
+   * "seq" both give a sequence number, but only "seq" can fail because that record was trimmed.
+   */
   #resumeAt: Start;
   /** The sequence number of the next record to yield. */
   #nextRecordSeq = 0;
   /** Where the next chunk must start. It is below `#nextRecordSeq` if the read begins in the middle of a chunk. */
   #nextChunkSeq = 0;
-  /** Where the last chunk that was read starts, or -1 before the first chunk. */
-  #lastChunkSeq = -1;
+  /** Where the last chunk that was read starts. */
+  #lastChunkSeq = NO_CHUNK;
   /** The exclusive end of the read. Without `follow`, it is at most the tail that the first view showed. */
   #endSeq: number;
 
@@ -73,7 +78,7 @@ export class ForwardReader {
   /** Fetches the stream's state, and sets `#nextRecordSeq` and `#nextChunkSeq` from `#resumeAt`. */
   async #locate(): Promise<View> {
     const source = this.#source;
-    if (source.plan.follow && this.#lastChunkSeq < 0) await this.#awaitStream();
+    if (source.plan.follow && this.#lastChunkSeq === NO_CHUNK) await this.#awaitStream();
     const { by, at } = this.#resumeAt;
     switch (by) {
       case "first":
@@ -179,10 +184,11 @@ export class ForwardReader {
     this.#lastChunkSeq = firstRecord.seq;
     this.#nextChunkSeq += records.length;
     this.#source.progressed();
+    // A chunk that ends before the requested position only advances `#nextChunkSeq`.
+    if (this.#nextChunkSeq <= this.#nextRecordSeq) return true;
     const { from } = this.#source.plan;
     // If the start time lies beyond the tail, chunks that are appended later may still be older than it.
     const isBeforeStartTime = from?.by === "timestampMs" && firstRecord.timestampMs < from.at;
-    if (this.#nextChunkSeq <= this.#nextRecordSeq) return true;
     if (!isBeforeStartTime) {
       const end = Math.min(records.length, this.#endSeq - firstRecord.seq);
       for (let at = Math.max(0, this.#nextRecordSeq - firstRecord.seq); at < end; at += 1)

@@ -133,22 +133,17 @@ export class JsonValues<Input = unknown, Output = Input> {
     const { after, limit = PAGE_LIMIT, prefix = "", ...rangeOptions } = options;
     if (!Number.isSafeInteger(limit) || limit < 1)
       throw invalid(`limit is ${JSON.stringify(limit)}: a whole number from 1 is expected`);
+    const isDescending = rangeOptions.order === "descending";
     // An empty `after` usually asks for the first page. In an ascending listing without a prefix it is a real cursor,
     // because such a page can end with the empty name.
-    const isFirstPage =
-      after === "" ? prefix !== "" || rangeOptions.order === "descending" : (after ?? null) === null;
+    const mayEndWithEmptyName = prefix === "" && !isDescending;
+    const isFirstPage = after === undefined || after === null || (after === "" && !mayEndWithEmptyName);
     const cursorKey = isFirstPage ? null : this.#prefix + toText("cursor", after);
-    // Both bounds exclude the cursor's key: `end` is exclusive, and appending a zero byte gives the next possible key.
-    const bound =
-      cursorKey === null
-        ? {}
-        : rangeOptions.order === "descending"
-          ? { end: cursorKey }
-          : { start: `${cursorKey}\0` };
+    const bound = cursorKey === null ? {} : boundPast(cursorKey, { isDescending });
     const range = { prefix: this.#prefix + toText("prefix", prefix), ...bound };
     if (cursorKey?.startsWith(range.prefix) === false)
       throw invalid("after does not begin with the prefix, so it comes from another listing");
-    if (cursorKey === range.prefix && rangeOptions.order === "descending") return { entries: [], next: null };
+    if (cursorKey === range.prefix && isDescending) return { entries: [], next: null };
     // One more entry than asked for tells whether there is another page, even if only streams follow.
     const { entries } = await this.#client.getRange(range, {
       ...rangeOptions,
@@ -178,6 +173,11 @@ export class JsonValues<Input = unknown, Output = Input> {
   #decode({ key, value }: KeyValue<string>): Output {
     return decodeJson(value, this.#schema, `the value of ${JSON.stringify(key)}`);
   }
+}
+
+/** Both bounds exclude the cursor's key: `end` is exclusive, and appending a zero byte gives the next possible key. */
+function boundPast(cursorKey: string, { isDescending }: { readonly isDescending: boolean }) {
+  return isDescending ? { end: cursorKey } : { start: `${cursorKey}\0` };
 }
 
 function toText(what: string, given: unknown): string {

@@ -12,10 +12,15 @@ import type { Entry } from "../layout.js";
 
 /** How long a worker stops claiming, both to become idle for a suspect and while that suspect runs alone. */
 const PATIENCE_MS = 30_000;
+/** After a suspect has run alone for this long, even jobs on their last attempt may join it. */
+const STARVATION_MS = 10 * PATIENCE_MS;
 /** The limit of a suspect that shares its worker with no job at all. */
 const ALONE = 0;
-/** Most entries begin like this, and need not be parsed. */
+/** The start of a stored job whose header has no id and no failed attempt. Most are like this, and are not parsed. */
 const NEVER_FAILED = Buffer.from("[null,0,");
+
+/** Asks for `count` of the first `due` jobs, drawn at random from the first `among`. `among: 0` takes them in order. */
+type Choice = Parameters<Backlog["take"]>[0];
 
 interface Suspect {
   readonly entry: Entry;
@@ -34,7 +39,13 @@ function hasSpareAttempt({ value }: Entry): boolean {
   return attempts - failed > 1;
 }
 
-/** Decides which of the due jobs an epoch may claim beside those that it holds. */
+/**
+ * Decides which of the due jobs an epoch may claim beside those that it holds. It is in one of three states:
+ * - Normally it claims any job, and suspects up to the strictest of their limits.
+ * - It is waiting (`#waitingSinceMs`) once it meets a suspect that must run alone. It claims no job behind that one
+ *   until all `#epochs` are idle, or until `#patienceMs` has passed.
+ * - While one of `#epochs` holds such a suspect (`#holdsOneAlone`), none of them claims anything for `PATIENCE_MS`.
+ */
 export class Isolation {
   readonly #concurrency: number;
   /** The instances of all this client's workers on the queue, which share a process and so crash together. */
@@ -63,20 +74,21 @@ export class Isolation {
     this.#epochs.delete(this);
   }
 
-  /** Counts the jobs that `take` would return, and leaves them in the backlog. */
-  count(backlog: Backlog, choice: Omit<Parameters<Backlog["take"]>[0], "among">): number {
+  /**
+   * Counts the jobs that `take` would return, by running it on a backlog that only peeks. The suspects that this dry
+   * run records are not claimed, so the next `take` forgets them.
+   */
+  count(backlog: Backlog, choice: Omit<Choice, "among">): number {
     const waitingSinceMs = this.#waitingSinceMs;
-    const { length } = this.take({ take: (...given) => backlog.peek(...given) }, { ...choice, among: 0 });
-    // The wait for a suspect ends only with its claim.
+    const peeking: Pick<Backlog, "take"> = { take: (...given) => backlog.peek(...given) };
+    const { length } = this.take(peeking, { ...choice, among: 0 });
+    // The dry run may have ended the wait for a suspect, which only its real claim should do.
     if (length > 0) this.#waitingSinceMs ??= waitingSinceMs;
     return length;
   }
 
-  /**
-   * Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. The backlog may pick
-   * at random among the first `choice.among` jobs, so `among: 0` takes them in order.
-   */
-  take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
+  /** Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. */
+  take(backlog: Pick<Backlog, "take">, choice: Choice): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
     const isolatingEpoch = [...this.#epochs].find((epoch) => epoch.#holdsOneAlone);
     if (isolatingEpoch === undefined) return this.#takeWithinLimits(backlog, choice);
@@ -85,31 +97,25 @@ export class Isolation {
     const aloneMs = performance.now() - isolatingEpoch.#aloneSinceMs;
     if (aloneMs <= PATIENCE_MS) return [];
     const mayJoin = (entry: Entry): boolean =>
-      this.#limitOf(entry) === null && (aloneMs > 10 * PATIENCE_MS || hasSpareAttempt(entry));
+      this.#limitOf(entry) === null && (aloneMs > STARVATION_MS || hasSpareAttempt(entry));
     return backlog.take(choice, mayJoin);
   }
 
-  /** Takes jobs while no suspect runs alone. */
-  #takeWithinLimits(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
+  /** Takes jobs while no suspect runs alone. The backlog offers each candidate to `admits`, in order. */
+  #takeWithinLimits(backlog: Pick<Backlog, "take">, choice: Choice): Entry[] {
     const mayWait = this.#mayWait();
     let admission = "empty" as Admission;
     const admits = (entry: Entry): boolean => {
       if (admission === "alone" || admission === "waiting") return false;
       const limit = this.#limitOf(entry);
-      if (limit === ALONE) {
-        const canRunAlone = admission === "empty" && [...this.#epochs].every((epoch) => epoch.#isIdle);
-        if (!canRunAlone) {
-          if (mayWait) admission = "waiting";
-          return false;
-        }
-        this.#patienceMs = PATIENCE_MS;
-        this.#aloneSinceMs = performance.now();
-      } else if (limit !== null && this.#suspects.length >= this.#strictestLimit(limit)) {
-        return false;
+      if (limit !== ALONE) {
+        const isAdmitted = limit === null || this.#admitBesideOthers(entry, limit);
+        if (isAdmitted) admission = "filling";
+        return isAdmitted;
       }
-      if (limit !== null) this.#suspects.push({ entry, limit });
-      admission = limit === ALONE ? "alone" : "filling";
-      return true;
+      if (admission === "empty" && this.#admitAlone(entry)) admission = "alone";
+      else if (mayWait) admission = "waiting";
+      return admission === "alone";
     };
     // A random choice might miss the suspect that the epoch is waiting for.
     const taken = backlog.take(this.#waitingSinceMs === null ? choice : { ...choice, among: 0 }, admits);
@@ -118,16 +124,29 @@ export class Isolation {
     return taken;
   }
 
+  /** Records a suspect, unless that would exceed its own limit or that of a suspect which the epoch holds. */
+  #admitBesideOthers(entry: Entry, limit: number): boolean {
+    const strictestLimit = this.#suspects.reduce((least, other) => Math.min(least, other.limit), limit);
+    if (this.#suspects.length >= strictestLimit) return false;
+    this.#suspects.push({ entry, limit });
+    return true;
+  }
+
+  /** Records a suspect that must run alone, unless one of the epochs is busy. */
+  #admitAlone(entry: Entry): boolean {
+    if (![...this.#epochs].every((epoch) => epoch.#isIdle)) return false;
+    this.#patienceMs = PATIENCE_MS;
+    this.#aloneSinceMs = performance.now();
+    this.#suspects.push({ entry, limit: ALONE });
+    return true;
+  }
+
   get #isIdle(): boolean {
     return this.#claimedJobs.isEmpty && this.#runs.size === 0;
   }
 
   get #holdsOneAlone(): boolean {
     return this.#suspects.some(({ entry, limit }) => limit === ALONE && this.#claimedJobs.has(entry));
-  }
-
-  #strictestLimit(limit: number): number {
-    return this.#suspects.reduce((least, other) => Math.min(least, other.limit), limit);
   }
 
   /** Returns whether the epoch may stop claiming for a suspect. Each wait that times out doubles the next one. */

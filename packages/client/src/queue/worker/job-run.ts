@@ -27,6 +27,10 @@ const STUCK_MS = 10_000;
  * One attempt at a job, from its claim until the job is done, dead or put back. The handler runs in an `stm`
  * transaction, whose commit also ends the job. After a conflict, the handler runs again within the same attempt.
  *
+ * The run first waits to be started, and then waits for its handler (`#stopWaiting` is set). Once the handler has
+ * returned, the run commits (`#isCommitting`), and a conflict takes it back to the handler. If the handler throws or is
+ * cut short, `#settle` commits the job's failure or return instead.
+ *
  * Three things can interrupt an attempt. The last two are deferred while a commit is in flight.
  * - `abort`: the worker's epoch (its work under one lease) has ended, so this run must not write any more.
  * - `entryGone`: the job's key under `due` was deleted or rewritten, which also leads to `abort`.

@@ -27,6 +27,11 @@ const NO_WINDOW = -1;
  * that keep the counter within `max`. A handler uses one permit as it starts. Permits are valid only in their window,
  * so those that an outage has delayed do not add to later ones. In a long window, the worker subtracts what it does not
  * use from the counter again.
+ *
+ * The epoch calls `waitMs`, and then `ask` if that has returned 0. Only one request runs at a time. `ask` either:
+ * - increments the current window's counter, which is the usual case;
+ * - polls that counter, if it is exhausted and the window is long; or
+ * - "asks ahead" by incrementing a later window's counter, if the current one has nothing left or replies come late.
  */
 export class Permits {
   readonly #context: QueueContext;
@@ -39,7 +44,7 @@ export class Permits {
   #isExhausted = false;
   /** The part of the window's counter that this epoch has added and will not use. */
   #surplus = 0;
-  /** Whether the next request is for the following window, because a claimed job is waiting for a permit. */
+  /** Set by `waitMs` if a claimed job is waiting for a permit. The next `ask` then asks ahead instead of polling. */
   #asksAhead = false;
   #request: Promise<void> | null = null;
   /** The time of `performance.now()` at which an exhausted counter is read again. */
@@ -52,6 +57,19 @@ export class Permits {
   constructor(context: QueueContext, rate: Rate) {
     this.#context = context;
     this.#rate = rate;
+  }
+
+  get #hasLongWindows(): boolean {
+    return this.#rate.perMs > POLL_MS;
+  }
+
+  get #isExhaustedWithNoneLeft(): boolean {
+    return this.#isExhausted && this.#permitsLeft === 0;
+  }
+
+  /** Returns the number of the window `ms` from now. `earliestMs` is a time that the cluster has certainly reached. */
+  #windowAfter(ms: number): number {
+    return Math.floor((this.#context.clock.earliestMs + ms) / this.#rate.perMs);
   }
 
   get available(): number {
@@ -72,13 +90,12 @@ export class Permits {
     this.#asksAhead = isHolding && this.#isExhaustedWithNoneLeft && !this.isUsedUp;
     if (this.#asksAhead) return 0;
     const currentWindow = this.#windowAfter(0);
-    const usableWindow =
-      this.#window === currentWindow && this.#isExhausted ? currentWindow + 1 : this.#window;
-    if (usableWindow <= currentWindow) return 0;
-    const untilPollMs =
-      this.#hasLongWindows && this.#window === currentWindow
-        ? Math.max(0, this.#pollAtMs - performance.now())
-        : Infinity;
+    const isExhaustedNow = this.#window === currentWindow && this.#isExhausted;
+    const hasAskedAhead = this.#window > currentWindow;
+    if (!isExhaustedNow && !hasAskedAhead) return 0;
+    const mayPoll = isExhaustedNow && this.#hasLongWindows;
+    const untilPollMs = mayPoll ? Math.max(0, this.#pollAtMs - performance.now()) : Infinity;
+    const usableWindow = isExhaustedNow ? currentWindow + 1 : this.#window;
     const untilWindowMs = usableWindow * this.#rate.perMs - this.#context.clock.earliestMs + 1;
     // The estimate of the cluster's time may jump, so the wait is at most one window.
     return Math.min(untilPollMs, untilWindowMs, this.#rate.perMs);
@@ -139,7 +156,6 @@ export class Permits {
     return result?.kind === "increment" ? result.value : Infinity;
   }
 
-  /** Adds `count` to a window's counter. The part that fits below `max` is granted, and the rest is `#surplus`. */
   async #ask(count: number): Promise<void> {
     const { client, clock, layout } = this.#context;
     const { max, perMs } = this.#rate;
@@ -155,6 +171,14 @@ export class Permits {
     const window = this.#windowToAsk();
     const sentMs = performance.now();
     const total = await this.#addToCounter(window, count);
+    this.#recordGrant(window, count, total);
+    const cameTooLate = window < this.#windowAfter(0);
+    this.#lateMs = [this.#lateMs[1], cameTooLate ? performance.now() - sentMs : 0];
+  }
+
+  /** Adding `count` has brought a counter to `total`. The part within `max` is granted, and the rest is `#surplus`. */
+  #recordGrant(window: number, count: number, total: number): void {
+    const { max } = this.#rate;
     if (window !== this.#window) {
       this.#window = window;
       this.#permitsLeft = 0;
@@ -164,8 +188,6 @@ export class Permits {
     this.#permitsLeft += granted;
     this.#surplus += count - granted;
     this.#isExhausted = total >= max;
-    const cameTooLate = window < this.#windowAfter(0);
-    this.#lateMs = [this.#lateMs[1], cameTooLate ? performance.now() - sentMs : 0];
   }
 
   #windowToAsk(): number {
@@ -180,18 +202,5 @@ export class Permits {
     this.#window = NO_WINDOW;
     this.#permitsLeft = 0;
     this.#isExhausted = false;
-  }
-
-  get #hasLongWindows(): boolean {
-    return this.#rate.perMs > POLL_MS;
-  }
-
-  get #isExhaustedWithNoneLeft(): boolean {
-    return this.#isExhausted && this.#permitsLeft === 0;
-  }
-
-  /** Returns the number of the window `ms` from now. `earliestMs` is a time that the cluster has certainly reached. */
-  #windowAfter(ms: number): number {
-    return Math.floor((this.#context.clock.earliestMs + ms) / this.#rate.perMs);
   }
 }

@@ -53,7 +53,7 @@ function notReturned(): RaftKvError {
  * - `Backlog` caches the unclaimed jobs, and one watch keeps it up to date.
  * - `Permits` (the rate limit) and `Isolation` (jobs that may crash workers) decide which may be claimed.
  * - `ClaimedJobs` writes the claims, and learns from the watch which jobs this worker has won.
- * - `Starter` runs their handlers.
+ * - `Starter` runs their handlers. Each start uses one permit, which the epoch obtains before it claims the job.
  *
  * The epoch also adds the jobs of due schedules, and recovers "orphans", the claims of dead workers.
  *
@@ -159,8 +159,7 @@ export class WorkerEpoch {
 
   #findWork(view: View): void {
     if (this.#mayHaveOrphans && !this.#isDraining) this.#recoverOrphans(view);
-    // Asking for no further jobs gives the spare permits back.
-    if (this.#isPaused || this.#isDraining) return void this.#permitted(0);
+    if (this.#isPaused || this.#isDraining) return void this.#balancePermits(0);
     const { backlog, scheduleRunner } = view;
     const nowMs = this.#shared.context.clock.earliestMs;
     scheduleRunner.addDueJobs(nowMs);
@@ -169,26 +168,23 @@ export class WorkerEpoch {
     this.#claimDue(backlog, nowMs);
   }
 
-  /** Claims due jobs for the free handlers. Workers choose among the first `spread` jobs, to collide less often. */
+  /**
+   * Claims due jobs for the free handlers. Workers that compete for jobs avoid collisions in two ways. They draw their
+   * jobs at random from a wider pool of the first due jobs, and they hesitate if too few are due to fill that pool.
+   */
   #claimDue(backlog: Backlog, nowMs: number): void {
     const { contention } = this.#claimedJobs;
-    const places = this.#placesInClaim();
-    const spread = contention.spread(Math.max(places, 1));
-    this.#fillBacklog(backlog, spread + READ_AHEAD, nowMs);
+    const capacity = this.#claimCapacity();
+    const poolSize = contention.spread(Math.max(capacity, 1));
+    this.#fillBacklog(backlog, poolSize + READ_AHEAD, nowMs);
     const due = backlog.countDue(nowMs);
     if (due === 0) this.#hasHesitated = false;
-    let wanted = Math.min(places, due);
-    if (this.#permits !== null && wanted > 0) {
-      // A permit for a job that the epoch may not claim would be lost to all workers.
-      wanted = this.#isolation.count(backlog, { count: wanted, due, nowMs });
-      if (wanted === 0) this.#passOverSuspects(backlog, due, nowMs);
-    }
-    const count = this.#permitted(wanted);
+
+    const count = this.#countWithinRate(backlog, capacity, due, nowMs);
     if (count === 0) return;
-    // If workers compete for few jobs, wait once for a random time, so that they do not all claim the same ones.
-    const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
-    this.#hasHesitated = hesitationMs >= 1;
-    if (this.#hasHesitated) return this.#rest(hesitationMs);
+    if (due < poolSize && this.#hesitateOnce()) return;
+    this.#hasHesitated = false;
+
     const among = Math.min(due, contention.spread(count));
     const entries = this.#isolation.take(backlog, { count, among, due, nowMs });
     if (entries.length === 0) return this.#passOverSuspects(backlog, due, nowMs);
@@ -196,8 +192,11 @@ export class WorkerEpoch {
     this.wake();
   }
 
-  /** A job occupies a handler while its claim is `undecided`, while it is won but `pending`, and while it runs. */
-  #placesInClaim(): number {
+  /**
+   * Returns how many jobs the next claim may list. A job occupies a handler while its claim is `undecided`, while it is
+   * won but `pending`, and while it runs.
+   */
+  #claimCapacity(): number {
     const { concurrency, context } = this.#shared;
     let freeHandlers = concurrency - this.#claimedJobs.undecided - this.#starter.pending;
     for (const run of this.#running.runs) if (!run.isEnding) freeHandlers -= 1;
@@ -210,23 +209,49 @@ export class WorkerEpoch {
     for (const reading of backlog.read(wanted, nowMs, options)) this.#wakeAfter(reading);
   }
 
-  /** Reads on, because suspects that must wait can fill the view, and hide the jobs behind them. */
+  /** Returns how many of the `due` jobs fit in the claim's capacity and are allowed by the rate limit, if any. */
+  #countWithinRate(backlog: Backlog, capacity: number, due: number, nowMs: number): number {
+    let wanted = Math.min(capacity, due);
+    if (this.#permits !== null && wanted > 0) {
+      // A permit for a job that `Isolation` then refuses would be lost to all workers, so such jobs are not counted.
+      wanted = this.#isolation.count(backlog, { count: wanted, due, nowMs });
+      if (wanted === 0) this.#passOverSuspects(backlog, due, nowMs);
+    }
+    return this.#balancePermits(wanted);
+  }
+
+  /**
+   * Aims at one permit for each claimed job that has not started, plus `furtherJobs`: it gives back any more, and asks
+   * for those that are missing. Returns how many of the further jobs have a permit already.
+   */
+  #balancePermits(furtherJobs: number): number {
+    const permits = this.#permits;
+    if (permits === null) return furtherJobs;
+    const unstartedJobs = this.#claimedJobs.undecided + this.#starter.pending;
+    this.#wakeAfter(permits.giveBack(unstartedJobs + furtherJobs));
+    const missing = unstartedJobs + furtherJobs - permits.available;
+    // During a pause, the unstarted jobs return to the queue, and so need no permits.
+    if (missing <= 0 || this.#isPaused) return furtherJobs;
+    const waitMs = permits.waitMs({ isHolding: this.#starter.pending > 0 });
+    if (waitMs > 0) this.#wakeIn(waitMs);
+    else this.#wakeAfter(permits.ask(missing));
+    return Math.max(0, furtherJobs - missing);
+  }
+
+  /** Rests for a random time, at most once before each claim. Returns false if the claim should go ahead now. */
+  #hesitateOnce(): boolean {
+    if (this.#hasHesitated) return false;
+    const hesitationMs = this.#claimedJobs.contention.hesitationMs();
+    if (hesitationMs < 1) return false;
+    this.#hasHesitated = true;
+    this.#rest(hesitationMs);
+    return true;
+  }
+
+  /** Reads on, because suspects (jobs that may crash workers) can fill the backlog, and hide the jobs behind them. */
   #passOverSuspects(backlog: Backlog, due: number, nowMs: number): void {
     if (due < PASSED_OVER_MAX) this.#fillBacklog(backlog, due + 1, nowMs);
     this.#wakeIn(PASSED_OVER_MS);
-  }
-
-  /** Returns how many of `wanted` further jobs the rate allows now, and asks for permits or gives them back. */
-  #permitted(wanted: number): number {
-    if (this.#permits === null) return wanted;
-    const unstartedJobs = this.#claimedJobs.undecided + this.#starter.pending;
-    this.#wakeAfter(this.#permits.giveBack(unstartedJobs + wanted));
-    const spare = this.#permits.available - unstartedJobs;
-    if (spare >= wanted || this.#isPaused) return wanted;
-    const waitMs = this.#permits.waitMs({ isHolding: this.#starter.pending > 0 });
-    if (waitMs > 0) this.#wakeIn(waitMs);
-    else this.#wakeAfter(this.#permits.ask(wanted - spare));
-    return Math.max(0, spare);
   }
 
   /** Wakes the epoch when the next job is due. A stale reading of the cluster's time may lag, so is renewed first. */
@@ -309,7 +334,7 @@ export class WorkerEpoch {
     const survivors = await readVersions(context, versions, atRevision);
     const names = new Set(survivors.map(({ name }) => name));
     for (const { name } of ownEntries) if (!names.has(name)) this.#claimedJobs.changed(name, claims.revision);
-    // A promotion may have begun while no watch was running.
+    // `queue.promote` may have begun to move any of these jobs while no watch was running, so they count as delayed.
     for (const name of names) this.#claimedJobs.delayed(name, claims.revision);
     for (const claim of claims.all()) this.#claimedJobs.claimed(claim);
     this.#notePause(claims);
