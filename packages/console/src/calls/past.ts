@@ -1,4 +1,8 @@
-// The calls that list deletions, and undo or revert changes. `writes` is 0 for a dry run, and `from` is a cursor.
+// The calls that list deletions, and take changes back. An "undo" takes back one revision, and a "revert" all changes
+// of a period, which `period` first turns into a span of revisions.
+//
+// `from` is a cursor. Flags travel as counts: `writes` is 0 for a dry run, and `keepsUndos` is 1 if a revert should
+// leave the writes of earlier undos alone.
 import type { SkipReason } from "@raftkv/client/internal";
 import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
@@ -47,23 +51,16 @@ const deletions = defineCall({
 /**
  * Checks or reverts one batch of keys, so that the browser can show progress. Keys that cannot be reverted are skipped,
  * because the user has already seen them in the dry run.
- *
- * A query with `revision` 0 reverts a period, and any other undoes that one revision. `rest` has the changes that could
- * be reverted but were not, as in a dry run.
  */
 async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
-  const needs = query.revision === 0 ? query.range : "login";
+  const isRevert = query.revision === 0;
+  const needs = isRevert ? query.range : "login";
   const page = await user.read(needs, ({ isWanted, machine, viewer }) =>
     machine.past.checkUndo(query, viewer, isWanted),
   );
-  const {
-    keys,
-    rest,
-    restored,
-    skipped: allSkipped,
-    unchanged,
-  } = await runUndo(
+  const run = await runUndo(
     {
+      // The page is presented as the last one, so that the run stops after it.
       check: () => Promise.resolve({ ...page, next: null }),
       write: (command) => user.write(command, "undo"),
       limits: () => user.service.limits,
@@ -72,25 +69,20 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
     { isPartial: true, isDryRun: writes === 0, onProgress: null },
   );
   // A revert does not list skipped keys of queues and streams, which would drown out those that need attention.
-  const skipped = allSkipped.filter(
-    ({ reason }) => query.revision !== 0 || (reason !== "queue" && reason !== "stream"),
+  const skipped = run.skipped.filter(
+    ({ reason }) => !isRevert || (reason !== "queue" && reason !== "stream"),
   );
   const preview = [];
-  for (const { key, last, revision, verdict } of rest.slice(0, KEYS_SHOWN)) {
-    const valueAt = async (at: number) => {
-      const kv = await user.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
-      return kv && { start: byteString(kv.value.subarray(0, PREVIEW_BYTES)), bytes: kv.value.length };
-    };
-    preview.push({
-      key: byteString(key),
-      // The key's current value, and the value that would be restored.
-      values: [await valueAt(last ?? revision), verdict === "expired" ? null : await valueAt(revision - 1)],
-    });
+  // `rest` has the changes that could be taken back but were not, as in a dry run.
+  for (const { key, last, revision, verdict } of run.rest.slice(0, KEYS_SHOWN)) {
+    const currentValue = await previewAt(user, key, last ?? revision);
+    const restoredValue = verdict === "expired" ? null : await previewAt(user, key, revision - 1);
+    preview.push({ key: byteString(key), values: [currentValue, restoredValue] });
   }
   return {
-    restored,
-    unchanged,
-    keys: keys.map(byteString),
+    restored: run.restored,
+    unchanged: run.unchanged,
+    keys: run.keys.map(byteString),
     preview,
     skippedCount: skipped.length,
     skipped: skipped
@@ -98,6 +90,11 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
       .map(({ key, reason }): Skipped => ({ key: byteString(key), reason })),
     next: page.next === null ? null : byteString(page.next),
   };
+}
+
+async function previewAt(user: ConsoleUser, key: Uint8Array, revision: number) {
+  const kv = await user.read(singleKey(key), ({ store }) => store.get(key, { revision }));
+  return kv && { start: byteString(kv.value.subarray(0, PREVIEW_BYTES)), bytes: kv.value.length };
 }
 
 /** Selects the changes of one revision. It never passes on 0, which would select every change in the history. */
@@ -130,33 +127,30 @@ const period = defineCall({
   kind: "read",
   takes: { since: "text", until: "text", sinceZone: "text", untilZone: "text" },
   async run(user, { since, sinceZone, until, untilZone }) {
-    const parse = (text: string, zone: string): number => {
-      const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : momentOf(text, Date.now(), zone);
-      if (timeMs <= Date.now() + AHEAD_MS_MAX && !meansYesterday(text, Date.now(), zone)) return timeMs;
-      throw new Refusal(
-        "INVALID_ARGUMENT",
-        `"${text}" is not a past time, such as 10m, 09:41 or 2026-01-31 09:41`,
-      );
-    };
-    const [sinceMs, untilMs] = [
-      parse(since, sinceZone),
-      until === "" ? null : parse(until, untilZone) + lastMsOf(until),
-    ];
+    const sinceMs = parsePastTime(since, sinceZone);
+    // `lastMsOf` extends a time that ends at whole seconds to the end of that second.
+    const untilMs = until === "" ? null : parsePastTime(until, untilZone) + lastMsOf(until);
     if (untilMs !== null && untilMs < sinceMs)
       throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
     const momentAt = (timeMs: number) =>
       user.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
     // The millisecond `sinceMs` belongs to the period, so the period starts after the one before it.
-    const [start, end] = [await momentAt(sinceMs - 1), await momentAt(untilMs ?? Infinity)];
+    const start = await momentAt(sinceMs - 1);
+    const end = await momentAt(untilMs ?? Infinity);
     if (lacksChanges(start)) throw new Refusal("COMPACTED", tooEarly(start, 1).message);
-    const span = {
-      fromRevision: start.revision + 1,
-      toRevision: end.revision,
-      keepsUndos: Number(agoMsOf(since) !== null),
-    };
+    const keepsUndos = Number(agoMsOf(since) !== null);
+    const span = { fromRevision: start.revision + 1, toRevision: end.revision, keepsUndos };
     return { sinceMs, untilMs: untilMs ?? Date.now(), span };
   },
 });
+
+/** `momentOf` returns NaN for a text that is no time, and NaN fails the comparison. */
+function parsePastTime(text: string, zone: string): number {
+  const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : momentOf(text, Date.now(), zone);
+  if (timeMs <= Date.now() + AHEAD_MS_MAX && !meansYesterday(text, Date.now(), zone)) return timeMs;
+  const message = `"${text}" is not a past time, such as 10m, 09:41 or 2026-01-31 09:41`;
+  throw new Refusal("INVALID_ARGUMENT", message);
+}
 
 const revert = defineCall({
   kind: "write",

@@ -1,3 +1,6 @@
+// The calls that show streams and their consumers. A stream holds the records with the numbers [first, next). They are
+// stored in "chunks", one key for each append. A consumer keeps its "position" in an ordinary key: the number of its
+// next record, or a time at which to start.
 import { parsePosition, queueOfTimeStream, resumeOf } from "@raftkv/client/internal";
 import { chunkKey, chunkRange, decodeChunk, parseChunkKey, singleKey } from "@raftkv/protocol";
 import type { StreamInfo, StreamRecordBytes } from "@raftkv/protocol";
@@ -55,9 +58,10 @@ const records = defineCall({
     user.read(chunkRange(name), async (view): Promise<RecordsPage> => {
       const stream = view.machine.streams.info(name);
       if (stream === null) return { stream, state: "", records: [] };
-      const state = `${stream.id} ${stream.first} ${before === 0 ? stream.next : Math.min(before, stream.next)}`;
+      const end = before === 0 ? stream.next : before;
+      const state = `${stream.id} ${stream.first} ${Math.min(end, stream.next)}`;
       if (state === known) return { stream: shownStream(stream), state, records: null };
-      const newestRecords = await recordsBefore(view, stream, before === 0 ? stream.next : before, PAGE);
+      const newestRecords = await recordsBefore(view, stream, end, PAGE);
       const rows = newestRecords.map(({ body, seq, timestampMs }) => ({
         seq,
         timestampMs,
@@ -108,13 +112,13 @@ const lag = defineCall({
       const stream = view.machine.streams.info(name);
       if (position === null || stream === null) return null;
       const from = resumeOf(position, stream);
-      const next =
-        "seq" in from
-          ? from.seq
-          : Math.max(
-              stream.first,
-              (await view.machine.streams.seek(name, { by: "time", at: from.timestampMs })).chunk,
-            );
+      let next: number;
+      if ("seq" in from) next = from.seq;
+      else {
+        const { first } = stream;
+        const { chunk } = await view.machine.streams.seek(name, { by: "time", at: from.timestampMs });
+        next = Math.max(first, chunk);
+      }
       const oldest = await recordAt(view, name, Math.max(next, stream.first));
       const waitingMs = oldest === null ? 0 : Math.max(0, Date.now() - oldest.timestampMs);
       return { next, records: Math.max(0, stream.next - next), waitingMs };
@@ -128,7 +132,8 @@ function shownStream({ fence, name, ...rest }: StreamInfo) {
 
 async function recordAt(view: View, name: Uint8Array, seq: number): Promise<StreamRecord | null> {
   const stream = view.machine.streams.info(name);
-  const [found] = stream === null || seq >= stream.next ? [] : await recordsBefore(view, stream, seq + 1, 1);
+  if (stream === null || seq >= stream.next) return null;
+  const [found] = await recordsBefore(view, stream, seq + 1, 1);
   return found?.seq === seq ? found : null;
 }
 
@@ -169,13 +174,12 @@ function positionIn(entry: KeyValue | null) {
  * hand is a bare number without that id, so the key's earlier versions are read.
  */
 function streamOfPosition({ store }: View, latest: KeyValue): number | null {
-  for (let entry: KeyValue | null = latest, rewinds = 0; entry !== null; rewinds += 1) {
-    const [position, revision]: [ReturnType<typeof positionIn>, number] = [
-      positionIn(entry),
-      entry.modRevision - 1,
-    ];
-    // The search goes on only for a position without a stream id. A value that is no position ends it with null.
-    if (position?.stream !== null) return position?.stream ?? null;
+  let entry: KeyValue | null = latest;
+  for (let rewinds = 0; entry !== null; rewinds += 1) {
+    const position = positionIn(entry);
+    if (position === null) return null;
+    if (position.stream !== null) return position.stream;
+    const revision: number = entry.modRevision - 1;
     if (rewinds === REWINDS_MAX || entry.version === 1 || revision < store.compactionFloor) break;
     entry = store.get(entry.key, { revision });
   }

@@ -25,24 +25,31 @@ export interface Member {
   readonly vitals: Vitals | null;
 }
 
-/** Joins the members' own reports with the leader's view of them. `all` begins with this node. */
+/**
+ * Joins the members' own reports with the leader's view of them. `all` has the outcome of this node's request (`probe`)
+ * for each member's report, its vitals, and begins with this node. Every report has a list of all members. The leader's
+ * list is used if this node has it, and otherwise that of the first report.
+ */
 export function membersOf(all: readonly MemberVitals[]): Member[] {
   const answers = all.filter((probe) => probe.state === "answered");
   const reports = answers.map(({ vitals }) => vitals);
   const { leader, isLeaderUnreachable } = leaderOf(all, reports);
   const leaderReport = reports.find(({ status }) => status.name === leader);
   const roster = (leaderReport ?? reports[0])?.members ?? [];
-  const lastIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
+  const isThisNodeCutOff = leader !== undefined && isLeaderUnreachable;
+  const newestIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
   const medianMs = median(answers.map(({ clockAheadMs }) => clockAheadMs));
   const members = all.map((probe): Member => {
     const { name } = probe;
     const info = roster.find((member) => member.name === name);
     const vitals = probe.state === "answered" ? probe.vitals : null;
-    // A new leader counts the whole log as missing until a member has answered it.
-    const leadersLag = info?.lag === leaderReport?.status.lastIndex ? null : info?.lag;
-    const ownLag = vitals === null ? null : lastIndex - vitals.status.lastIndex;
-    const isSelfCutOff = isLeaderUnreachable && leader !== undefined && probe === all[0];
-    const isHeard = name === leader || (isSelfCutOff ? false : (info?.alive ?? null));
+    // A new leader counts the whole log as missing until a member has answered it, so such a lag is not trusted.
+    const lagsByWholeLog = info?.lag === leaderReport?.status.lastIndex;
+    const listedLag = lagsByWholeLog ? null : info?.lag;
+    const lagByOwnReport = vitals === null ? null : newestIndex - vitals.status.lastIndex;
+    let isHeard = info?.alive ?? null;
+    if (name === leader) isHeard = true;
+    else if (probe === all[0] && isThisNodeCutOff) isHeard = false;
     return {
       name,
       peer: info?.peer ?? "",
@@ -53,7 +60,7 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
       state: stateOf(probe, isHeard),
       isHeard,
       error: probe.state === "unreachable" ? probe.reason : null,
-      lag: leadersLag ?? ownLag,
+      lag: listedLag ?? lagByOwnReport,
       clockAheadMs: probe.state === "answered" ? probe.clockAheadMs - medianMs : null,
       vitals,
     };

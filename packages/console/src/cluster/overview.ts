@@ -17,10 +17,17 @@ const SKEW_MS = 500;
 /** Each gathering repeats this many seconds of the one before. */
 const OVERLAP_SECONDS = 2;
 
-/** Gathers the members' vitals for all pages of one node, and only while a page asks. */
+/**
+ * Gathers the members' vitals for all pages of one node, and only while a page asks. A member's vitals are its status
+ * and one sample for each recent second, from which `Curves` computes the points of the charts.
+ *
+ * A "gathering" asks all members for the seconds since the previous one. It is identified by its start, both on the
+ * monotonic clock (`atMs`) and on the wall clock (`stampMs`). A page sends the stamp back to get only newer points.
+ */
 export class Overview {
   readonly #service: Pick<Service, "options" | "vitals">;
   readonly #curves = new Curves();
+  /** Each member's last report, with the `atMs` of the gathering that got it. */
   readonly #lastAnswers = new Map<string, { readonly answer: MemberVitals; readonly atMs: number }>();
   #lastGathering: { readonly atMs: number; readonly state: Promise<ClusterState> } | null = null;
   /** Whether the next gathering asks for all kept seconds. A member that returns may have samples from its absence. */
@@ -48,19 +55,23 @@ export class Overview {
     const freshAnswers = await this.#service.vitals(seconds + OVERLAP_SECONDS);
     const reports = new Map<string, Vitals>();
     this.#needsAllSeconds = false;
-    const answers = freshAnswers.map((answer) => {
-      const last = this.#lastAnswers.get(answer.name);
-      if (answer.state === "late" && last !== undefined && atMs - last.atMs < STALE_REPORT_MS)
-        return last.answer;
-      if (answer.state !== "answered") return answer;
-      // This member did not answer the previous gathering, so its samples have a gap.
-      if (last?.atMs !== previousMs && seconds < KEPT_SECONDS) this.#needsAllSeconds = true;
+    const answers = freshAnswers.map((answer) => this.#bridgeIfLate(answer, atMs));
+    for (const answer of freshAnswers) {
+      if (answer.state !== "answered") continue;
+      const hasMissedPrevious = this.#lastAnswers.get(answer.name)?.atMs !== previousMs;
+      if (hasMissedPrevious && seconds < KEPT_SECONDS) this.#needsAllSeconds = true;
       this.#lastAnswers.set(answer.name, { answer, atMs });
       reports.set(answer.name, answer.vitals);
-      return answer;
-    });
+    }
     this.#curves.update(reports, { fromSecond: lastSecond - seconds, lastSecond, stampMs });
     return stateOf(membersOf(answers), this.#curves, this.#service.options, stampMs);
+  }
+
+  /** Replaces the answer of a member that has missed the deadline by its last report, if that is recent. */
+  #bridgeIfLate(answer: MemberVitals, atMs: number): MemberVitals {
+    const last = this.#lastAnswers.get(answer.name);
+    if (answer.state !== "late" || last === undefined) return answer;
+    return atMs - last.atMs < STALE_REPORT_MS ? last.answer : answer;
   }
 }
 

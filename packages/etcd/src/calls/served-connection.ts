@@ -30,7 +30,14 @@ export interface Shared {
   onBug(error: unknown): void;
 }
 
-/** The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order. */
+/**
+ * The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order.
+ *
+ * A call asks `admits` before it dispatches a request to its service. Dispatching stops while the services have marked
+ * the connection as full (`setFull`), while the node's throttle holds it (`hold`), and while the client has too much
+ * left to read (`backlogBytes`). A refused call joins `#waiting`. Once dispatching may go on, `wake` "pumps" the
+ * waiting calls in order, which lets each dispatch its buffered requests.
+ */
 export abstract class ServedConnection implements Connection, ProtocolConnection {
   abstract readonly unsentBytes: number;
   abstract readonly partialBytes: number;

@@ -6,6 +6,7 @@ import type { Status } from "../wire/status.js";
 import { decode, encode } from "../wire/index.js";
 import type { Init, Method } from "../wire/index.js";
 
+/** Each gRPC message follows a head: one byte that flags compression, and the message's length as a big-endian u32. */
 const HEAD_BYTES = 5;
 
 export interface CallOptions {
@@ -121,11 +122,14 @@ export class GrpcStream<Request, Response> {
         unreadBytes += chunk.length;
         if (unreadBytes < neededBytes) continue;
         let bytes = Buffer.concat(unread);
-        while (bytes.length >= (neededBytes = sizeOfFirst(bytes))) {
+        neededBytes = sizeOfFirst(bytes);
+        while (bytes.length >= neededBytes) {
           yield decode(this.#method.response, bytes.subarray(HEAD_BYTES, neededBytes));
           bytes = bytes.subarray(neededBytes);
+          neededBytes = sizeOfFirst(bytes);
         }
-        [unread, unreadBytes] = [[bytes], bytes.length];
+        unread = [bytes];
+        unreadBytes = bytes.length;
       }
       const status = this.#status ?? { code: STATUS.unavailable, message: "the call ended without a status" };
       if (status.code !== STATUS.ok) throw new StatusError(status);
@@ -136,6 +140,7 @@ export class GrpcStream<Request, Response> {
   }
 }
 
+/** Returns the size of the first message with its head, or that of the head alone while it is incomplete. */
 function sizeOfFirst(bytes: Buffer): number {
   return bytes.length < HEAD_BYTES ? HEAD_BYTES : HEAD_BYTES + bytes.readUInt32BE(1);
 }

@@ -1,3 +1,5 @@
+// Serves etcd's Lock and Election services. Contenders wait in a queue of keys (see queue.ts), whose oldest key holds
+// the lock or is the leader. A `LeaderKey` names that key, with its create revision as `rev`.
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { WatchEvent } from "@raftkv/node";
 import { prefixRange, singleKey } from "@raftkv/protocol";
@@ -99,7 +101,10 @@ function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
   return { header: member.header(revision), kv: toKeyValue(entry, new LeaseIds(member)) };
 }
 
-/** Streams each new leader and each value that it proclaims, until the client cancels. */
+/**
+ * Streams each new leader and each value that it proclaims, until the client cancels. Each round reads the leader,
+ * waits for one if there is none, and follows its key until that is deleted. A watch ends if its callback returns true.
+ */
 async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const sendLeader = (entry: Entry, revision: number): boolean =>
     call.send(leaderResponse(caller.member, entry, revision));
@@ -108,28 +113,31 @@ async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse
   const sendCurrentLeader = async () => {
     const { entries, revision } = await readQueueEnds(caller, prefix);
     const [first] = entries;
-    if (first === undefined) return { range: null, revision, hasRoom: true };
-    return { range: watchRangeOf(first.key), revision, hasRoom: sendLeader(first, revision) };
+    if (first === undefined) return { leaderRange: null, revision, mustDrain: false };
+    return { leaderRange: watchRangeOf(first.key), revision, mustDrain: !sendLeader(first, revision) };
   };
+  const sendUntilDeleted = ({ change }: WatchEvent): boolean => {
+    if (change.kind === "put") sendLeader({ ...change, modRevision: change.revision }, change.revision);
+    return change.kind === "delete";
+  };
+  const unsentBytes = (): number => call.unsentBytes;
   for (;;) {
-    const { hasRoom, ...leaderState } = await sendCurrentLeader();
-    if (!hasRoom && call.unsentBytes > 0) await caller.wait<void>((resolve) => (call.onDrain = resolve));
-    // `range` covers the leader's key, and is null while there is no leader. A watch ends when its callback returns
-    // true.
-    let { range, revision } = leaderState;
-    const unsentBytes = (): number => call.unsentBytes;
-    const sendUntilDeleted = ({ change }: WatchEvent): boolean => {
-      if (change.kind === "put") sendLeader({ ...change, modRevision: change.revision }, change.revision);
-      return change.kind === "delete";
-    };
-    // If the queue is empty, the first key to be created becomes the leader.
-    const adoptFirstKey = (event: WatchEvent): boolean => {
-      if (!sendUntilDeleted(event))
-        [range, revision] = [watchRangeOf(event.change.key), event.change.revision];
+    const current = await sendCurrentLeader();
+    if (current.mustDrain && call.unsentBytes > 0)
+      await caller.wait<void>((resolve) => (call.onDrain = resolve));
+    let { leaderRange, revision } = current;
+    // In an empty queue, the first key to be created becomes the leader.
+    const adoptFirstKey = ({ change }: WatchEvent): boolean => {
+      if (change.kind === "put") {
+        sendLeader({ ...change, modRevision: change.revision }, change.revision);
+        leaderRange = watchRangeOf(change.key);
+        revision = change.revision;
+      }
       return true;
     };
-    if (range === null)
+    if (leaderRange === null)
       await watchUntil(caller, prefixRange(prefix), revision + 1, adoptFirstKey, unsentBytes);
-    if (range !== null) await watchUntil(caller, range, revision + 1, sendUntilDeleted, unsentBytes);
+    if (leaderRange !== null)
+      await watchUntil(caller, leaderRange, revision + 1, sendUntilDeleted, unsentBytes);
   }
 }
