@@ -24,6 +24,13 @@ const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([
 /**
  * A view of the keys under a prefix. It adds the prefix to the keys in requests and strips it from the keys in replies.
  * The routes of the catalog are not prefixed.
+ *
+ * Requests are changed in their wire form, where the keys have these positions:
+ *
+ *     request             [id, op, deadlineMs, key, …] or [id, op, deadlineMs, start, end, …]
+ *     transaction         [id, op, deadlineMs, predecessor, compares, then, else]
+ *     compare             [target, relation, start, end, operand]
+ *     operation in it     [op, key, …], [op, start, end, …] or [op, compares, then, else]
  */
 export class Namespace {
   readonly prefix: Buffer;
@@ -50,6 +57,7 @@ export class Namespace {
     if (BEGIN_WITH_KEY.has(op)) request[3] = this.key(request[3] as Uint8Array);
     else if (op === Op.delete || op === Op.range) this.#prefixRangeFields(request, 3);
     else if (op === Op.txn) this.#prefixTxnFields(request, 4);
+    // The prefix of `usage` and the `after` cursor of `streamList` are keys too, but may be null.
     if (op === Op.usage && request[3] !== null) request[3] = this.key(request[3] as Uint8Array);
     if (op === Op.streamList && request[4] !== null) request[4] = this.key(request[4] as Uint8Array);
     return request;
@@ -132,7 +140,10 @@ export class Namespace {
     return { ...kv, key: kv.key.subarray(this.prefix.length) };
   }
 
-  /** Strips the prefix by advancing each key's start offset. A key that is shorter than the prefix becomes empty. */
+  /**
+   * Each entry has COLUMNS `numbers`, of which the first two are its key's start and end in the frame. Advancing the
+   * start strips the prefix. A key that is shorter than the prefix becomes empty.
+   */
   #stripColumns({ numbers }: FrameKeyValues): void {
     for (let at = 0; at < numbers.length; at += COLUMNS)
       numbers[at] = Math.min((numbers[at] as number) + this.prefix.length, numbers[at + 1] as number);

@@ -1,3 +1,5 @@
+// The requests and replies that list members, change them, and transfer leadership. Each `want…` function validates one
+// field of a request and returns it, or throws a `RequestFault`.
 import type { LeaderHint } from "../errors.js";
 import { leaderFromWire, leaderToWire } from "./leader.js";
 import { ProtocolError } from "../errors.js";
@@ -63,6 +65,7 @@ export type MembersChange =
     }
   | { readonly kind: "replace"; readonly name: string; readonly serverId: string | null };
 
+/** A change travels as `[id, op, deadlineMs, kind, name, serverId, peer, flags]`. `kind` is a 1-based position here. */
 const CHANGES = [
   "add",
   "promote",
@@ -70,9 +73,18 @@ const CHANGES = [
   "remove",
   "replace",
 ] as const satisfies readonly MembersChange["kind"][];
+
+// The bits of `flags`, and the ones that each kind of change may set.
 const WITNESS = 1;
 const LEARNER_ONLY = 2;
 const FORCE = 4;
+const ALLOWED_FLAGS = {
+  add: WITNESS + LEARNER_ONLY,
+  promote: FORCE,
+  update: 0,
+  remove: FORCE,
+  replace: 0,
+} as const;
 
 const ADDRESS = /^(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})$/;
 const NAME_ALLOWED =
@@ -85,36 +97,19 @@ export function memberListRequest(id: number, deadlineMs: number, linearizable: 
 export function memberChangeRequest(id: number, deadlineMs: number, change: MembersChange): WireRequest {
   const peer = change.kind === "add" || change.kind === "update" ? change.peer : null;
   const serverId = "serverId" in change ? change.serverId : null;
-  const flags =
-    change.kind === "add"
-      ? (change.witness ? WITNESS : 0) + (change.learnerOnly ? LEARNER_ONLY : 0)
-      : "force" in change && change.force
-        ? FORCE
-        : 0;
-  return [
-    id,
-    Op.memberChange,
-    deadlineMs,
-    CHANGES.indexOf(change.kind) + 1,
-    change.name,
-    serverId,
-    peer,
-    flags,
-  ];
+  const kind = CHANGES.indexOf(change.kind) + 1;
+  return [id, Op.memberChange, deadlineMs, kind, change.name, serverId, peer, flagsOf(change)];
+}
+
+function flagsOf(change: MembersChange): number {
+  if (change.kind === "add") return (change.witness ? WITNESS : 0) + (change.learnerOnly ? LEARNER_ONLY : 0);
+  return "force" in change && change.force ? FORCE : 0;
 }
 
 /** @param to the name of the new leader, or null to let the current leader choose. */
 export function leaderTransferRequest(id: number, deadlineMs: number, to: string | null): WireRequest {
   return [id, Op.leaderTransfer, deadlineMs, to];
 }
-
-const FLAGS_OF = {
-  add: WITNESS + LEARNER_ONLY,
-  promote: FORCE,
-  update: 0,
-  remove: FORCE,
-  replace: 0,
-} as const;
 
 /** Decodes `[id, op, deadlineMs, kind, name, serverId, peer, flags]` from `kind` on. @throws {RequestFault} */
 export function membersChangeOf(fields: readonly unknown[]): MembersChange {
@@ -124,13 +119,14 @@ export function membersChangeOf(fields: readonly unknown[]): MembersChange {
   const hasServerId = fields[5] !== null && (kind === "remove" || kind === "replace");
   const serverId = hasServerId ? wantServerId(fields[5]) : wantNil(fields[5], "the server's id");
   if (kind !== "add" && kind !== "update") wantNil(fields[6], "the peer address");
-  const flags = wantCount(fields[7], "the flags", FLAGS_OF[kind]);
-  if ((flags & ~FLAGS_OF[kind]) !== 0)
+  const flags = wantCount(fields[7], "the flags", ALLOWED_FLAGS[kind]);
+  if ((flags & ~ALLOWED_FLAGS[kind]) !== 0)
     throw new RequestFault(`the flags are ${flags}, which ${kind} has not`);
   const force = (flags & FORCE) !== 0;
   switch (kind) {
     case "add": {
-      const [witness, learnerOnly] = [(flags & WITNESS) !== 0, (flags & LEARNER_ONLY) !== 0];
+      const witness = (flags & WITNESS) !== 0;
+      const learnerOnly = (flags & LEARNER_ONLY) !== 0;
       return { kind, name, peer: wantAddress(fields[6]), witness, learnerOnly };
     }
     case "promote":

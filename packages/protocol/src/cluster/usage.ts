@@ -71,6 +71,8 @@ export function usageFromWire(fields: readonly unknown[]): WireUsage | ClientLoa
   throw new ProtocolError("the report about usage lists neither folders nor clients");
 }
 
+const COUNTS = ["reads", "writes", "bytesIn", "bytesOut"] as const;
+
 /**
  * Returns what each author has added between two samples, summed over the members, with the most requests first. Both
  * samples must be of the same members.
@@ -83,18 +85,18 @@ export function loadBetween(
   const earlier = new Map(before.map((load) => [load.member + authorOf(load), load]));
   const sums = new Map<string, Omit<ClientLoad, "member">>();
   for (const load of now) {
-    const [{ address, name, user }, author] = [load, authorOf(load)];
+    const { address, name, user } = load;
+    const author = authorOf(load);
     const old = earlier.get(load.member + author);
-    const sum = { user, name, address, reads: 0, writes: 0, bytesIn: 0, bytesOut: 0, ...sums.get(author) };
     // A counter that has fallen was reset, because the member restarted or had forgotten the author.
-    const base = COUNTS.every((count) => load[count] >= (old?.[count] ?? 0)) ? old : undefined;
-    for (const count of COUNTS) sum[count] += load[count] - (base?.[count] ?? 0);
+    const continuesOld = COUNTS.every((count) => load[count] >= (old?.[count] ?? 0));
+    const baseline = continuesOld ? old : undefined;
+    const sum = { user, name, address, reads: 0, writes: 0, bytesIn: 0, bytesOut: 0, ...sums.get(author) };
+    for (const count of COUNTS) sum[count] += load[count] - (baseline?.[count] ?? 0);
     sums.set(author, sum);
   }
   return [...sums.values()].sort(byLoad);
 }
-
-const COUNTS = ["reads", "writes", "bytesIn", "bytesOut"] as const;
 
 export function byLoad(one: Omit<ClientLoad, "member">, other: Omit<ClientLoad, "member">): number {
   return other.reads + other.writes - one.reads - one.writes || other.bytesOut - one.bytesOut;

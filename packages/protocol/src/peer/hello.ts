@@ -1,3 +1,8 @@
+// The handshake between two nodes. The dialing node sends a hello, and the other answers with a welcome or a refusal:
+//
+//     hello    [MAGIC, versionMin, versionMax, to, lane, identity…]
+//     welcome  [MAGIC, true, version, identity…]
+//     refusal  [MAGIC, false, code, message]
 import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
@@ -158,10 +163,11 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
   ]);
   const tailFields: unknown[] = [membersIndex, restored, logFormat];
   const rounds = auto === undefined ? null : [auto.round, auto.nextRound];
-  // Fields are identified by position, so an optional one needs placeholders for the absent ones before it.
-  if (rounds !== null || voters !== undefined || quietMs !== undefined)
-    tailFields.push(floorsToWire(floors ?? []), rounds, voters ?? null);
-  else if (floors !== undefined) tailFields.push(floorsToWire(floors));
+  // The optional fields are `floors, rounds, voters, quietMs`. They are identified by position, so an absent one is
+  // sent as a placeholder if a later one follows.
+  const hasFieldAfterFloors = rounds !== null || voters !== undefined || quietMs !== undefined;
+  if (floors !== undefined || hasFieldAfterFloors) tailFields.push(floorsToWire(floors ?? []));
+  if (hasFieldAfterFloors) tailFields.push(rounds, voters ?? null);
   if (quietMs !== undefined) tailFields.push(quietMs);
   return [clusterId, name, serverId, advertisePeer, advertiseClient, wireMembers, ...tailFields];
 }

@@ -20,10 +20,13 @@ import type { VitalsMessage } from "./vitals.js";
  * - `fetch`: the follower requests the chunks from `next` on. An unknown id starts a new transfer.
  * - `begin`: the leader has opened a snapshot, which covers the log up to `base`.
  * - `chunk`: one numbered chunk of the snapshot.
- * - `ack`: the follower has received all chunks before `next`. From the leader and with id 0, it says instead that
- *   no clients were active when the next chunk was sent. From the follower and with id 0, it asks any member to keep
- *   the log after the index `next` (R35).
- * - `done`: the follower has installed the snapshot. With id 0, that snapshot came from an earlier leader.
+ * - `ack`: the follower has received all chunks before `next`.
+ * - `done`: the follower has installed the snapshot.
+ *
+ * With id 0, two of the kinds have other meanings:
+ * - `ack` from the leader says that no clients were active when the next chunk was sent.
+ * - `ack` from the follower asks any member to keep the log after the index `next` (R35).
+ * - `done` from the follower says that the installed snapshot came from an earlier leader.
  *
  * A member with a damaged store may fetch from any other member, using term 0 (R26). In its first `fetch`, the id is 0
  * and `next` is not a chunk number but the lowest log index that the snapshot must cover. The other member can decline

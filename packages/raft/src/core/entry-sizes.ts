@@ -4,10 +4,17 @@ const CHUNK_ENTRIES = 4096;
 /** Entries keep exact sizes until they are this many chunks behind the commit index. Few followers lag further. */
 const EXACT_CHUNKS = 16;
 
+function chunkOf(index: number): number {
+  return Math.floor(index / CHUNK_ENTRIES);
+}
+
 /**
  * The size of each log entry. The log can grow very long, because a witness (a member that stores only the log) cannot
  * compact it while another member is down (R24). After a few days, one number per entry would take gigabytes. Old
  * committed entries therefore have only approximate sizes (`SizeSums`), which are good enough for sizing messages.
+ *
+ * The entries below `#sums.end` are approximate, and the others are exact. The exact sizes are kept in chunks: entry
+ * `i` is at position `i % CHUNK_ENTRIES` of chunk number `chunkOf(i)`.
  */
 export class EntrySizes {
   /** Each chunk holds the exact sizes of CHUNK_ENTRIES entries. #chunks[0] is chunk number #firstChunk. */
@@ -17,13 +24,13 @@ export class EntrySizes {
   #sums: SizeSums;
 
   constructor(from: number) {
-    this.#firstChunk = Math.floor(from / CHUNK_ENTRIES);
+    this.#firstChunk = chunkOf(from);
     this.#sums = new SizeSums(from);
   }
 
   /** `index` must follow the last appended index. */
   append(index: number, bytes: number): void {
-    const at = Math.floor(index / CHUNK_ENTRIES) - this.#firstChunk;
+    const at = chunkOf(index) - this.#firstChunk;
     let chunk = this.#chunks[at];
     if (chunk === undefined) {
       chunk = new Uint32Array(CHUNK_ENTRIES);
@@ -34,7 +41,7 @@ export class EntrySizes {
 
   /** Allows the sizes of entries up to `index` to become approximate. */
   settle(index: number): void {
-    while ((this.#firstChunk + 1 + EXACT_CHUNKS) * CHUNK_ENTRIES <= index) this.#sumFirstChunk();
+    while (chunkOf(index) - this.#firstChunk > EXACT_CHUNKS) this.#sumFirstChunk();
   }
 
   at(index: number): number {
@@ -76,8 +83,11 @@ export class EntrySizes {
     if (from < this.#sums.end) {
       this.#sums.truncate(from);
       this.#chunks.length = 0;
-      this.#firstChunk = Math.floor(from / CHUNK_ENTRIES);
-    } else this.#chunks.splice(Math.floor((from - 1) / CHUNK_ENTRIES) - this.#firstChunk + 1);
+      this.#firstChunk = chunkOf(from);
+      return;
+    }
+    const lastKeptChunk = chunkOf(from - 1);
+    this.#chunks.splice(lastKeptChunk - this.#firstChunk + 1);
   }
 
   dropBefore(index: number): void {
@@ -85,16 +95,17 @@ export class EntrySizes {
       this.#sums.dropBefore(index);
       return;
     }
-    const chunk = Math.floor(index / CHUNK_ENTRIES);
+    const chunk = chunkOf(index);
     this.#chunks.splice(0, chunk - this.#firstChunk);
     this.#firstChunk = chunk;
     this.#sums = new SizeSums(index);
   }
 
   #exactAt(index: number): number {
-    return this.#chunks[Math.floor(index / CHUNK_ENTRIES) - this.#firstChunk]?.[index % CHUNK_ENTRIES] ?? 0;
+    return this.#chunks[chunkOf(index) - this.#firstChunk]?.[index % CHUNK_ENTRIES] ?? 0;
   }
 
+  /** Replaces the oldest chunk's exact sizes by approximate ones. */
   #sumFirstChunk(): void {
     const chunk = this.#chunks.shift();
     this.#firstChunk += 1;

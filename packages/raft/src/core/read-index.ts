@@ -1,3 +1,13 @@
+// Linearizable reads (thesis §6.4). To *grant* a read is to name the index that must be applied before it is answered.
+//
+// On the leader, a read waits in `leaderReads` until a *round* takes it. A round is a numbered set of heartbeats, whose
+// answers confirm the leadership for many reads at once. There are three queues:
+// - `waiting` has the local reads, which a valid lease grants without a round;
+// - `waitingForMajority` has the local reads that must not rely on the lease;
+// - `waitingRemote` has each follower's latest request.
+//
+// On a follower, a read moves from `followerReads.waiting` to `asked` when a request for it goes to the leader. The
+// follower numbers these requests itself, so its `round` and `readRound` are unrelated to the leader's rounds.
 import { hasCommittedInTerm } from "./commit.js";
 import { validLease } from "./lease.js";
 import type { ReadIndexRequest, ReadIndexResponse } from "./messages.js";
@@ -45,11 +55,8 @@ export function handleReadIndexResponse(state: RaftState, message: ReadIndexResp
 }
 
 /**
- * Advances pending reads, once per Ready. A follower asks the leader for a read index.
- *
- * A leader confirms its leadership with a round of heartbeats, which serves many reads at once. The leader finishes the
- * rounds that a majority has answered, and then starts a new round for all waiting reads. A read never joins a
- * round that has already started (R18).
+ * Advances pending reads, once per Ready. A leader finishes the rounds that a majority has answered, and then starts a
+ * new round for all waiting reads. A read never joins a round that has already started (R18).
  */
 export function advanceReads(state: RaftState): void {
   if (state.role === "leader") {

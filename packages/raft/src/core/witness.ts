@@ -11,30 +11,35 @@ import type { LogIndex, ServerId } from "./types.js";
  * Hands leadership over if this leader has no usable data. That is the case for a witness, which stores only the log
  * (R24), and for a server with a damaged store (R26). Such a server leads only until a voter with data has caught up.
  *
- * A voter that failed to take over earlier is tried last, because its store may be damaged too. Its `declinedTick` is
- * the time of that failure, and is 0 for the other voters.
+ * A voter has *declined* if it once failed to take over, perhaps because its store is damaged too. Its `declinedTick`
+ * is the time of that failure, and is 0 for the other voters. The successor is, in order of preference:
+ * 1. a caught-up voter that is not a witness and has never declined;
+ * 2. another server without data, if all lagging voters need entries that this log has compacted;
+ * 3. the caught-up voter that declined longest ago.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
-  // Of the caught-up voters that failed to take over before, the one whose failure is the oldest.
-  let fallback: readonly [ServerId, Progress] | null = null;
+  let fallback: ServerId | null = null;
+  let fallbackDeclinedTick = Infinity;
   // Whether some lagging voter can catch up from this log, and whether some voter needs compacted entries.
   let canCatchUp = false;
   let needsCompacted = false;
   for (const [voter, voterProgress] of heardVoters(state)) {
     if (voter === state.options.id || isWitness(state, voter)) continue;
-    if (voterProgress.matchIndex === state.log.lastIndex) {
-      if (voterProgress.declinedTick === 0) {
-        startTransfer(state, voter, { commanded: false });
-        return;
-      }
-      if (fallback === null || voterProgress.declinedTick < fallback[1].declinedTick)
-        fallback = [voter, voterProgress];
-    } else if (voterProgress.nextIndex > state.log.base.index) canCatchUp = true;
-    else needsCompacted = true;
+    const isCaughtUp = voterProgress.matchIndex === state.log.lastIndex;
+    if (!isCaughtUp) {
+      if (voterProgress.nextIndex > state.log.base.index) canCatchUp = true;
+      else needsCompacted = true;
+    } else if (voterProgress.declinedTick === 0) {
+      startTransfer(state, voter, { commanded: false });
+      return;
+    } else if (voterProgress.declinedTick < fallbackDeclinedTick) {
+      fallback = voter;
+      fallbackDeclinedTick = voterProgress.declinedTick;
+    }
   }
   if (needsCompacted && !canCatchUp) leaveToOtherWitness(state);
-  if (fallback !== null && state.role === "leader") startTransfer(state, fallback[0], { commanded: false });
+  if (fallback !== null && state.role === "leader") startTransfer(state, fallback, { commanded: false });
 }
 
 /**

@@ -21,6 +21,10 @@ interface Overwrite {
 /**
  * One group's log, including queued appends. Validates each append and tracks which entries are readable on disk. An
  * append passes through it twice: `accept` when it is queued, and `settle` when it is durable.
+ *
+ * The entries below `stable` can be read from disk. An *overwrite* is an append that replaces existing entries, or
+ * whose base leaves the log empty. `accept` lowers `stable` to the first index that an overwrite replaces, because the
+ * copies on disk are stale from there on. `settle` raises it again, but never beyond an overwrite that is still queued.
  */
 export class GroupTail {
   readonly group: GroupId;
@@ -100,9 +104,9 @@ export class GroupTail {
 
   /** Whether the index and term of `base` match an entry of the log or the log's current base. */
   holds(base: LogBase): boolean {
-    const termInLog =
-      base.index === this.baseIndex ? (this.#base?.term ?? base.term) : this.#termRuns.at(base.index);
-    return base.index <= this.#lastIndex && termInLog === base.term;
+    if (base.index > this.#lastIndex) return false;
+    if (base.index === this.baseIndex) return this.#base === null || this.#base.term === base.term;
+    return this.#termRuns.at(base.index) === base.term;
   }
 
   /** Returns the log's last index after `base` is set. */
@@ -140,6 +144,7 @@ export class GroupTail {
     } else {
       this.#termRuns.clear();
       this.memtable?.restart(next);
+      // The whole log is dropped. It starts after the old base, which `baseIndex` still returns here.
       this.#noteOverwrite(logIndex(Math.min(this.baseIndex + 1, next)), seq);
     }
     this.#base = base;

@@ -13,6 +13,9 @@ import { FileWindow } from "./segment-cursor.js";
 import type { ReadBytes } from "./segment-cursor.js";
 import { SEGMENT_HEADER_BYTES, retryOnEmfile } from "./segment.js";
 
+/** The offset of the index in a frame header (see frame.ts). */
+const INDEX_OFFSET = 24;
+
 export interface EntryRequest {
   readonly group: GroupId;
   readonly from: LogIndex;
@@ -24,6 +27,10 @@ export interface EntryRequest {
  * Reads entries from the segment files. A scan starts at the nearest indexed location (a `Mark`) and reads 1 MiB at a
  * time, so that the event loop is never blocked for long (C5). The requested entries must be durable and not being
  * overwritten.
+ *
+ * A segment holds batches, a batch holds records of any group, and an entries record holds frames, one for each entry.
+ * Overwritten entries stay on disk, and a *boundary* mark points to their replacements. A read is therefore a series of
+ * scans. The first starts at the nearest mark, and each later one at the boundary mark at whose index the last stopped.
  */
 export class EntryReader {
   readonly #fileSystem: FileSystem;
@@ -44,13 +51,10 @@ export class EntryReader {
   async read(positions: Positions, request: EntryRequest): Promise<Frame[]> {
     const walk = new EntryWalk(request);
     const marks = positions.covering(request.from, request.to);
-    // Overwritten entries stay on disk, and a boundary mark points to their replacements. The scan starts at the first
-    // mark and jumps to each boundary mark. It ignores the other marks.
     const startMarks = marks.filter((mark, at) => at === 0 || mark.boundary);
-    for (let at = 0; at < startMarks.length && !walk.full; at += 1) {
-      const startMark = startMarks[at];
-      if (startMark !== undefined)
-        await this.#scanFrom(walk, startMark, startMarks[at + 1]?.index ?? request.to);
+    for (let at = 0; at < startMarks.length && !walk.isFull; at += 1) {
+      const scanTo = startMarks[at + 1]?.index ?? request.to;
+      await this.#scanFrom(walk, startMarks[at] as Mark, scanTo);
     }
     if (walk.frames.length === 0) throw this.#missingEntryError(walk);
     return walk.frames;
@@ -63,17 +67,18 @@ export class EntryReader {
     for (const segment of this.#segments.filter(({ number }) => number >= startMark.segment)) {
       const file = await retryOnEmfile(() => this.#fileSystem.open(segment.path, "read"));
       try {
-        const last = this.#lastRead?.segment === segment.number ? this.#lastRead.read : undefined;
-        const window = new FileWindow(file, segment.bytes, true, last);
-        while (offset < segment.bytes && !walk.reached(to)) {
-          offset += await walk.batch(window, segment, { offset, record }, to);
+        const cached = this.#lastRead?.segment === segment.number ? this.#lastRead.read : undefined;
+        const window = new FileWindow(file, segment.bytes, true, cached);
+        while (offset < segment.bytes && !walk.isDone(to)) {
+          offset += await walk.scanBatch(window, segment, { offset, record }, to);
+          // Only the mark's own batch is entered in the middle.
           record = 0;
         }
         this.#lastRead = { segment: segment.number, read: window.last };
       } finally {
         await file.close();
       }
-      if (walk.reached(to)) return;
+      if (walk.isDone(to)) return;
       offset = SEGMENT_HEADER_BYTES;
     }
     throw this.#missingEntryError(walk);
@@ -85,33 +90,34 @@ export class EntryReader {
   }
 }
 
-/** The state of one scan: the entries collected so far and the next index to find. */
+/** The state of one read, across its scans: the entries collected so far and the next index to find. */
 class EntryWalk {
   readonly frames: Frame[] = [];
   readonly #request: EntryRequest;
   #nextIndex: number;
   #bytes = 0;
-  #full = false;
+  #isFull = false;
 
   constructor(request: EntryRequest) {
     this.#request = request;
     this.#nextIndex = request.from;
   }
 
-  get full(): boolean {
-    return this.#full;
+  get isFull(): boolean {
+    return this.#isFull;
   }
 
   get next(): LogIndex {
     return logIndex(this.#nextIndex);
   }
 
-  reached(to: LogIndex): boolean {
-    return this.#full || this.#nextIndex >= to;
+  /** Whether the byte limit is reached, or all entries below `to` are collected. */
+  isDone(to: LogIndex): boolean {
+    return this.#isFull || this.#nextIndex >= to;
   }
 
   /** Collects the wanted entries from the batch at `offset`, starting at `record`. Returns the batch's length. */
-  async batch(
+  async scanBatch(
     window: FileWindow,
     segment: SegmentUse,
     { offset, record: firstRecord }: { readonly offset: number; readonly record: number },
@@ -133,7 +139,7 @@ class EntryWalk {
     }
     // A record's header has its kind at offset 0, its group at 4, and its body's length at 8 (record.ts).
     let at = BATCH_HEADER_BYTES;
-    for (let record = 0; record < header.records && !this.reached(to); record += 1) {
+    for (let record = 0; record < header.records && !this.isDone(to); record += 1) {
       const from = at + RECORD_HEADER_BYTES;
       const end = from > bytes.length ? Infinity : from + bytes.readUInt32LE(at + 8);
       if (end > bytes.length)
@@ -147,8 +153,9 @@ class EntryWalk {
     return header.length;
   }
 
+  /** Collects the wanted frames of a record's `body`, which is at `offset` in `file`. Each starts with its length. */
   #scanEntries(body: Buffer, file: string, offset: number, to: LogIndex): void {
-    for (let at = 0; at < body.length && !this.reached(to);) {
+    for (let at = 0; at < body.length && !this.isDone(to);) {
       if (body.length - at < FRAME_HEADER_BYTES)
         throw this.corrupt(file, offset + at, "an entry", `${body.length - at} bytes`);
       const length = body.readUInt32LE(at);
@@ -172,7 +179,7 @@ class EntryWalk {
     }
     this.#bytes += frame.size;
     if (this.#bytes > this.#request.bytesMax && this.frames.length > 0) {
-      this.#full = true;
+      this.#isFull = true;
       return;
     }
     this.frames.push(frame);
@@ -183,6 +190,3 @@ class EntryWalk {
     return new LogCorruptError({ file, offset, expected, found }, this.#request.group, this.next);
   }
 }
-
-/** The offset of the index in a frame header (see frame.ts). */
-const INDEX_OFFSET = 24;

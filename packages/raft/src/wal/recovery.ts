@@ -1,3 +1,6 @@
+// Rebuilds the log's state from its segment files. A segment holds numbered batches, and a batch holds the records of
+// any group: hard states, bases and entries (record.ts). A batch is written only after the previous one is synced, so a
+// crash can tear only the last batch.
 import type { GroupId } from "../core/types.js";
 import { WalCorruptError, WalEpochError } from "./errors.js";
 import type { FileSystem, LogFile } from "./file-system.js";
@@ -39,6 +42,7 @@ export interface LastBatch {
 
 export interface Recovery {
   readonly segments: readonly FoundSegment[];
+  /** The paths of half-prepared segments and of files kept for recycling. */
   readonly temporaries: readonly string[];
   readonly groups: ReadonlyMap<GroupId, RecoveredLog>;
   readonly lastBatch: LastBatch | null;
@@ -49,8 +53,11 @@ export interface Recovery {
   readonly newestEpoch: number;
 }
 
+/** One group's log, rebuilt by replaying its records into both fields. */
 export interface RecoveredLog {
+  /** The hard state, base and entry locations. Its methods return false for a record that does not fit the log. */
   readonly written: WrittenGroup;
+  /** The entries' terms, sizes and configurations, for the Raft core. */
   readonly shapes: ShapeBuilder;
 }
 
@@ -130,8 +137,10 @@ export class RecoveryRun {
       this.#addBatch(step, path, number);
       if (this.#onBatch !== null) await this.#onBatch({ ...step, path });
     }
+    // The valid batches end at `step`, either at zeros or the file's end ("end") or at invalid bytes ("damage").
     if (step.kind === "damage" && step.damage.isWhole)
       throw this.#corruptionAt(path, step, "its checksums match, so a later version wrote it");
+    // The survey scans the rest of the file. It finds whether anything was `written` there, and any valid batch.
     const survey = await cursor.survey(step.offset);
     if (survey.batchAt !== null)
       throw this.#corruptionAt(path, step, `a whole batch follows at byte ${survey.batchAt}`);
@@ -217,7 +226,8 @@ export class RecoveryRun {
       throw this.#corruptionAt(torn.segment.path, torn.step, `${second.segment.path} is torn as well`);
     }
     for (const { written } of this.#groups.values()) {
-      if (written.firstIndex > written.base.index + 1) {
+      const lacksEntriesAfterBase = written.firstIndex > written.base.index + 1;
+      if (lacksEntriesAfterBase) {
         const first = this.#segments[0]?.path ?? this.#dir;
         throw corrupt(
           first,

@@ -35,6 +35,13 @@ import { queueMicrotask } from "../timers.js";
  * group commit without any added delay. An append stays queued until it is known to be on disk. After a write fails,
  * the writer is poisoned and rejects all further calls (W1).
  *
+ * Several Raft groups share the log. Each append belongs to one group, gets a position (`seq`), and takes these steps:
+ * 1. The group's `GroupTail`, which is its log including the queued appends, validates and accepts the append.
+ * 2. The append waits in the `CommitQueue` until `#writeNext` hands it to the `WalAppender` as part of a batch.
+ * 3. Once the batch is synced, `#onBatchWritten` dequeues it, tells the tails, and notifies the waiters.
+ *
+ * After a pause and on closing, the writer adds a *seal*: an empty batch that shows that the one before it is complete.
+ *
  * The writer is open while `#closing` and `#finalError` are both null. `close` sets `#closing`, after which only the
  * queued appends are still written. `#finalError` is set when that is done, or at once by a failure.
  */
@@ -55,8 +62,9 @@ export class LogWriter {
   readonly #compaction: Compaction;
   readonly #sealTimer: SealTimer;
   #lastSeq: number;
+  /** Whether a batch or a seal is scheduled or being written. `#onDrained` is called when that ends. */
   #isWriting = false;
-  /** Whether the last batch holds no appends, so that no seal is needed (see `#seal`). */
+  /** Whether no append has been written since the opening or the last seal. */
   #isSealed = true;
   #finalError: WalPoisonedError | WalClosedError | null = null;
   #closing: Promise<void> | null = null;
@@ -337,6 +345,7 @@ export class LogWriter {
   }
 
   readonly #writeNext = (): void => {
+    // `snapshot` selects the next batch, which stays in the queue until `commit`.
     const appends = this.#queue.snapshot();
     // Barriers alone need no write, because all earlier batches are already durable.
     if (appends.every((append) => append.bytes === 0)) {

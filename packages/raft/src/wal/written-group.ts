@@ -17,6 +17,11 @@ const NO_BASE: LogBase = {
 /**
  * One group's state on disk, excluding queued appends. Recovery replays every batch into this object, and the appender
  * then keeps updating it. Recovery and normal operation thus share the same state transitions.
+ *
+ * The log is the entries after the *base* (the last compacted entry), up to `lastIndex`. A new segment repeats the
+ * base record, which also states the last index at that time. If the older segments are deleted, recovery begins at
+ * that record without having seen its entries. `firstIndex` then lies above `base.index + 1`, until a later base record
+ * shows that those entries were compacted. If none does, recovery reports a missing segment.
  */
 export class WrittenGroup {
   readonly group: GroupId;
@@ -59,21 +64,22 @@ export class WrittenGroup {
   }
 
   /**
-   * Sets the base (the last compacted entry) and the log's last index. Returns false if the log should have entries up
-   * to `lastIndex` but they were never added. This is not checked for the group's first record, because the entries
-   * before that record may have been in deleted segments (W10).
+   * Sets the base and the log's last index. Returns false if the log should have entries up to `lastIndex` but they
+   * were never added. The group's first record is exempt, because those entries may have been in deleted files (W10).
    */
   setBase(base: LogBase, lastIndex: LogIndex): boolean {
-    if (this.#hasLastIndex && lastIndex > this.#lastIndex && lastIndex > base.index) return false;
-    if (!this.#hasLastIndex) this.#firstIndex = logIndex(lastIndex + 1);
+    const keepsEntries = lastIndex > base.index;
+    const isFirstRecord = !this.#hasLastIndex;
+    if (isFirstRecord) this.#firstIndex = logIndex(lastIndex + 1);
+    else if (keepsEntries && lastIndex > this.#lastIndex) return false;
     this.#hasLastIndex = true;
-    if (lastIndex <= base.index) {
-      this.positions.clear();
-      this.#firstIndex = logIndex(base.index + 1);
-    } else {
+    if (keepsEntries) {
       this.positions.dropThrough(base.index);
       this.positions.truncate(logIndex(lastIndex + 1));
       this.#firstIndex = logIndex(Math.max(this.#firstIndex, base.index + 1));
+    } else {
+      this.positions.clear();
+      this.#firstIndex = logIndex(base.index + 1);
     }
     this.#base = base;
     this.#lastIndex = lastIndex;
