@@ -48,15 +48,23 @@ interface DecodedFrame {
   next: number;
 }
 
-/** Queues one client's requests, and starts them in order as the client's share of the node allows. */
+/**
+ * Queues one client's requests, and starts them in order as the client's share of the node allows (C5, C7). A frame
+ * waits in `#undecodedFrames`, and is then `#currentFrame` until its last request has started.
+ *
+ * `#window` counts the requests in progress, and its `hasRoom` says whether another may start. That is false while the
+ * client has used up its share, and also while the client is *throttled* and the node's throttle is closed. The
+ * throttle runs such clients in short batches with pauses, for as long as other clients are active.
+ * - Throttling begins when the client sends a large frame or an invalid request, or when a request has to wait.
+ * - It ends in `sent`, once no request is waiting or in progress.
+ */
 export class Inbox {
   readonly #options: InboxOptions;
-  /** This client's share of the requests and bytes that the node may have in progress. */
   readonly #window: RequestWindow;
   #undecodedFrames: { readonly bytes: Buffer; readonly arrivedMs: number }[] = [];
   #currentFrame: DecodedFrame | null = null;
   /** Whether any request is waiting to start, as last reported to `onFull`. */
-  #isFull = false;
+  #hasWaiting = false;
 
   constructor(options: InboxOptions) {
     this.#options = options;
@@ -72,7 +80,7 @@ export class Inbox {
   /** Reports that `answers` replies were sent. @throws {ProtocolError} if a queued frame is malformed. */
   sent(answers: number): void {
     this.#window.ended(answers);
-    if (this.#isFull) this.resume();
+    if (this.#hasWaiting) this.resume();
     else this.#window.noMore();
   }
 
@@ -85,30 +93,34 @@ export class Inbox {
   /** Starts as many requests as the window allows. @throws {ProtocolError} if a queued frame is malformed. */
   resume(): void {
     while (this.#window.hasRoom) {
-      if (this.#currentFrame !== null) {
-        this.#beginNext(this.#currentFrame);
-        continue;
-      }
-      const [frame] = this.#undecodedFrames;
-      if (frame === undefined) break;
-      if (frame.bytes.length >= LARGE_FRAME_BYTES) {
-        this.#window.beginThrottling();
-        if (!this.#window.hasRoom) break;
-      }
-      this.#undecodedFrames.shift();
-      this.#decode(frame.bytes, frame.arrivedMs);
+      if (this.#currentFrame !== null) this.#beginNext(this.#currentFrame);
+      else if (!this.#tryDecodeNextFrame()) break;
     }
     const isFull = this.#currentFrame !== null || this.#undecodedFrames.length > 0;
     if (isFull) this.#window.waitForThrottle(this.#options.owner);
     this.#setFull(isFull);
   }
 
+  /** Returns false if no frame is waiting, or if the next one is large and the throttle holds it back. */
+  #tryDecodeNextFrame(): boolean {
+    const [frame] = this.#undecodedFrames;
+    if (frame === undefined) return false;
+    if (frame.bytes.length >= LARGE_FRAME_BYTES) {
+      this.#window.beginThrottling();
+      if (!this.#window.hasRoom) return false;
+    }
+    this.#undecodedFrames.shift();
+    this.#decode(frame.bytes, frame.arrivedMs);
+    return true;
+  }
+
   #decode(bytes: Buffer, arrivedMs: number): void {
     const { requests, refused, session } = decodeClientFrame(bytes, this.#options.limits);
-    if (requests.length + refused.length === 0) throw new ProtocolError("a frame without requests");
+    const requestCount = requests.length + refused.length;
+    if (requestCount === 0) throw new ProtocolError("a frame without requests");
     this.#window.frameReceived(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
-    const bytesEach = bytes.length / (requests.length + refused.length);
+    const bytesEach = bytes.length / requestCount;
     // If a frame holds only writes, they are all answered together, so no single write keeps the frame in memory.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
@@ -139,8 +151,8 @@ export class Inbox {
   }
 
   #setFull(isFull: boolean): void {
-    if (isFull === this.#isFull) return;
-    this.#isFull = isFull;
+    if (isFull === this.#hasWaiting) return;
+    this.#hasWaiting = isFull;
     this.#options.onFull(isFull);
   }
 }

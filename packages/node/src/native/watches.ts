@@ -45,7 +45,7 @@ export class NativeWatches {
   /**
    * Opens or cancels a watch. A request to open a watch waits in two cases:
    * - If the watch would be denied, this member first catches up with the leader. Its permissions may be outdated, and
-   *   clients treat a denial as final. Unless a leader confirms the catch-up, the refusal is a retryable one.
+   *   clients treat a denial as final. Unless a leader confirms the catch-up, it gets the retryable `BEHIND` instead.
    * - If the watch starts now (`fromRevision` is 0), a restarted member first replays its log. Otherwise the watch
    *   would deliver the replayed writes as new events.
    *
@@ -57,19 +57,16 @@ export class NativeWatches {
     const isDenied = (): boolean =>
       request.op === Op.watch && watches.denialOf(request.range, sink.login) !== null;
     const isFromNow = request.op === Op.watch && request.fromRevision === 0;
+    // `replay` is null if there is nothing to wait for.
     const replay = isFromNow ? this.#options.replay(expiryOf(request.deadlineMs, this.#options)) : null;
     if (earlierRequests === undefined && replay === null && !isDenied()) {
       this.#serveNow(request, sink);
       return;
     }
-    // `unconfirmedRefusal` is the retryable refusal that replaces a denial, or null if a leader has confirmed the
-    // catch-up. It is also set if no catch-up was begun, in case the watch becomes denied while it waits.
-    // `replayRefusal` is null unless the replay timed out.
-    const queueTail: Promise<void> = Promise.all([
-      earlierRequests,
-      isDenied() ? this.#catchUp() : BEHIND,
-      replay,
-    ])
+    // A watch may become denied while it waits. No leader has confirmed that denial, so it gets `BEHIND` too.
+    const catchUp = isDenied() ? this.#catchUp() : BEHIND;
+    // `catchUp` and `replay` each give null if they succeeded, and otherwise the refusal to send.
+    const queueTail: Promise<void> = Promise.all([earlierRequests, catchUp, replay])
       .then(([, unconfirmedRefusal, replayRefusal]) => {
         if (this.#queueTails.get(sink) === queueTail) this.#queueTails.delete(sink);
         if (replayRefusal !== null) return sink.refused(request.requestId, replayRefusal);

@@ -20,6 +20,8 @@ import type { LiveCertificates } from "../net/tls/live-certificates.js";
 const HANDSHAKE_MS = 3_000;
 const PING_MS = 1_000;
 const PINGS_UNANSWERED_MAX = 3;
+/** While data moves, the count of unanswered pings restarts here, which gives the kernel's buffers time to drain. */
+const PINGS_UNANSWERED_AFTER_DATA = -PINGS_UNANSWERED_MAX;
 /** An unused connection *rests*: it sends only every tenth ping, enough to keep firewalls from dropping it (R34). */
 const RESTING_PINGS = 10;
 const RETRY_MS_MIN = 20;
@@ -59,6 +61,9 @@ function zeroMask(mask: Buffer): void {
  * 1. Dialling (`#socket` is set): it connects, sends this node's hello, and waits for the peer's welcome.
  * 2. Up (`#up`): it sends frames, and pings to notice a dead peer.
  * 3. Waiting (`#retryTimer` is set): it dials again after an exponential backoff.
+ *
+ * The *control* lane carries heartbeats and votes, *bulk* carries entries, *snapshot* carries snapshots, and *forward*
+ * carries clients' requests to the leader.
  */
 export class LaneConnection {
   readonly #options: LaneOptions;
@@ -78,6 +83,7 @@ export class LaneConnection {
   #pingsUnanswered = 0;
   /** The number of ping periods since data last moved. */
   #unusedPeriods = 0;
+  /** Whether the connection has rested since the last pong. */
   #hasSkippedPings = false;
   /** The last warning logged, kept so that it is not logged twice in a row. */
   #lastWarning: string | null = null;
@@ -242,26 +248,27 @@ export class LaneConnection {
     this.#pingsUnanswered = 0;
     this.#unusedPeriods = 0;
     const progress = new LinkProgress();
-    this.#pingTimer = new Periodic(() => {
-      this.#unusedPeriods += 1;
-      if (this.#mayRest && this.#unusedPeriods % RESTING_PINGS !== 0) {
-        this.#hasSkippedPings = true;
-        return;
-      }
-      // On a slow link a ping may be stuck behind data, so missing pongs do not count while data is moving. The count
-      // restarts below zero, which gives the kernel's buffers extra time to drain afterwards.
-      if (this.#rawSocket !== null && progress.hasMoved(this.#rawSocket)) {
-        this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
-        this.#unusedPeriods = 0;
-      }
-      if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {
-        this.#warn("it stopped answering pings");
-        socket.terminate();
-        return;
-      }
-      this.#pingsUnanswered += 1;
-      socket.ping();
-    }, PING_MS);
+    this.#pingTimer = new Periodic(() => this.#pingOrGiveUp(socket, progress), PING_MS);
+  }
+
+  #pingOrGiveUp(socket: WebSocket, progress: LinkProgress): void {
+    this.#unusedPeriods += 1;
+    if (this.#mayRest && this.#unusedPeriods % RESTING_PINGS !== 0) {
+      this.#hasSkippedPings = true;
+      return;
+    }
+    // On a slow link a ping may be stuck behind data, so missing pongs do not count while data is moving.
+    if (this.#rawSocket !== null && progress.hasMoved(this.#rawSocket)) {
+      this.#pingsUnanswered = PINGS_UNANSWERED_AFTER_DATA;
+      this.#unusedPeriods = 0;
+    }
+    if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {
+      this.#warn("it stopped answering pings");
+      socket.terminate();
+      return;
+    }
+    this.#pingsUnanswered += 1;
+    socket.ping();
   }
 
   /**

@@ -11,6 +11,11 @@ import type { ReadContext } from "../../service/reads/read-path.js";
 
 const PAGE_MAX = 1_000;
 const PAGE_BYTES_MAX = 1024 * 1024;
+/**
+ * A scan seeks a page of readable keys and one more. That one becomes the cursor, which reveals it, so it must also be
+ * a key that the user may read (A3).
+ */
+const KEYS_SOUGHT = PAGE_MAX + 1;
 const DUE_BYTES = 8;
 
 export type ListingRequest = StreamInfoRequest | StreamListRequest | ExpiryListRequest;
@@ -59,28 +64,36 @@ async function expiryPage(
   const cursor = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
   let from: DueKey | undefined = { dueMs: Number(cursor.readBigUInt64BE()), key: cursor.subarray(DUE_BYTES) };
   const keys: DueKey[] = [];
-  // The cursor reveals the first key of the next page, so that key must also be one that the user may read (A3). The
-  // scan therefore continues until it has found `PAGE_MAX + 1` readable keys.
-  while (from !== undefined && keys.length <= PAGE_MAX) {
+  while (from !== undefined && keys.length < KEYS_SOUGHT) {
     if (!context.isWanted()) return TOO_LATE;
     // Each iteration reads a newer state, so it looks up the permissions again (A2).
     const rights = rightsOf(login, machine.users);
     if (rights === null) return NO_LOGIN;
-    // One further key is read, which is where the next iteration starts.
-    const batch: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;
-    from = batch.length > PAGE_MAX + 1 ? batch.pop() : undefined;
+    // One further key is read, which is where the next iteration starts. Without one, the scan is at its end.
+    const batch: DueKey[] = (await machine.expiring.between(from, Infinity, KEYS_SOUGHT + 1)).keys;
+    from = batch.length > KEYS_SOUGHT ? batch.pop() : undefined;
     keys.push(...batch.filter(({ key }) => rights.readable.has(key)));
   }
-  let bytes = 0;
-  const end = keys.findIndex(
-    ({ key }, at) => at === PAGE_MAX || ((bytes += key.length) > PAGE_BYTES_MAX && at > 0),
-  );
+  const end = pageLength(keys);
   const next = keys[end];
+  // A due time is measured in log time plus `skippedMs`, the time that passed while log time stood still (F11).
   const elapsedMs = group.logTimeMs + machine.calendar.skippedMs;
   const page = keys
-    .slice(0, end === -1 ? keys.length : end)
+    .slice(0, end)
     .map(({ key, dueMs }) => ({ key, remainingMs: Math.max(0, dueMs - elapsedMs) }));
   return expiryListReply(requestId, page, next === undefined ? null : cursorOf(next));
+}
+
+/** Returns how many of the keys fit into a page. The first always fits. */
+function pageLength(keys: readonly DueKey[]): number {
+  let length = 0;
+  let bytes = 0;
+  for (const { key } of keys) {
+    bytes += key.length;
+    if (length === PAGE_MAX || (length > 0 && bytes > PAGE_BYTES_MAX)) break;
+    length += 1;
+  }
+  return length;
 }
 
 function cursorOf({ dueMs, key }: DueKey): Buffer {

@@ -43,7 +43,15 @@ export interface FormationContext extends RosterContext {
  *
  * The initial members are called *founders*. Three things can keep an empty node from founding a cluster: members of an
  * existing cluster that contact it (`callers`), a backup that may have to be restored first (`hold`), and the rules of
- * --auto (`#founding`).
+ * --auto (`#founding`, which is null without that flag).
+ *
+ * The base class, `Roster`, holds `record` (the contents of node.json), the members and `hold`. Its `save` stores a new
+ * record, and its `take` adopts a peer's cluster and members. A record and a peer's identity share two fields:
+ * - `clusterId` is null until the node has a cluster. The node is then `formed`.
+ * - `membersIndex` is the log index of the member list. It is 0 while the list is still that of the founders.
+ *
+ * `lists(peer, record)` says whether the peer has stored this node's server id, and `clusterIdOf(record)` is the id of
+ * the cluster that the record's members would found.
  */
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
@@ -55,8 +63,8 @@ export class Formation extends Roster {
     () => this.#formWhenComplete(),
     () => this.#founding === null && !this.isJoining && this.record.restored === null,
   );
-  /** Null without --auto. */
   readonly #founding: Founding | null;
+  /** The empty servers that answer in the place of members that have lost their data (R30). */
   readonly #successors: Successors;
   readonly #hadCluster: boolean;
   readonly #options: NodeOptions;
@@ -273,15 +281,22 @@ export class Formation extends Roster {
   /** Applies `checkPeer`, and then the rules of --auto for a peer that has no cluster. */
   #check(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const basicRefusal = checkPeer(this, peer);
-    if (this.formed) {
-      const member = this.members.find(({ name }) => name === peer.name);
-      const isSuccessor = basicRefusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
-      // A learner may be too far behind to tell the empty server what happens next.
-      if (!isSuccessor || !this.isVoter || member === undefined) return basicRefusal;
-      return this.#successors.meet(peer, member, address);
-    }
+    if (this.formed) return this.#checkSuccessor(peer, address, basicRefusal);
     if (this.#founding === null || peer.clusterId !== null) return basicRefusal;
     return this.#checkFounder(this.#founding, peer, basicRefusal);
+  }
+
+  /** An empty peer with --auto that has a member's name but another id is judged as that member's successor. */
+  #checkSuccessor(
+    peer: PeerIdentity,
+    address: string | null,
+    basicRefusal: PeerRefusal | null,
+  ): PeerRefusal | null {
+    const member = this.members.find(({ name }) => name === peer.name);
+    const isSuccessor = basicRefusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
+    // A learner may be too far behind to tell the empty server what happens next.
+    if (!isSuccessor || !this.isVoter || member === undefined) return basicRefusal;
+    return this.#successors.meet(peer, member, address);
   }
 
   /** Meeting another founder may start a new round, which voids all confirmations and changes this node's identity. */
@@ -321,6 +336,7 @@ export class Formation extends Roster {
   #adopt(peer: PeerIdentity, address: string | null): void {
     const { clusterId, membersIndex, start } = this.record;
     if (peer.clusterId === null || !lists(peer, this.record)) return;
+    // With --auto, a founder whose cluster has formed without waiting for it forms that same cluster.
     if (clusterId === null && this.#founding !== null && peer.membersIndex === 0) {
       if (address === null && !this.#founding.trustsCaller(this.record, peer)) return;
       // Only a peer with --auto proves that all founders hold this list, and so cannot be part of another cluster (R31).

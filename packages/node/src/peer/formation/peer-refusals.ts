@@ -29,15 +29,21 @@ export interface Refused extends Reason {
 }
 
 /**
- * Remembers the other members' recent refusals of this node, so that its health probes can report them. The code
- * REPLACING means that the leader is going to give this empty node the place of a member that lost its data (R30).
+ * Remembers the other members' recent refusals of this node, so that its health probes can report them. A node is
+ * *empty* while its `clusterId` is null. An empty node's own refusal of a cluster's member keeps it out just as well,
+ * so that is stored too, under `ITSELF`.
+ *
+ * Two codes concern an empty node that answers in the place of a member that lost its data (R30). REPLACING means that
+ * the leader is going to give it that place, and NOT_REPLACED means that something prevents that.
  */
 export class PeerRefusals {
   readonly #isAuto: boolean;
   readonly #refusals = new Map<string, Reason & { readonly atMs: number }>();
   /** The members that had no cluster at their last handshake. */
   readonly #emptyMembers = new Set<string>();
+  /** The grace period starts at the first of a series of refusals, and again at each credible REPLACING. */
   #graceUntilMs = 0;
+  /** When this node last welcomed a member of a cluster, or -Infinity if it never has. */
   #welcomedAtMs = -Infinity;
 
   constructor(isAuto: boolean) {
@@ -77,17 +83,22 @@ export class PeerRefusals {
     const refusals = this.#freshRefusals().filter(({ code }) => this.#showsExclusion(code, record));
     // A member stays in its cluster even if a minority of the others has been wiped or misconfigured.
     if (record.clusterId !== null && refusals.length * 2 <= record.members.length) return null;
-    // The cluster's own verdict says more than the refusal of another empty node.
-    const refusal =
-      refusals.find(({ code }) => code === "REPLACING") ??
-      refusals.find((reason) => reason === this.#refusals.get(ITSELF)) ??
-      refusals.find(({ code }) => code === "NOT_REPLACED" || code === "WRONG_KIND") ??
-      refusals[0];
+    const refusal = this.#mostTelling(refusals);
     if (refusal === undefined) return null;
     // Founders refuse each other for as long as a restore takes, and a liveness probe must not make it start over (B11).
     const awaitsBackup = wait.kind === "backup" || refusal.message.endsWith(STILL_HELD);
     const isWaiting = awaitsBackup || (this.#isAuto && performance.now() < this.#graceUntilMs);
     return { code: refusal.code, message: refusal.message, isWaiting };
+  }
+
+  /** The cluster's own verdict says more than the refusal of another empty node. */
+  #mostTelling(refusals: readonly Reason[]): Reason | undefined {
+    return (
+      refusals.find(({ code }) => code === "REPLACING") ??
+      refusals.find((reason) => reason === this.#refusals.get(ITSELF)) ??
+      refusals.find(({ code }) => code === "NOT_REPLACED" || code === "WRONG_KIND") ??
+      refusals[0]
+    );
   }
 
   #freshRefusals(): Reason[] {

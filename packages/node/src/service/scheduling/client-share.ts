@@ -11,6 +11,9 @@ const LIGHT_REQUESTS_MAX = 64;
  * Starts one client's requests in order, as the client's share of the node allows (C5, C7). The client becomes
  * throttled when a request is large or has to wait, and stays so until all of its requests have ended. `onFull` reports
  * whether any are waiting.
+ *
+ * While other clients are active, the node's throttle runs a throttled client's requests in short batches with pauses.
+ * Waiting requests start in `resume`, which runs when a request ends, and when the throttle opens again.
  */
 export class ClientShare implements Throttled {
   /** The window counts this client's requests in progress against the node's limits, and says if another may start. */

@@ -19,6 +19,11 @@ export interface Throttled {
  * Throttled requests run in small batches called slices. Each slice is followed by a pause that lasts at least as long
  * as the slice did, which keeps half of the cluster's capacity free. The other clients wait for at most one slice (C5,
  * C7).
+ *
+ * The throttle goes round these states. While no other client is active, it is always open, and starts no pause.
+ * 1. Ready (`#sliceStartMs` is null): the next throttled request starts a slice, in `began`.
+ * 2. In a slice: requests may start until its limits are used up. It ends when they are answered, or after `SLICE_MS`.
+ * 3. Paused (`#isPaused`): no throttled request starts. Afterwards the waiting connections are resumed in order.
  */
 export class RequestThrottle {
   readonly #waiting = new Set<Throttled>();
@@ -30,6 +35,7 @@ export class RequestThrottle {
   #sliceBytesLeft = SLICE_BYTES;
   /** The start time of the current slice, or null before its first request. */
   #sliceStartMs: number | null = null;
+  /** The number of unanswered throttled requests, from all slices. */
   #inProgress = 0;
   /** The number of unanswered requests from earlier slices. The current slice does not wait for them. */
   #leftOver = 0;
@@ -55,9 +61,8 @@ export class RequestThrottle {
   }
 
   get isOpen(): boolean {
-    return (
-      (!this.#isPaused && this.#sliceRequestsLeft > 0 && this.#sliceBytesLeft > 0) || !this.hasOtherClients
-    );
+    const hasSliceRoom = !this.#isPaused && this.#sliceRequestsLeft > 0 && this.#sliceBytesLeft > 0;
+    return hasSliceRoom || !this.hasOtherClients;
   }
 
   /** Queues the connection. Its `resume` is called when the throttle opens. */

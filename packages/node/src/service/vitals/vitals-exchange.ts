@@ -51,6 +51,9 @@ export interface VitalsExchangeOptions {
  * Asks the other members for their vitals (a member's report on its status and recent load), and answers their
  * requests. Neither needs a leader or a majority. The messages use the peer connection named "snapshot", where they
  * delay neither heartbeats nor entries.
+ *
+ * A member's release shows in the newest log format that it supports, which `logFormatOf` returns. It returns null for
+ * a member that is down.
  */
 export class VitalsExchange {
   readonly #options: VitalsExchangeOptions;
@@ -111,18 +114,23 @@ export class VitalsExchange {
   received(from: ServerId, message: VitalsMessage): void {
     const { group, poll } = message;
     const { ledger, logger, onFailed, peers } = this.#options;
-    if (message.kind === "vitalsResponse") this.#pendingPolls.get(poll)?.(message.json);
-    else
-      (message.kind === "clientsRequest" ? Promise.resolve(ledger.list()) : this.#ownReport(message.seconds))
-        .then((report) => JSON.stringify(report))
-        .then((json) =>
-          peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
-        )
-        // A report can fail for a passing reason, such as a lack of file descriptors. The member then appears late.
-        .catch((error: unknown) => {
-          if (error instanceof InvariantViolation) onFailed(error);
-          else logger.warn({ err: error }, "this node could not report its vitals to another member");
-        });
+    if (message.kind === "vitalsResponse") {
+      this.#pendingPolls.get(poll)?.(message.json);
+      return;
+    }
+    // Both kinds of request are answered with a "vitalsResponse".
+    const answer: Promise<unknown> =
+      message.kind === "clientsRequest" ? Promise.resolve(ledger.list()) : this.#ownReport(message.seconds);
+    answer
+      .then((report) => JSON.stringify(report))
+      .then((json) =>
+        peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
+      )
+      // A report can fail for a passing reason, such as a lack of file descriptors. The member then appears late.
+      .catch((error: unknown) => {
+        if (error instanceof InvariantViolation) onFailed(error);
+        else logger.warn({ err: error }, "this node could not report its vitals to another member");
+      });
   }
 
   async #ask({ name, serverId: id }: MemberRecord, seconds: number): Promise<MemberVitals> {

@@ -34,7 +34,15 @@ export interface CatchingUpOptions {
  * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers whose
  * positions are in different chunks take turns. A chunk is never kept for a slow watcher, but is read again later (F6).
  *
- * A position is a revision and `sub`, a change's index within it. `seenBefore` moves a watcher to a position.
+ * A *position* is a revision and `sub`, a change's index within it. `seenBefore` moves a watcher to a position.
+ *
+ * The *floor* is the revision up to which history is compacted. A watcher with `takesFloor` may start at the floor
+ * itself, and any other must be above it. A read follows the rule of the watcher for which it is made (`fromFloor`),
+ * and throws `CompactedError` if it starts too low.
+ *
+ * Each pass of `#run` reads a chunk from one watcher's position, picks the watchers within it (`#recipientsOf`), finds
+ * each one's changes (`#matchChanges`), and sends them (`#deliver`). A watcher leaves when it has caught up, when its
+ * client stops reading, or when its position is compacted.
  */
 export class CatchingUp {
   readonly #options: CatchingUpOptions;
@@ -126,21 +134,19 @@ export class CatchingUp {
     }
   }
 
-  /**
-   * Delivers a chunk that starts at revision `from` to the watchers positioned within it. `mayBeFloor` means that the
-   * read was allowed to start at the compaction floor.
-   */
-  async #deliverChunk(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
+  /** Delivers a chunk that starts at revision `from` to the watchers positioned within it. */
+  async #deliverChunk(from: number, chunk: ChangeList, fromFloor: boolean): Promise<void> {
     // The store can already hold revisions that have not been published yet.
     const published = this.#options.publishedRevision();
     const next = Math.min(chunk.nextRevision, published + 1);
     const changes = chunk.changes.filter(({ revision }) => revision < next);
-    const recipients = this.#recipientsOf({ from, next, mayBeFloor }, changes.length);
+    const recipients = this.#recipientsOf({ from, next, fromFloor }, changes.length);
     const changesByWatcher = await this.#matchChanges(recipients, changes);
     // A watcher may be cancelled during any `await`, so `#watchers` is checked again here and below.
     for (const watcher of recipients)
       if (!changesByWatcher.has(watcher) && this.#watchers.has(watcher)) this.#advance(watcher, next);
     let eventsLeftInTurn = 0;
+    // The watchers share this cache of encoded events, which is valid for one event-loop turn.
     let events: ChangeEvents | null = null;
     for (const [watcher, matching] of changesByWatcher) {
       let at = 0;
@@ -164,7 +170,7 @@ export class CatchingUp {
 
   /** Picks the watchers to serve from the revisions [from, next). The others stay in place for a later read. */
   #recipientsOf(
-    { from, mayBeFloor, next }: { from: number; next: number; mayBeFloor: boolean },
+    { from, fromFloor, next }: { from: number; next: number; fromFloor: boolean },
     changeCount: number,
   ): Set<Watcher> {
     const recipients = new Set<Watcher>();
@@ -172,7 +178,8 @@ export class CatchingUp {
     let rangeSlotsLeft = Math.max(1, Math.floor(MATCHES_MAX / changeCount));
     for (const watcher of this.#watchers) {
       const isInChunk = watcher.revision >= from && watcher.revision < next;
-      const needsOwnRead = mayBeFloor && watcher.revision === from && !watcher.takesFloor;
+      // `from` may be the floor, and only a read without `fromFloor` would show that it is compacted for this watcher.
+      const needsOwnRead = fromFloor && watcher.revision === from && !watcher.takesFloor;
       if (!isInChunk || needsOwnRead) continue;
       if (watcher.keys.kind === "key") recipients.add(watcher);
       else if (rangeSlotsLeft > 0) {

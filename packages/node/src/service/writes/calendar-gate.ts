@@ -11,8 +11,11 @@ import type { ServingGroup } from "../../group/serving.js";
 export const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 /**
- * Stamps writes with the cluster's time (F11). A new leader needs a round trip to learn the time, and writes that
- * depend on it are queued until then. Later writes queue behind them to preserve the order.
+ * Holds back the writes that depend on the *calendar*, the cluster's wall-clock time, until the leader knows that time
+ * (F11). A new leader needs a round trip to learn it. Later writes queue behind those writes to preserve the order.
+ *
+ * An append or a change of a stream is then *stamped*: the time is stored in the command, so that all replicas apply
+ * the same timestamp (F1). A write with a TTL only waits, and passes unchanged.
  */
 export class CalendarGate {
   readonly #serving: () => ServingGroup | null;
@@ -28,8 +31,10 @@ export class CalendarGate {
   pass(proposal: LogProposal): void {
     const { command } = proposal;
     // With an empty queue, any write that needs no time passes. Otherwise only keep-alives may overtake the queue.
-    if (this.#waiting.length === 0 ? !needsCalendar(command) : isRenewal(command)) this.#admit(proposal);
-    else if (this.#waiting.length === 0 && this.#isOpen()) this.#stampAndAdmit(proposal);
+    const isQueueEmpty = this.#waiting.length === 0;
+    const passesAtOnce = isQueueEmpty ? !needsCalendar(command) : isRenewal(command);
+    if (passesAtOnce) this.#admit(proposal);
+    else if (isQueueEmpty && this.#isOpen()) this.#stampAndAdmit(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)
       proposal.refused(overloaded("too many writes wait for the leader to learn the time"));
     else {
@@ -96,10 +101,6 @@ function needsCalendar(command: Command | Op): boolean {
   }
 }
 
-/**
- * The time is stored in the command, so that all replicas apply the same timestamp (F1). A write with a TTL only waits
- * at the gate, and is returned unchanged.
- */
 function stamped(command: Command, nowMs: number): Command {
   if (command.kind === "streamChange") return { ...command, nowMs };
   if (command.kind === "append") return stampedAppend(command, nowMs);
@@ -107,7 +108,8 @@ function stamped(command: Command, nowMs: number): Command {
 }
 
 function stampedOp(op: Op, nowMs: number): Op {
-  return op.kind === "append" ? stampedAppend(op, nowMs) : op.kind === "txn" ? stampedTxn(op, nowMs) : op;
+  if (op.kind === "append") return stampedAppend(op, nowMs);
+  return op.kind === "txn" ? stampedTxn(op, nowMs) : op;
 }
 
 function stampedTxn(txn: NestedTxn, nowMs: number): NestedTxn {

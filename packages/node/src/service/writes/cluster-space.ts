@@ -9,15 +9,12 @@ import type { Group } from "../../group/group.js";
 import type { PeerTransport } from "../../peer/transport.js";
 import type { Vitals } from "../vitals/vitals.js";
 import type { WriteSpace } from "./admission.js";
+import { PolledRooms, UNLIMITED } from "./polled-rooms.js";
 
 /** A voter that lacks what was committed this long ago cannot help to commit the next write. */
 const LAG_MS = 500;
-/** A member of an earlier release is asked at this interval, and when writes have taken this part of its headroom. */
-const POLL = { everyMs: 1_000, part: 1 / 16 };
 /** A member reports again when its headroom has changed by this part. */
 const REPORTED_PART = 1 / 16;
-/** Stands in for a report that is missing. It restricts no write. */
-const UNLIMITED: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
 
 export interface ClusterSpaceOptions {
   readonly disk: DiskSpace;
@@ -32,36 +29,26 @@ export interface ClusterSpaceOptions {
 
 type Voter = RoomReport & { readonly id: ServerId };
 
-/** The latest poll of a member. `atMs` and `spentBytes` are as of its start. */
-interface Poll {
-  report: RoomReport;
-  isInFlight: boolean;
-  readonly atMs: number;
-  readonly spentBytes: number;
-}
-
-const NEVER_POLLED: Readonly<Poll> = { report: UNLIMITED, atMs: -Infinity, isInFlight: false, spentBytes: 0 };
-
 /**
  * Reports this member's disk space and, on the leader, tracks which writes both it and a majority of the voters can
  * store (W14). An entry that a majority cannot store would block the log, and with it the compaction that frees space.
+ *
+ * The leader sorts the members that can help to commit by their room, and takes the roomiest majority. The fullest
+ * member of that majority sets the limit (`#limitingReport`). A member that has reported nothing counts as `UNLIMITED`.
  */
 export class ClusterSpace implements WriteSpace {
   readonly #options: ClusterSpaceOptions;
-  /** Members of earlier releases report nothing, so their room is derived from their polled status (vitals). */
-  readonly #polledMembers = new Map<ServerId, Poll>();
+  readonly #polledRooms: PolledRooms;
   /** The members that can help to commit, the roomiest first. It is empty on a follower. */
   #voters: readonly Voter[] = [];
-  /** The report of the fullest member within the majority that has the most space. */
   #limitingReport = UNLIMITED;
-  #lastReport: RoomReport | null = null;
+  #lastSentReport: RoomReport | null = null;
   /** The last two samples of the commit index, taken `LAG_MS` apart. A member that lacks `older` is lagging. */
   #commitSamples = { older: 0, newer: 0, atMs: -Infinity };
-  /** The estimated disk space of all writes admitted so far. A poll notes it, to measure the writes since then. */
-  #spentBytes = 0;
 
   constructor(options: ClusterSpaceOptions) {
     this.#options = options;
+    this.#polledRooms = new PolledRooms(options);
   }
 
   get room(): Room {
@@ -88,7 +75,7 @@ export class ClusterSpace implements WriteSpace {
   }
 
   spend(bytes: number): void {
-    this.#spentBytes += COPIES * bytes;
+    this.#polledRooms.spend(COPIES * bytes);
     this.#options.disk.spend(bytes);
   }
 
@@ -109,12 +96,12 @@ export class ClusterSpace implements WriteSpace {
   tick(nowMs: number, group: Group, storeBytes: number): void {
     this.#report(storeBytes);
     const isSampleDue = nowMs - this.#commitSamples.atMs >= LAG_MS;
-    if (!isSampleDue && this.#polledMembers.size === 0) return;
+    if (!isSampleDue && this.#polledRooms.isEmpty) return;
     if (isSampleDue) {
       const older = this.#commitSamples.newer;
       this.#commitSamples = { older, newer: group.status.commitIndex, atMs: nowMs };
     }
-    this.#pollOlderMembers(nowMs, group);
+    this.#polledRooms.tick(nowMs, group);
     this.count(group);
   }
 
@@ -148,7 +135,7 @@ export class ClusterSpace implements WriteSpace {
   #usableReports({ id: self, progress }: RaftStatus): Voter[] {
     const { peers } = this.#options;
     const others = progress.flatMap(({ id, matchIndex }) => {
-      const report = peers.rooms.get(id) ?? this.#polledMembers.get(id)?.report ?? UNLIMITED;
+      const report = peers.rooms.get(id) ?? this.#polledRooms.reportOf(id);
       // A full member counts even if it lags, because its disk is then what the operator must hear of.
       const isCounted = matchIndex >= this.#commitSamples.older || report.room < ROOM.writes;
       return id !== self && peers.reaches(id) && isCounted ? [{ ...report, id }] : [];
@@ -162,50 +149,9 @@ export class ClusterSpace implements WriteSpace {
     const { disk, peers } = this.#options;
     const { headroomBytes, room } = disk;
     const report = { room, headroomBytes, storeBytes };
-    if (this.#lastReport !== null && !differsEnough(this.#lastReport, report)) return;
-    this.#lastReport = report;
+    if (this.#lastSentReport !== null && !differsEnough(this.#lastSentReport, report)) return;
+    this.#lastSentReport = report;
     peers.reportRoom(report);
-  }
-
-  #pollOlderMembers(nowMs: number, group: Group): void {
-    const { peers } = this.#options;
-    const voters = group.leads ? group.status.configuration.voters : [];
-    const olderMembers = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
-    for (const id of this.#polledMembers.keys())
-      if (!olderMembers.includes(id)) this.#polledMembers.delete(id);
-    for (const id of olderMembers) {
-      const lastPoll = this.#polledMembers.get(id) ?? NEVER_POLLED;
-      if (this.#isPollDue(lastPoll, nowMs)) this.#poll(id, lastPoll, nowMs);
-    }
-  }
-
-  #isPollDue({ atMs, isInFlight, report, spentBytes }: Poll, nowMs: number): boolean {
-    if (isInFlight) return false;
-    const spentSince = this.#spentBytes - spentBytes;
-    const isSpent = report.room === ROOM.writes && spentSince > POLL.part * report.headroomBytes;
-    return isSpent || nowMs - atMs >= POLL.everyMs;
-  }
-
-  #poll(id: ServerId, lastPoll: Poll, nowMs: number): void {
-    const { vitalsOf } = this.#options;
-    const poll: Poll = { ...lastPoll, atMs: nowMs, isInFlight: true, spentBytes: this.#spentBytes };
-    this.#polledMembers.set(id, poll);
-    const onVitals = (vitals: Vitals | null): void => {
-      poll.isInFlight = false;
-      if (vitals !== null) poll.report = this.#reportFrom(vitals);
-    };
-    void vitalsOf(id).then(onVitals);
-  }
-
-  /** An earlier release drops all entries soon after its disk counts as full, so writes stop a segment before that. */
-  #reportFrom({ isDiskLow, status }: Vitals): RoomReport {
-    const { disk, segmentBytes } = this.#options;
-    const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
-    const { deletes: dropsAt, writes } = disk.thresholds;
-    let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
-    // The member's reserve may be smaller than this node's, so a compaction is always tried.
-    if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2) room = ROOM.upkeep;
-    return { ...UNLIMITED, headroomBytes, room };
   }
 }
 
@@ -216,7 +162,7 @@ function differsEnough(last: RoomReport, next: RoomReport): boolean {
   return Math.abs(next.headroomBytes - last.headroomBytes) > REPORTED_PART * smallerBytes;
 }
 
-/** Sorts reports from the most space to the least. */
+/** Is positive if `a` has less space than `b`. The final 0 replaces the NaN that two infinite headrooms give. */
 function byRoom(a: RoomReport, b: RoomReport): number {
   return b.room - a.room || b.headroomBytes - a.headroomBytes || 0;
 }

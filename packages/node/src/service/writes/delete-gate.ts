@@ -30,6 +30,9 @@ const TOO_MANY = noSpace(
 /**
  * On a nearly full disk, scans the keys of each range delete, and refuses the delete if its history would not fit. One
  * short command could otherwise take the last reserve (W12). Later writes queue behind the scan to preserve the order.
+ *
+ * `store` returns null if no delete needs measuring, `roomBytes` is the disk space that deletions may take, and `admit`
+ * passes a write on. Each queued write is a step in the promise chain that ends in `#queueTail`.
  */
 export class DeleteGate {
   readonly #store: () => Store | null;
@@ -78,8 +81,7 @@ export class DeleteGate {
     if (store === null) return true;
     const rangesKey = ranges.map(({ end, start }) => `${start.join()}-${end?.join()}`).join(" ");
     if (rangesKey === this.#lastRefusal.ranges && atMs < this.#lastRefusal.untilMs) return false;
-    const halfLives = (atMs - this.#charged.atMs) / HALF_LIFE_MS;
-    let bytes = this.#charged.bytes / 2 ** halfLives;
+    let bytes = this.#chargeLeftAt(atMs);
     // `ranges` is a stack of what is left to scan. A range with more than a page of keys puts its rest back.
     for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
       const { entries, more } = await store.range({
@@ -95,12 +97,20 @@ export class DeleteGate {
         return false;
       }
       const last = entries.at(-1);
-      if (more && last !== undefined)
-        ranges.push({ start: Buffer.concat([last.key, Buffer.of(0)]), end: range.end });
+      if (more && last !== undefined) ranges.push({ start: keyAfter(last.key), end: range.end });
     }
     this.#charged = { bytes, atMs };
     return true;
   }
+
+  #chargeLeftAt(nowMs: number): number {
+    const halfLives = (nowMs - this.#charged.atMs) / HALF_LIFE_MS;
+    return this.#charged.bytes / 2 ** halfLives;
+  }
+}
+
+function keyAfter(key: Uint8Array): Buffer {
+  return Buffer.concat([key, Buffer.of(0)]);
 }
 
 function rangesOf(op: Command | Op): KeyRange[] {

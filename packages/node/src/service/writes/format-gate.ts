@@ -22,6 +22,9 @@ interface QueuedWrite {
  * Keeps a command out of the log if some member might not understand it (F10). Such a command needs a newer log format
  * than the one in effect. A new cluster raises its format shortly after it starts, so the command is queued for a while
  * before it is refused.
+ *
+ * A log format is a version number. `LOG_FORMAT_BASE` is the oldest, and `LOG_FORMAT` is the newest that this release
+ * knows, so the gate has nothing left to do once that is in force.
  */
 export class FormatGate {
   readonly #serving: () => ServingGroup | null;
@@ -37,23 +40,27 @@ export class FormatGate {
   }
 
   pass(proposal: LogProposal): void {
-    // Only commands of STREAMS_FORMAT or later are ever queued here.
-    if (
-      this.#formatInForce >= LOG_FORMAT ||
-      formatNeededBy(proposal) <= Math.max(this.#formatInForce, STREAMS_FORMAT - 1)
-    )
-      this.#admit(proposal);
+    if (this.#passesAtOnce(proposal)) this.#admit(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)
       proposal.refused(overloaded("too many writes wait for the log's format"));
-    else {
-      const nowMs = performance.now();
-      // The write waits for at most 80% of its remaining time, so that a refusal reaches the client in time.
-      const untilMs = nowMs + Math.min(WAIT_MS_MAX, 0.8 * (proposal.expiresAtMs - nowMs));
-      detachFromFrame(proposal);
-      this.#queue.push({ proposal, format: formatNeededBy(proposal), untilMs });
-      this.#waitingBytes += proposal.bytes;
-      this.tick(nowMs);
-    }
+    else this.#enqueue(proposal);
+  }
+
+  #passesAtOnce(proposal: LogProposal): boolean {
+    if (this.#formatInForce >= LOG_FORMAT) return true;
+    const format = formatNeededBy(proposal);
+    // Only commands of STREAMS_FORMAT or later are ever queued here.
+    return format < STREAMS_FORMAT || format <= this.#formatInForce;
+  }
+
+  #enqueue(proposal: LogProposal): void {
+    const nowMs = performance.now();
+    // The write waits for at most 80% of its remaining time, so that a refusal reaches the client in time.
+    const untilMs = nowMs + Math.min(WAIT_MS_MAX, 0.8 * (proposal.expiresAtMs - nowMs));
+    detachFromFrame(proposal);
+    this.#queue.push({ proposal, format: formatNeededBy(proposal), untilMs });
+    this.#waitingBytes += proposal.bytes;
+    this.tick(nowMs);
   }
 
   get isWaiting(): boolean {
@@ -81,6 +88,7 @@ export class FormatGate {
   }
 }
 
+/** A write that names its user needs at least STREAMS_FORMAT, whatever its command is. User 0 is nobody. */
 function formatNeededBy({ command, envelope }: LogProposal): number {
   return Math.max(formatOf(command), (envelope.user ?? 0) === 0 ? LOG_FORMAT_BASE : STREAMS_FORMAT);
 }
@@ -99,7 +107,8 @@ function refusalOf(
 ): RequestRefusal | null {
   if (data === null) return unavailable("this node has no data to write to");
   const { formatOfAll, isCaughtUpLeader } = data.group;
-  if (isCaughtUpLeader && (formatOfAll === null ? untilMs <= nowMs : formatOfAll < format)) {
+  const isHopeless = formatOfAll === null ? untilMs <= nowMs : formatOfAll < format;
+  if (isCaughtUpLeader && isHopeless) {
     const message = `it needs log format ${format}, which comes into force once every member is upgraded and connected to the leader`;
     return { code: "NOT_UPGRADED", message };
   }

@@ -1,0 +1,99 @@
+import type { ServerId } from "raft-ts";
+import { ROOM } from "../../base/room.js";
+import type { Room, RoomReport } from "../../base/room.js";
+import type { DiskSpace } from "../../data-dir/disk-space.js";
+import type { Group } from "../../group/group.js";
+import type { PeerTransport } from "../../peer/transport.js";
+import type { Vitals } from "../vitals/vitals.js";
+
+/** A member is asked at this interval, and when writes have taken this part of its headroom. */
+const POLL = { everyMs: 1_000, part: 1 / 16 };
+/** Stands in for a report that is missing. It restricts no write, and NaN says that the store's size is unknown. */
+export const UNLIMITED: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
+
+export interface PolledRoomsOptions {
+  readonly disk: DiskSpace;
+  readonly peers: Pick<PeerTransport, "reaches" | "rooms">;
+  readonly segmentBytes: number;
+  /** Asks a member for its status. Resolves with null if it does not answer. */
+  readonly vitalsOf: (member: ServerId) => Promise<Vitals | null>;
+}
+
+/** The latest poll of a member. `atMs` and `spentBytes` are as of its start. */
+interface Poll {
+  report: RoomReport;
+  isInFlight: boolean;
+  readonly atMs: number;
+  readonly spentBytes: number;
+}
+
+const NEVER_POLLED: Readonly<Poll> = { report: UNLIMITED, atMs: -Infinity, isInFlight: false, spentBytes: 0 };
+
+/**
+ * Members of earlier releases send no report on their disks, so the leader polls their status and derives one (W14). A
+ * report has the *room*, a level that says which kinds of writes still fit (writes, deletes, or only upkeep such as a
+ * compaction), and the *headroom*, the free bytes beyond those that client writes require.
+ */
+export class PolledRooms {
+  readonly #options: PolledRoomsOptions;
+  readonly #polledMembers = new Map<ServerId, Poll>();
+  /** The estimated disk space of all writes admitted so far. A poll notes it, to measure the writes since then. */
+  #spentBytes = 0;
+
+  constructor(options: PolledRoomsOptions) {
+    this.#options = options;
+  }
+
+  get isEmpty(): boolean {
+    return this.#polledMembers.size === 0;
+  }
+
+  reportOf(id: ServerId): RoomReport {
+    return this.#polledMembers.get(id)?.report ?? UNLIMITED;
+  }
+
+  spend(bytes: number): void {
+    this.#spentBytes += bytes;
+  }
+
+  tick(nowMs: number, group: Group): void {
+    const { peers } = this.#options;
+    const voters = group.leads ? group.status.configuration.voters : [];
+    const olderMembers = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
+    for (const id of this.#polledMembers.keys())
+      if (!olderMembers.includes(id)) this.#polledMembers.delete(id);
+    for (const id of olderMembers) {
+      const lastPoll = this.#polledMembers.get(id) ?? NEVER_POLLED;
+      if (this.#isPollDue(lastPoll, nowMs)) this.#poll(id, lastPoll, nowMs);
+    }
+  }
+
+  #isPollDue({ atMs, isInFlight, report, spentBytes }: Poll, nowMs: number): boolean {
+    if (isInFlight) return false;
+    const spentSince = this.#spentBytes - spentBytes;
+    const isSpent = report.room === ROOM.writes && spentSince > POLL.part * report.headroomBytes;
+    return isSpent || nowMs - atMs >= POLL.everyMs;
+  }
+
+  #poll(id: ServerId, lastPoll: Poll, nowMs: number): void {
+    const { vitalsOf } = this.#options;
+    const poll: Poll = { ...lastPoll, atMs: nowMs, isInFlight: true, spentBytes: this.#spentBytes };
+    this.#polledMembers.set(id, poll);
+    const onVitals = (vitals: Vitals | null): void => {
+      poll.isInFlight = false;
+      if (vitals !== null) poll.report = this.#reportFrom(vitals);
+    };
+    void vitalsOf(id).then(onVitals);
+  }
+
+  /** An earlier release drops all entries soon after its disk counts as full, so writes stop a segment before that. */
+  #reportFrom({ isDiskLow, status }: Vitals): RoomReport {
+    const { disk, segmentBytes } = this.#options;
+    const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
+    const { deletes: dropsAt, writes } = disk.thresholds;
+    let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
+    // The member's reserve may be smaller than this node's, so a compaction is always tried.
+    if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2) room = ROOM.upkeep;
+    return { ...UNLIMITED, headroomBytes, room };
+  }
+}
