@@ -12,6 +12,8 @@ import { standIn } from "../support/stand-in.js";
 const MIB = 1024 * 1024;
 const CHECK_MS = 100;
 const IDLE_PERIODS = 10;
+/** `disk.looks` counts the checks, including the one that `setUp` waits for. */
+const FIRST_CHECK = 1;
 
 interface Circumstances {
   readonly freeMib?: number;
@@ -56,36 +58,39 @@ describe("DiskSpace (W12)", () => {
 
   it("checks rarely after a period without writes", async () => {
     const { disk } = await setUp();
+    // The first period still ends with a check. The next is due when the idle interval ends.
     await passPeriods(IDLE_PERIODS - 1);
-    expect(disk.looks).to.equal(2);
+    expect(disk.looks).to.equal(FIRST_CHECK + 1);
     await passPeriods(1);
-    expect(disk.looks).to.equal(3);
+    expect(disk.looks).to.equal(FIRST_CHECK + 2);
   });
 
   it("checks in the period after one with writes", async () => {
     const { disk, space } = await setUp();
     space.spend(1);
     await passPeriods(2);
-    expect(disk.looks).to.equal(1 + 2);
+    expect(disk.looks).to.equal(FIRST_CHECK + 2);
   });
 
   it("checks in every period while there is no space to spare", async () => {
     const { disk } = await setUp({ freeMib: 100 });
     await passPeriods(3);
-    expect(disk.looks).to.equal(1 + 3);
+    expect(disk.looks).to.equal(FIRST_CHECK + 3);
   });
 
   it("runs one check at a time during a burst of writes", async () => {
     const { disk, space } = await setUp();
+    // Each of these exceeds the reserve of 64 MiB, which calls for a check at once.
     space.spend(100 * MIB);
     space.spend(100 * MIB);
-    expect(disk.looks).to.equal(1 + 1);
+    expect(disk.looks).to.equal(FIRST_CHECK + 1);
   });
 
   it("makes no extra check for the sake of optional data", async () => {
     const { disk, space } = await setUp({ freeMib: 130 });
+    // This takes the estimate of the free space below the 129 MiB that optional data needs.
     space.spend(1 * MIB);
-    expect(disk.looks).to.equal(1);
+    expect(disk.looks).to.equal(FIRST_CHECK);
   });
 
   it("lets entries use the space above their threshold, and none below it", async () => {

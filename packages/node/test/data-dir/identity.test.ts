@@ -18,11 +18,14 @@ import { failCalls } from "../support/failing-calls.js";
 import { scratchDirectory } from "../support/scratch-directory.js";
 
 // A node's identity is the record in its node.json: its name, its ids and its cluster's members. `store` writes the
-// record of node "a" with some fields changed, and `options` builds the options with which the node starts.
+// record of node "a" with some fields changed, and `options` builds the options with which the node starts. A
+// record has a `clusterId` once its cluster has formed.
 
 const listed = (name: string, witness = false) => ({ name, witness, host: "127.0.0.1", port: 1 });
 const RECORD = newRecord("a", [listed("a"), listed("b"), listed("w", true)], {});
 const RESTORED = { index: 1, term: 1, source: "snapshot" };
+/** `openRecord` is told whether the node's log holds data. */
+const [LOG_WITH_DATA, EMPTY_LOG] = [true, false];
 
 describe("A node's identity", () => {
   let dataDir: string;
@@ -81,8 +84,11 @@ describe("A node's identity", () => {
 
   it("refuses only the options that contradict it", () => {
     const check = (change: object) => () => checkDataDirectory(options(change));
+    // The member "w" is a witness, and has no cluster id yet that an option could contradict.
     store({ name: "w" });
     expect(check({ name: "w", witness: true, clusterId: "other" })).not.to.throw();
+
+    // The member "a" holds data, and its cluster has formed.
     store({ clusterId: "own" });
     expect(check({ clusterId: "own" })).not.to.throw();
     expect(check({ clusterId: "other" })).to.throw("--cluster-id");
@@ -91,30 +97,27 @@ describe("A node's identity", () => {
   });
 
   it("adopts a corrected list only before forming, unless it was restored or starts in another mode", () => {
-    // Each row has changes to the record and to the options. The corrected member list makes "a" a witness, so
-    // `opensAsWitness` shows whether it was adopted.
-    for (const [stored, given, isAdopted] of [
-      [{}, {}, true],
-      [{}, { start: "init" }, true],
-      [{}, { start: "join" }, false],
-      [{}, { start: "join", auto: true }, true],
-      [{}, { initialCluster: [], witness: true }, false],
-      [{ clusterId: "own" }, {}, false],
-      [{ restored: RESTORED }, {}, false],
-    ] as const) {
+    // The corrected member list makes "a" a witness, so `opensAsWitness` shows whether it was adopted.
+    const adoptsList = ({ stored = {}, given = {} }: { stored?: object; given?: object }): boolean => {
       store(stored);
-      expect(
-        opensAsWitness(options({ initialCluster: [listed("a", true)], ...given })),
-        JSON.stringify([stored, given]),
-      ).to.equal(isAdopted);
-    }
+      return opensAsWitness(options({ initialCluster: [listed("a", true)], ...given }));
+    };
+    // The stored record was started with "init", and the options say "resume" by default.
+    expect(adoptsList({}), "on resuming").to.equal(true);
+    expect(adoptsList({ given: { start: "init" } }), "in the same mode").to.equal(true);
+    expect(adoptsList({ given: { start: "join" } }), "in another mode").to.equal(false);
+    expect(adoptsList({ given: { start: "join", auto: true } }), "under --auto").to.equal(true);
+    expect(adoptsList({ given: { initialCluster: [], witness: true } }), "without a list").to.equal(false);
+    expect(adoptsList({ stored: { clusterId: "own" } }), "after forming").to.equal(false);
+    expect(adoptsList({ stored: { restored: RESTORED } }), "after a restore").to.equal(false);
   });
 
   it("has standbys only if a voter with data is left (B15)", () => {
     // A standby is a founder of a restored cluster that begins as a learner. The witness "w" has no data.
     const among = (...standbys: string[]) =>
       standbysOf({ ...RECORD, restored: { ...RESTORED, standbys } }).map(({ name }) => name);
-    expect([among("b"), among("a", "b")]).to.deep.equal([["b"], []]);
+    expect(among("b")).to.deep.equal(["b"]);
+    expect(among("a", "b")).to.deep.equal([]);
   });
 
   it("derives the cluster's id from the members in any order, the snapshot and the round", () => {
@@ -140,19 +143,20 @@ describe("A node's identity", () => {
   });
 
   it("is not created anew beside a log that holds data (R25)", () => {
-    expect(() => openRecord(options({ start: "init" }), true)).to.throw("node.json is missing");
+    expect(() => openRecord(options({ start: "init" }), LOG_WITH_DATA)).to.throw("node.json is missing");
   });
 
   it("takes its own client address from the options", () => {
     store({ clusterId: "own" });
-    const { members } = openRecord(options(), true);
+    const { members } = openRecord(options(), LOG_WITH_DATA);
     expect(members.map(({ client }) => client)).to.deep.equal(["127.0.0.1:1", null, null]);
   });
 
   it("keeps how it was started under --auto once it has a cluster or a snapshot, or if it resumes", () => {
+    // The stored record says "init". This returns what it says after a start in the given mode.
     const startOf = (stored: object, start: string): string => {
       store(stored);
-      return openRecord(options({ auto: true, start }), false).start;
+      return openRecord(options({ auto: true, start }), EMPTY_LOG).start;
     };
     expect(startOf({}, "join")).to.equal("join");
     expect(startOf({}, "resume")).to.equal("init");
@@ -163,40 +167,40 @@ describe("A node's identity", () => {
   it("reserves the name of a member that a corrected list omits, if it has met that member (R25)", () => {
     const [a, b, neverMet] = RECORD.members;
     store({ members: [a, { ...b, serverId: "id-b" }, neverMet] });
-    const { former } = openRecord(options({ initialCluster: [listed("a"), listed("c")] }), false);
+    const { former } = openRecord(options({ initialCluster: [listed("a"), listed("c")] }), EMPTY_LOG);
     expect(former.map(({ name }) => name)).to.deep.equal(["b"]);
   });
 
   it("keeps its members once the cluster has formed, whatever the list says", () => {
     store({ clusterId: "own" });
-    const { members } = openRecord(options({ initialCluster: [listed("a")] }), true);
+    const { members } = openRecord(options({ initialCluster: [listed("a")] }), LOG_WITH_DATA);
     expect(members.map(({ name }) => name)).to.deep.equal(["a", "b", "w"]);
   });
 
   it("gains a checksum if an older version wrote it, and is then no longer rewritten", () => {
     store({ clusterId: "own" });
-    openRecord(options(), true);
+    openRecord(options(), LOG_WITH_DATA);
     expect(readFileSync(recordPath(dataDir), "utf8")).to.include("checksum");
     failCalls("writeFileSync", "EIO");
-    expect(() => openRecord(options(), true)).not.to.throw();
+    expect(() => openRecord(options(), LOG_WITH_DATA)).not.to.throw();
   });
 
   it("opens without a checksum if the disk is full, but not if the disk fails", () => {
     store({ clusterId: "own" });
     for (const code of ["ENOSPC", "EDQUOT"]) {
       failCalls("writeFileSync", code);
-      expect(() => openRecord(options(), true), code).not.to.throw();
+      expect(() => openRecord(options(), LOG_WITH_DATA), code).not.to.throw();
     }
     failCalls("writeFileSync", "EIO");
-    expect(() => openRecord(options(), true)).to.throw("EIO");
+    expect(() => openRecord(options(), LOG_WITH_DATA)).to.throw("EIO");
   });
 
   it("is synced before use, since the process that wrote it may have been killed (W11)", () => {
     store({ clusterId: "own" });
     // The first start adds the checksum, so that the second has nothing to write.
-    openRecord(options(), true);
+    openRecord(options(), LOG_WITH_DATA);
     failCalls("fsyncSync", "EIO");
-    expect(() => openRecord(options(), true)).to.throw("EIO");
+    expect(() => openRecord(options(), LOG_WITH_DATA)).to.throw("EIO");
   });
 });
 

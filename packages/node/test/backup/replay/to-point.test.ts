@@ -1,5 +1,7 @@
 // `replayTo` rebuilds the state at a revision, at a time, or at the end of a backup (null). Unless a test says
 // otherwise, entry `n` is written at `n * 100` ms, entries 5 and 8 change no key, and there is a snapshot of entry 2.
+// `log(2, 4)` is an object with the entries 2 to 4, which is uploaded 50 ms after the last of them, or at `atMs`. A
+// large upload has several objects, and only the last of them has a revision in its name (`hasRevision`).
 import { codeOf, failure } from "@raftkv/kit";
 import { expect } from "chai";
 import type { Point } from "../../../dist/backup/replay/catalog.js";
@@ -52,6 +54,7 @@ describe("replayTo", () => {
     }
   });
 
+  // The point is the revision of entry `revisionOf`. Entries 5 and 8 share the revisions of entries 4 and 7.
   for (const { title, revisionOf, last } of [
     { title: "stops at a revision within the first object", revisionOf: 3, last: 3 },
     { title: "stops at a revision within a later object", revisionOf: 6, last: 6 },
@@ -81,12 +84,14 @@ describe("replayTo", () => {
     });
 
   it("ends at the time of the last object that adds an entry", async () => {
+    // The first object is uploaded at 800 + 50 ms. The second only repeats entries.
     const { restore } = await setUp({ logs: [log(2, 8), log(7, 8, { atMs: 999 })] });
     expect(await restore(null)).to.deep.equal({ index: 8, atMs: 850 });
     expect(await restore(timeAt(5_000))).to.deep.equal({ index: 8, atMs: 850 });
   });
 
   it("restores up to a gap in the log, but not beyond it", async () => {
+    // Entry 5 is missing, and the object before it is uploaded at 400 + 50 ms.
     const { restore } = await setUp({ logs: [log(2, 4), log(6, 8)] });
     expect(await restore(timeAt(450))).to.deep.equal({ index: 4, atMs: 450 });
     expect(await codeOf(restore(timeAt(451)))).to.equal("BACKUP_GAP");
@@ -97,12 +102,14 @@ describe("replayTo", () => {
     const logs = [log(2, 3), log(3, 4), log(4, 5), log(5, 6, { hasRevision: false }), log(6, 7), log(7, 8)];
     const { contents, progress, restore, revisionAt } = await setUp({ snapshots: [4], logs });
     await restore(revisionAt(5));
-    // The three objects end at the entries 4, 5 and 6.
-    expect(progress.total - 3 * LOG_BYTES).to.equal(contents.get("snapshot 4")?.length);
+    // The log objects are 3-4, which ends at the snapshot, 4-5, which ends at the point, and 5-6 beyond it.
+    const logBytes = 3 * LOG_BYTES;
+    expect(progress.total - logBytes).to.equal(contents.get("snapshot 4")?.length);
   });
 
   describe("after ten seconds without a leader (F16)", () => {
-    // Entry 4 begins the term. Only entry 6 tells that entry 5 was written at 10,500 ms, and not at 500 ms.
+    // Entries 1 and 2 are the `OPENING`, and entry 3 is written at 300 ms. After the pause, entry 4 begins a term.
+    // Only entry 6, the calendar entry, tells that entry 5 was written at 10,500 ms, and not at 500 ms.
     const calendar: Entry = { kind: "calendar", originMs: ORIGIN_MS + 10_000 };
     const entries: Entry[] = [...OPENING, PUT, "new term", PUT, calendar, PUT];
     const firstOfUpload = log(2, 5, { atMs: 10_750, hasRevision: false });
@@ -144,6 +151,7 @@ describe("replayTo", () => {
     });
 
     it("blames the damaged snapshot that would have bridged a gap", async () => {
+      // Object 2-4 makes up for the damaged 2-3. Only snapshot 7 could make up for the missing entries 5 and 6.
       const logs = [log(2, 3), log(2, 4), log(7, 8)];
       const { failures, restore } = await setUp({ snapshots: [2, 7], logs });
       failures.set("snapshot 7", "BACKUP_DAMAGED").set("log 2-3", "BACKUP_DAMAGED");

@@ -1,21 +1,29 @@
 // Besides shipping its log, a leader keeps the backup in order: it lists it, takes snapshots, prunes old objects and
 // lets the inspector check them. The "record" is the cluster's replicated description of the backup.
+//
+// The fake folder notes each request by name, and a test can fail it (`failures`) or delay it (`hold`):
+//   "list log"          is part of every listing, and "read manifest" only of one that starts from scratch.
+//   "write log"         ships entries, and "read log" compares a stored object with the member's log.
+//   "write parts"       stores a snapshot's data, and "write snapshots" the manifest that completes it.
+//   "prune snapshots"   looks for snapshots to delete, and "read snapshot" checks the oldest one that stays.
 import { stoppedClock } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
-import { BackupError } from "../../../dist/backup/errors.js";
-import type { BackupErrorCode } from "../../../dist/backup/errors.js";
-import { named, parseName } from "../../../dist/backup/format/names.js";
+import { named } from "../../../dist/backup/format/names.js";
 import type { Kind } from "../../../dist/backup/format/names.js";
 import { newRecord } from "../../../dist/backup/promise/record.js";
 import type { BackupRecord } from "../../../dist/backup/promise/record.js";
 import { Backup } from "../../../dist/backup/ship/backup.js";
-import { VERSION } from "../../../dist/base/version.js";
+import { FakeBackupFolder } from "../../support/fake-backup-folder.js";
 import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
 
+/** A leader ships changes at this period, and pauses this long after a failure to ship. */
 const EVERY_MS = 100;
+/** A leader or a lagging follower lists at this period. It is also the pause after a failed snapshot or pruning. */
 const SLOW_MS = 1_000;
+/** An idle follower lists at this period. A leader lists from scratch at it, and prunes. */
 const RARE_MS = 10_000;
+/** The retention period. A snapshot of this age makes a new one due. */
 const KEEP_MS = 1_000_000;
 /** The cluster's time when a test begins. */
 const START_MS = 1_000_000_000;
@@ -28,8 +36,9 @@ function objectAt(kind: Kind, index: number, timeMs = START_MS): string {
 
 /** The member has applied 5 entries, so this snapshot has them all. */
 const FRESH = objectAt("snapshots", 5);
-/** These two are from before the retention period, whose beginning only `OLD` is needed to restore. */
+/** This is the last snapshot before the retention period. It is needed to restore the start of that period. */
 const OLD = objectAt("snapshots", 3, START_MS - 2 * KEEP_MS);
+/** This one is older still, so it may be deleted. */
 const EXPIRED = objectAt("snapshots", 2, START_MS - 3 * KEEP_MS);
 /** As the newest snapshot, this one makes another due. */
 const STALE = objectAt("snapshots", 4, START_MS - KEEP_MS);
@@ -39,96 +48,12 @@ function recordWith(fields: Partial<BackupRecord> = {}): BackupRecord {
   return { ...newRecord("cluster", { ...own, keyIds: ["key"] }, START_MS, null), ...fields };
 }
 
-/** A folder in memory. It notes each request, such as "list log" or "write parts", and can fail or delay it. */
-class FakeFolder {
-  readonly clusterId = "cluster";
-  readonly keyIds = ["key"];
-  readonly location = { url: "memory", pages: this.#pagesToPrune.bind(this) };
-  readonly names: Set<string>;
-  readonly failures = new Map<string, BackupErrorCode>();
-  readonly #clock: { readonly nowMs: number };
-  readonly #requests: { readonly request: string; readonly atMs: number }[] = [];
-  readonly #delays = new Map<string, Promise<void>>();
-
-  constructor(clock: { readonly nowMs: number }, names: readonly string[]) {
-    this.#clock = clock;
-    this.names = new Set(names);
-  }
-
-  get writes(): string[] {
-    return this.#requests.map(({ request }) => request).filter((request) => request.startsWith("write"));
-  }
-
-  timesOf(wanted: string): number[] {
-    return this.#requests.filter(({ request }) => request === wanted).map(({ atMs }) => atMs);
-  }
-
-  /** Keeps such requests waiting until the returned function is called. */
-  hold(request: string): () => void {
-    let release = (): void => {};
-    this.#delays.set(request, new Promise((resolve) => (release = resolve)));
-    return release;
-  }
-
-  async list(kind: Kind, fromIndex = 0) {
-    await this.#serve(`list ${kind}`);
-    const objects = this.#namesIn(kind).flatMap((name) => parseName(kind, name) ?? []);
-    return objects.filter(({ index }) => index >= fromIndex);
-  }
-
-  async neighbours() {
-    return [];
-  }
-
-  async manifest() {
-    await this.#serve("read manifest");
-    return { version: VERSION };
-  }
-
-  async read() {
-    await this.#serve("read log");
-    return encodedEntries(5, 5);
-  }
-
-  async *snapshotFile() {
-    await this.#serve("read snapshot");
-    yield Buffer.alloc(0);
-  }
-
-  async write(name: string) {
-    await this.#serve(`write ${name.split("/")[0]}`);
-    this.names.add(name);
-  }
-
-  async remove(names: readonly string[]) {
-    for (const name of names) this.names.delete(name);
-  }
-
-  async *#pagesToPrune(path: string, { before }: { before: string }) {
-    const kind = path.replace("cluster/", "");
-    await this.#serve(`prune ${kind}`);
-    yield this.#namesIn(kind).flatMap((name) => (name < before ? { name } : []));
-  }
-
-  #namesIn(kind: string): string[] {
-    const paths = [...this.names].filter((name) => name.startsWith(`${kind}/`));
-    return paths.map((path) => path.replace(`${kind}/`, "")).sort();
-  }
-
-  async #serve(request: string): Promise<void> {
-    this.#requests.push({ request, atMs: this.#clock.nowMs });
-    await this.#delays.get(request);
-    const code = this.failures.get(request);
-    if (code !== undefined) throw new BackupError(code, `cannot ${request}`);
-  }
-}
-
 describe("Backup", () => {
   const clock = stoppedClock();
 
   /** Returns a member that has applied 5 entries and has not ticked yet. Its inspector only notes its calls. */
   function setUp({ objects = [FRESH], record = null as BackupRecord | null, leads = true } = {}) {
-    const folder = new FakeFolder(clock, objects);
+    const folder = new FakeBackupFolder(clock, objects);
     const group = {
       term: 1,
       leads,
@@ -172,6 +97,7 @@ describe("Backup", () => {
       rareMs: RARE_MS,
       founded: Promise.resolve(),
     } as never);
+    // `suspect` asks the inspector for an audit, as a leader does at the first listing of its term.
     const inspector = { turns: [] as string[], suspectedAt: [] as number[] };
     backup.inspector.tick = (_nowMs, _record, view) => {
       inspector.turns.push(view === null ? "as follower" : "as leader");
@@ -219,14 +145,21 @@ describe("Backup", () => {
     it("lists before an upload only if the last one failed, and does not read its own objects", async () => {
       const { applyEntry, backup, folder, runAt } = setUp();
       await runAt(0);
+
+      // Revision 6 is shipped without a listing.
       applyEntry();
       await runAt(10);
+
+      // Revision 7 fails to ship, and its retry begins with a listing.
+      const failedMs = 200;
+      const retriedMs = failedMs + EVERY_MS;
       folder.failures.set("write log", "BACKUP_UNAVAILABLE");
       applyEntry();
-      await runAt(200);
+      await runAt(failedMs);
       folder.failures.clear();
-      await runAt(200 + EVERY_MS);
-      expect(folder.timesOf("list log")).to.deep.equal([0, 200 + EVERY_MS]);
+      await runAt(retriedMs);
+
+      expect(folder.timesOf("list log")).to.deep.equal([0, retriedMs]);
       expect(folder.timesOf("read log")).to.deep.equal([]);
       expect(backup.status).to.include({ revision: 7, failure: null });
     });
@@ -234,6 +167,7 @@ describe("Backup", () => {
     it("still knows how far the backup reaches when an object cannot be compared", async () => {
       const { backup, folder, runAt } = setUp();
       await runAt(0);
+      // The next listing finds an object that this leader has not written, and tries to compare it.
       folder.names.add(objectAt("log", 5));
       folder.failures.set("read log", "BACKUP_UNAVAILABLE");
       await runAt(SLOW_MS);
@@ -249,6 +183,7 @@ describe("Backup", () => {
 
     it("neither writes nor checks anything until its key is in the record (B12)", async () => {
       const { folder, inspector, replicated, runAt } = setUp({ objects: [], record: recordWith() });
+      // The leader fails to enter its key, because no update of the record succeeds.
       replicated.update = async () => false;
       await runAt(0);
       expect(folder.writes).to.deep.equal([]);
@@ -258,13 +193,16 @@ describe("Backup", () => {
     it("does not let an idle follower's lag grow between listings", async () => {
       const { applyEntry, backup, runAt } = setUp({ leads: false });
       await runAt(0);
+      const changedMs = 10;
+      const listedMs = SLOW_MS;
       applyEntry();
-      await runAt(10, SLOW_MS);
-      clock.nowMs = 3 * SLOW_MS;
-      expect(backup.status.lagMs).to.equal(SLOW_MS - 10);
+      await runAt(changedMs, listedMs);
+      clock.nowMs = listedMs + 2 * SLOW_MS;
+      expect(backup.status.lagMs).to.equal(listedMs - changedMs);
     });
 
     it("reports vanished snapshots that were promised until the record has no loss any more", async () => {
+      // `fromMs` begins the period that the record promises to restore. It is 0 until there is one.
       const record = recordWith({ fromMs: START_MS, loss: "all is lost" });
       const { backup, folder, replicated, runAt } = setUp({ leads: false, record });
       await runAt(0);
@@ -289,7 +227,7 @@ describe("Backup", () => {
       const { backup, folder, runAt } = setUp({ objects: [] });
       await runAt(0);
       expect(folder.writes).to.deep.equal(["write parts", "write log", "write snapshots"]);
-      expect(folder.timesOf("list log")).to.deep.equal([0, SNAPSHOT_MS]);
+      expect(folder.timesOf("list log"), "before and after the snapshot").to.deep.equal([0, SNAPSHOT_MS]);
       expect(backup.status).to.include({ revision: 5, failure: null });
     });
 
@@ -318,6 +256,7 @@ describe("Backup", () => {
       const { applyEntry, folder, runAt } = setUp();
       applyEntry();
       await runAt(0);
+      // The entry has been shipped. At `KEEP_MS`, both a listing and a new snapshot are due.
       folder.hold("list log");
       await runAt(KEEP_MS);
       expect(folder.timesOf("write snapshots")).to.have.length(1);
@@ -328,12 +267,14 @@ describe("Backup", () => {
       const { folder, replicated, runAt, snapshotTimes } = setUp({ record: recordWith() });
       await runAt(0);
       replicated.value = recordWith({ unreadable: [objectAt("log", 5)] });
-      await runAt(10);
-      expect(folder.timesOf("read manifest")).to.include(10);
-      // No entry has been applied since, so the new snapshot is no later than the damage.
-      const pauseEndMs = 10 + SNAPSHOT_MS + SLOW_MS;
+      const damagedMs = 10;
+      await runAt(damagedMs);
+      expect(folder.timesOf("read manifest")).to.include(damagedMs);
+
+      // The new snapshot is at index 5 too, so it counts as damaged again. The next repair waits a slow period.
+      const pauseEndMs = damagedMs + SNAPSHOT_MS + SLOW_MS;
       await runAt(pauseEndMs - 1, pauseEndMs);
-      expect(snapshotTimes).to.deep.equal([10, pauseEndMs]);
+      expect(snapshotTimes).to.deep.equal([damagedMs, pauseEndMs]);
     });
 
     it("reports a failed snapshot only while it leads", async () => {
@@ -359,6 +300,8 @@ describe("Backup", () => {
       await runAt(0);
       expect([...folder.names]).to.deep.equal([OLD, FRESH]);
       expect(logLines).to.deep.equal(["pruned 1 objects from the backup"]);
+
+      // Nothing has expired by the end of the first period, but something has by the end of the second.
       await runAt(RARE_MS);
       folder.names.add(EXPIRED);
       await runAt(2 * RARE_MS - 1, 2 * RARE_MS);
@@ -369,12 +312,13 @@ describe("Backup", () => {
       const record = recordWith({ fromIndex: 1, fromMs: 1 });
       const { logLines, replicated, runAt } = setUp({ objects: [OLD, FRESH], record });
       await runAt(0);
-      expect(replicated.value?.fromIndex).to.equal(3);
+      expect(replicated.value?.fromIndex, "the index of OLD").to.equal(3);
       expect(logLines).to.deep.equal([]);
     });
 
     it("tries again if the recorded period could not be advanced", async () => {
       const { backup, folder, runAt } = setUp({ objects: [OLD, FRESH] });
+      // `release` advances the recorded period, and returns whether it could.
       backup.recorder.release = async () => false;
       await runAt(0, RARE_MS);
       expect(folder.timesOf("prune snapshots")).to.deep.equal([0, RARE_MS]);
@@ -384,6 +328,7 @@ describe("Backup", () => {
       const { backup, folder, group, runAt } = setUp({ objects: [EXPIRED, OLD, FRESH] });
       group.time.agreedMs = () => null;
       await runAt(0);
+      // The clocks agree from here on, but the last member enters its retention only at 20 ms.
       group.time.agreedMs = () => START_MS;
       backup.recorder.mayPrune = (nowMs) => nowMs >= 20;
       await runAt(10, 20);
@@ -393,6 +338,7 @@ describe("Backup", () => {
     it("retries after pauses that double", async () => {
       const { folder, runAt } = setUp({ objects: [EXPIRED, OLD, FRESH] });
       folder.failures.set("prune snapshots", "BACKUP_UNAVAILABLE");
+      // Each pause is as long as the failure has lasted, and at least a slow period: 1, 1, and then 2 periods.
       await runAt(0, SLOW_MS, 2 * SLOW_MS, 3 * SLOW_MS, 4 * SLOW_MS);
       expect(folder.timesOf("prune snapshots")).to.deep.equal([0, SLOW_MS, 2 * SLOW_MS, 4 * SLOW_MS]);
     });
@@ -400,12 +346,15 @@ describe("Backup", () => {
     it("lets a due snapshot go first, and gets one turn once that has failed", async () => {
       const { folder, runAt, snapshotTimes } = setUp({ objects: [EXPIRED, OLD, STALE] });
       folder.failures.set("write parts", "BACKUP_FULL").set("prune snapshots", "BACKUP_UNAVAILABLE");
-      await runAt(0, 2 * SLOW_MS, 4 * SLOW_MS);
-      expect(folder.timesOf("prune snapshots")).to.deep.equal([2 * SLOW_MS]);
-      expect(snapshotTimes).to.deep.equal([0, 4 * SLOW_MS]);
+      // Every attempt fails, and the pause after it is over by the next turn.
+      const [firstTurnMs, secondTurnMs, thirdTurnMs] = [0, 2 * SLOW_MS, 4 * SLOW_MS];
+      await runAt(firstTurnMs, secondTurnMs, thirdTurnMs);
+      expect(folder.timesOf("prune snapshots")).to.deep.equal([secondTurnMs]);
+      expect(snapshotTimes).to.deep.equal([firstTurnMs, thirdTurnMs]);
     });
 
-    // The snapshot `OLD`, which is read before anything is deleted, has the index 3.
+    // The snapshot `OLD`, which is read before anything is deleted, has the index 3. The promised period begins at
+    // `fromIndex`, so `OLD` is within it or before it.
     for (const { title, code, fromIndex, isReported } of [
       { title: "reports damage within", code: "BACKUP_DAMAGED", fromIndex: 3, isReported: true },
       { title: "accepts damage before", code: "BACKUP_DAMAGED", fromIndex: 4, isReported: false },
@@ -450,6 +399,7 @@ describe("Backup", () => {
 
     it("lets it record the loss of all snapshots before a new one hides that", async () => {
       const { backup, runAt, snapshotTimes } = setUp({ objects: [], record: recordWith() });
+      // The inspector's first turn starts a check that lasts until `finishCheck`. Its later turns do nothing.
       let finishCheck = (): void => {};
       backup.inspector.tick = () => {
         backup.inspector.tick = () => {};

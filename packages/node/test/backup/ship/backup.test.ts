@@ -1,5 +1,5 @@
-// A leader "ships" its log to the backup every `EVERY_MS`. Members learn how far the backup reaches by listing its
-// objects: every `SLOW_MS` on a leader or while changes are missing there, and otherwise every `RARE_MS`.
+// A leader "ships" its log to the backup. Members learn how far the backup reaches by listing its objects. The "lag"
+// is the age of the oldest change that the backup lacks, counted from the first tick that saw the change.
 import { stoppedClock } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
@@ -8,15 +8,18 @@ import { BackupError } from "../../../dist/backup/errors.js";
 import { VERSION } from "../../../dist/base/version.js";
 import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
 
+/** A leader ships changes at this period, and a follower lists at it while compaction waits for the backup. */
 const EVERY_MS = 100;
+/** A member lists at this period if it leads, lags, or has failed to list. A listing that takes longer is stuck. */
 const SLOW_MS = 1_000;
+/** Any other member lists at this period. */
 const RARE_MS = 10_000;
 const SNAPSHOT = { name: "snapshots/5", index: 5, revision: 5, timeMs: 0, bytes: 1 };
 
 describe("Backup", () => {
   const clock = stoppedClock();
 
-  /** Returns a member that has applied 5 entries, and has just listed a backup with a snapshot of them. */
+  /** Returns a member that has applied 5 entries, and has listed a backup with a snapshot of them at 0 ms. */
   async function member(role: "leader" | "follower") {
     const group = {
       term: 1,
@@ -72,8 +75,23 @@ describe("Backup", () => {
       store.applied.index += 1;
       if (changesKeys) store.revision += 1;
     };
-    await tickAt(0, 0);
-    return { applyEntry, backup, folder, group, log, remote, tickAt };
+    /** Makes the log report so many unshipped bytes that they fill an object of the backup. */
+    const fillObject = () => {
+      // `tailStart` is the index from which the rest of the log fits one object. Here only the last entry fits.
+      log.tailStart = () => 9;
+    };
+    /** Applies a change, which a leader that has never shipped ships on the next tick. */
+    const shipFirstChangeAt = async (ms: number) => {
+      applyEntry();
+      await tickAt(ms);
+      // This tick notices that the change is in the backup, which ends the lag.
+      await tickAt(ms + 1);
+    };
+
+    // The first tick lists the backup. The second notices that it has all 5 entries, so the member starts without lag.
+    await tickAt(0);
+    await tickAt(0);
+    return { applyEntry, backup, fillObject, folder, group, remote, shipFirstChangeAt, tickAt };
   }
 
   it("lists rarely on a follower whose changes are all in the backup", async () => {
@@ -84,18 +102,26 @@ describe("Backup", () => {
 
   it("lists sooner on a lagging follower, which reports the lag as of its last listing", async () => {
     const { applyEntry, backup, remote, tickAt } = await member("follower");
+    const changedMs = 10;
     applyEntry();
-    await tickAt(10, SLOW_MS - 1, SLOW_MS, SLOW_MS + 50);
+    await tickAt(changedMs);
+
+    await tickAt(SLOW_MS - 1, SLOW_MS);
+    // The time after the listing at `SLOW_MS` must not add to the lag.
+    await tickAt(SLOW_MS + 50);
     expect(remote.listedAt).to.deep.equal([0, SLOW_MS]);
-    expect(backup.status).to.include({ lagMs: SLOW_MS - 10, revision: 5, failure: null });
+    expect(backup.status).to.include({ lagMs: SLOW_MS - changedMs, revision: 5, failure: null });
   });
 
   it("keeps the last shipped entry, and lists often while compaction waits for it (B4)", async () => {
     const { backup, remote, tickAt } = await member("follower");
-    // The backup ends at index 5. A request to compact that entry waits, and one up to index 4 does not.
-    expect(backup.compactable(5)).to.equal(4);
+    const lastShipped = 5;
+    // A request to compact the last shipped entry has to wait, which causes one listing after `EVERY_MS`.
+    expect(backup.compactable(lastShipped)).to.equal(lastShipped - 1);
     await tickAt(EVERY_MS - 1, EVERY_MS, 2 * EVERY_MS);
-    expect(backup.compactable(4)).to.equal(4);
+
+    // A request that spares this entry is granted in full, and causes no listing.
+    expect(backup.compactable(lastShipped - 1)).to.equal(lastShipped - 1);
     await tickAt(3 * EVERY_MS);
     expect(remote.listedAt).to.deep.equal([0, EVERY_MS]);
   });
@@ -103,10 +129,13 @@ describe("Backup", () => {
   it("reports a failed listing with a growing lag, and retries it", async () => {
     const { applyEntry, backup, remote, tickAt } = await member("follower");
     remote.isDown = true;
-    await tickAt(RARE_MS, RARE_MS + SLOW_MS);
-    expect(remote.listedAt).to.have.length(3);
+    const failedMs = RARE_MS;
+    const retriedMs = failedMs + SLOW_MS;
+    await tickAt(failedMs, retriedMs);
+    expect(remote.listedAt, "the first listing, the failed one and its retry").to.have.length(3);
+
     applyEntry();
-    await tickAt(clock.nowMs, clock.nowMs + 7);
+    await tickAt(retriedMs, retriedMs + 7);
     expect(backup.status.failure?.code).to.equal("BACKUP_UNAVAILABLE");
     expect(backup.status.lagMs).to.equal(7);
   });
@@ -115,8 +144,12 @@ describe("Backup", () => {
     const { applyEntry, backup, folder, tickAt } = await member("follower");
     folder.list = () => new Promise(() => {});
     applyEntry();
-    await tickAt(SLOW_MS, 2 * SLOW_MS);
-    expect(backup.status.lagMs).to.equal(0);
+    // This tick sees the change, and starts the listing that never ends.
+    const startedMs = SLOW_MS;
+    await tickAt(startedMs);
+
+    await tickAt(startedMs + SLOW_MS);
+    expect(backup.status.lagMs, "just before the listing counts as stuck").to.equal(0);
     clock.nowMs += 1;
     expect(backup.status.lagMs).to.equal(SLOW_MS + 1);
   });
@@ -124,37 +157,44 @@ describe("Backup", () => {
   it("reports vanished snapshots for one rare period", async () => {
     const { backup, remote, tickAt } = await member("follower");
     remote.snapshots = [];
-    await tickAt(RARE_MS, 2 * RARE_MS - 1);
+    const noticedMs = RARE_MS;
+    await tickAt(noticedMs);
+
+    await tickAt(noticedMs + RARE_MS - 1);
     expect(backup.status.failure?.code).to.equal("BACKUP_MISSING");
     clock.nowMs += 1;
     expect(backup.status).to.include({ failure: null, revision: null });
   });
 
   it("ships a leader's changes once per period, or at once if they fill an object", async () => {
-    const { applyEntry, backup, log, remote, tickAt } = await member("leader");
-    applyEntry();
-    await tickAt(1, 2);
+    const { applyEntry, backup, fillObject, remote, shipFirstChangeAt, tickAt } = await member("leader");
+    const firstShippedMs = 1;
+    await shipFirstChangeAt(firstShippedMs);
 
-    // The first change was shipped at 1 ms, so the second waits until `EVERY_MS + 1`.
+    // The second change waits for the end of the period. Until then, the backup ends at the first, revision 6.
+    const changedMs = 10;
+    const periodEndMs = firstShippedMs + EVERY_MS;
     applyEntry();
-    await tickAt(10, EVERY_MS);
-    expect(backup.status).to.include({ lagMs: EVERY_MS - 10, revision: 6 });
-    await tickAt(EVERY_MS + 1);
+    await tickAt(changedMs, periodEndMs - 1);
+    expect(backup.status).to.include({ lagMs: periodEndMs - 1 - changedMs, revision: 6 });
+    await tickAt(periodEndMs);
 
+    // The third change fills an object, so it does not wait.
     applyEntry();
-    // The log reports that its newest bytes start after the first unshipped entry, so an object would be full.
-    log.tailStart = () => 9;
-    await tickAt(EVERY_MS + 2);
-    expect(remote.writtenAt).to.deep.equal([1, EVERY_MS + 1, EVERY_MS + 2]);
+    fillObject();
+    await tickAt(periodEndMs + 1);
+    expect(remote.writtenAt).to.deep.equal([firstShippedMs, periodEndMs, periodEndMs + 1]);
   });
 
   it("does not hurry to ship an entry that holds no user's change", async () => {
-    const { applyEntry, remote, tickAt } = await member("leader");
-    applyEntry();
-    await tickAt(1, 2);
+    const { applyEntry, remote, shipFirstChangeAt, tickAt } = await member("leader");
+    const firstShippedMs = 1;
+    await shipFirstChangeAt(firstShippedMs);
+
+    // Such an entry waits for the slow period, where a user's change would wait only `EVERY_MS`.
     applyEntry({ changesKeys: false });
     await tickAt(SLOW_MS - 1);
-    expect(remote.writtenAt).to.deep.equal([1]);
+    expect(remote.writtenAt).to.deep.equal([firstShippedMs]);
   });
 
   it("lists once per slow period on an idle leader, but only while it is caught up", async () => {
@@ -166,17 +206,19 @@ describe("Backup", () => {
     expect(remote.writtenAt).to.deep.equal([]);
   });
 
-  for (const [event, change] of [
-    ["it is deposed", { leads: false }],
-    ["its term ends", { term: 2, isCaughtUpLeader: false }],
-  ] as const)
+  for (const { event, change } of [
+    { event: "it is deposed", change: { leads: false } },
+    { event: "its term ends", change: { term: 2, isCaughtUpLeader: false } },
+  ])
     it(`ships exactly once more after ${event}`, async () => {
       const { applyEntry, group, remote, tickAt } = await member("leader");
       Object.assign(group, change);
       applyEntry();
       await tickAt(1);
+
+      // A leader would have shipped this second change within one period.
       applyEntry();
-      await tickAt(500);
+      await tickAt(5 * EVERY_MS);
       expect(remote.writtenAt).to.deep.equal([1]);
     });
 
@@ -184,12 +226,13 @@ describe("Backup", () => {
     const { applyEntry, backup, remote, tickAt } = await member("leader");
     applyEntry();
     await backup.stop({ isClean: false });
-    await tickAt(500);
+    await tickAt(5 * EVERY_MS);
     expect(remote.writtenAt).to.deep.equal([]);
   });
 
   it("neither continues nor relies on a backup of another history (B3, B6)", async () => {
     const { applyEntry, backup, remote, tickAt } = await member("leader");
+    // This cluster has committed only 9 entries, so it cannot have written a snapshot of index 50.
     remote.snapshots = [{ ...SNAPSHOT, name: "snapshots/50", index: 50 }];
     applyEntry();
     await tickAt(SLOW_MS);

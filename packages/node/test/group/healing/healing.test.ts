@@ -1,5 +1,5 @@
 // `Healing` replaces a damaged store with another member's snapshot. `takes` reports damage to it, and each `tick` asks
-// for a snapshot, waits for it, or installs it.
+// for a snapshot, waits for it, or installs it. Members are asked in turn, beginning with the leader, "b".
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { stoppedClock, temporaryDirectory } from "@raftkv/kit";
@@ -22,7 +22,8 @@ describe("Healing.tick (S12, R26)", () => {
 
   /**
    * Returns the next action of a member with a damaged store that has received a snapshot at `index`. The snapshot is
-   * usable only if it covers all that the member has applied, and does not go beyond its log.
+   * usable only if it covers all that the member has applied, and does not go beyond its log. The member has applied
+   * index 7, although its core and its replica know only of 5 and 6. Its log ends at 8.
    */
   function stepAt(index: number, voters: readonly string[]): string {
     let taken = "waits";
@@ -50,11 +51,11 @@ describe("Healing.tick (S12, R26)", () => {
     return taken;
   }
 
-  for (const [index, step] of [
-    [6, "asks for 7"],
-    [7, "installs 7"],
-    [9, "waits"],
-  ] as const) {
+  for (const { index, step } of [
+    { index: 6, step: "asks for 7" },
+    { index: 7, step: "installs 7" },
+    { index: 9, step: "waits" },
+  ]) {
     it(`${step} when it has applied 7, its log ends at 8, and it is given a snapshot of ${index}`, () => {
       expect(stepAt(index, ["a", "b"])).to.equal(step);
     });
@@ -187,6 +188,7 @@ describe("Healing (S12, R26)", () => {
 
   it("installs a snapshot once, however many ticks that takes", () => {
     const { events, snapshots, tickAt } = damagedMember();
+    // A complete snapshot has arrived, and its installation never ends.
     snapshots.healingBase = { index: 5 };
     tickAt(0);
     tickAt(10);
@@ -204,6 +206,7 @@ describe("Healing (S12, R26)", () => {
 
   it("does not write the note of the damage again once it is saved", () => {
     const { tickAt } = damagedMember();
+    // The note was saved when the healing began. It is deleted here so that a second write would show.
     const note = join(directory.path, "damaged.json");
     rmSync(note);
     tickAt(1_000);

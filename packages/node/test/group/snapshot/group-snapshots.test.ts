@@ -57,7 +57,7 @@ describe("GroupSnapshots (R23, S10)", () => {
     begin(1);
     clock.nowMs = 1_000;
     expect(snapshots).to.include({ awaitsLeader: true, progress: "receiving a snapshot: 0 MiB so far" });
-    status.commitIndex = 10;
+    status.commitIndex = BASE.index;
     expect(snapshots).to.include({ awaitsLeader: false, progress: null });
   });
 
@@ -72,22 +72,23 @@ describe("GroupSnapshots (R23, S10)", () => {
   it("exchanges the store only if the installation may begin", async () => {
     announce();
     status.incomingSnapshot = null;
-    expect(await snapshots.install(standIn(BASE), async () => false)).to.equal(false);
-    expect([actions, snapshots.awaitsLeader]).to.deep.equal([[], true]);
-    expect(await snapshots.install(standIn(BASE), async () => true)).to.equal(true);
-    expect([actions, snapshots.awaitsLeader]).to.deep.equal([["exchange"], false]);
+    const install = ({ mayBegin }: { mayBegin: boolean }) =>
+      snapshots.install(standIn(BASE), async () => mayBegin);
+
+    expect(await install({ mayBegin: false })).to.equal(false);
+    expect(actions).to.deep.equal([]);
+    expect(snapshots.awaitsLeader).to.equal(true);
+
+    expect(await install({ mayBegin: true })).to.equal(true);
+    expect(actions).to.deep.equal(["exchange"]);
+    expect(snapshots.awaitsLeader).to.equal(false);
   });
 
   it("limits the saves at one time, and closes a forbidden one unsent (C7)", async () => {
-    // The first callback sends the snapshot, and the second forbids that. The result is false if too many saves are
-    // running.
-    const save = () =>
-      snapshots.save(
-        standIn({}),
-        async () => void actions.push("sent"),
-        async () => false,
-        {},
-      );
+    const send = async () => void actions.push("sent");
+    const forbid = async () => false;
+    // One save may run at a time, and the result says whether this one got its turn.
+    const save = () => snapshots.save(standIn({}), send, forbid, {});
     expect(await Promise.all([save(), save()])).to.deep.equal([true, false]);
     expect(await save()).to.equal(true);
     expect(actions).to.deep.equal(["close", "close"]);
@@ -195,7 +196,8 @@ describe("GroupSnapshots, towards members and clients", () => {
   it("keeps an allowed save open until it is sent", async () => {
     const { actions, snapshots } = setUp();
     const take = async () => void actions.push("piece");
-    await snapshots.save(standIn({}), take, async () => true, {});
+    const allow = async () => true;
+    await snapshots.save(standIn({}), take, allow, {});
     // The file's header is a piece of its own.
     expect(actions).to.deep.equal(["open", "piece", "piece", "close"]);
   });

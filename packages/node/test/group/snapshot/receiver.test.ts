@@ -13,10 +13,14 @@ import { chunksOfEmptyStore } from "./empty-store-chunks.js";
 
 // `SnapshotReceiver` downloads a snapshot. After the leader has announced one, the receiver sends "fetch". The leader
 // answers with "begin" and numbered chunks, a stream that `transfer` identifies. The receiver acknowledges each chunk,
-// and "offers" the complete snapshot to the Raft core. `release(nowMs)` says that the core no longer awaits it, as when
-// the leader is deposed. A "healing" snapshot replaces a damaged store.
+// and "offers" the complete snapshot to the Raft core. The snapshot is "released" when the core no longer
+// awaits it, as when the leader is deposed. A "healing" snapshot replaces a damaged store.
 
 const IDLE_MS = 5_000;
+/** The receiver repeats its fetch after this much silence. */
+const FETCH_AGAIN_MS = 500;
+/** The receiver loosens its CPU throttle, with a "hurry", at this interval of a transfer. */
+const HURRY_MS = 15_000;
 
 describe("SnapshotReceiver (R23, S10)", () => {
   afterEach(() => receiver.stop());
@@ -56,98 +60,106 @@ describe("SnapshotReceiver (R23, S10)", () => {
     actions.length = 0;
   });
 
+  // The helpers play the other side. By default, it is "a" in term 1, its stream is transfer 1, and the time is 0.
   const announce = ({ from = "a", term = 1, index = 10 } = {}) =>
     receiver.begin(standIn({ from, term, base: { index } }), 0);
-  const begin = ({ from = "a", term = 1, index = 10, transfer = 1 } = {}) =>
+  const beginStream = ({ from = "a", term = 1, index = 10, transfer = 1 } = {}) =>
     receiver.message(serverId(from), standIn({ kind: "begin", term, transfer, base: { index } }), 0);
-  const chunk = (number: number, { term = 1, transfer = 1, nowMs = 0 } = {}) =>
+  const sendChunk = (number: number, { term = 1, transfer = 1, nowMs = 0 } = {}) =>
     receiver.message(
       serverId("a"),
       standIn({ kind: "chunk", term, transfer, number, bytes: chunks[number] }),
       nowMs,
     );
-  const hear = (kind: string, fields = {}) =>
+  const sendMessage = (kind: string, fields = {}) =>
     receiver.message(serverId("a"), standIn({ kind, term: 1, transfer: 1, ...fields }), 0);
+  const sendAllChunks = ({ term = 1 } = {}) => {
+    for (const number of chunks.keys()) sendChunk(number, { term });
+  };
+  const deposeLeader = () => receiver.release(0);
 
   /** Waits for the disk, and returns what the receiver has done since the last call. */
-  async function done(): Promise<string[]> {
+  async function drainActions(): Promise<string[]> {
     while (receiver.isWriting) await nextTurn();
     return actions.splice(0);
   }
 
   it("fetches again after 500 ms, as long as the core expects the snapshot", async () => {
-    receiver.tick(499);
-    expect(await done()).to.deep.equal([]);
-    receiver.tick(500);
+    receiver.tick(FETCH_AGAIN_MS - 1);
+    expect(await drainActions()).to.deep.equal([]);
+    receiver.tick(FETCH_AGAIN_MS);
     node.expects = false;
-    receiver.tick(1_000);
-    expect(await done()).to.deep.equal(["fetch to a"]);
+    receiver.tick(2 * FETCH_AGAIN_MS);
+    expect(await drainActions()).to.deep.equal(["fetch to a"]);
   });
 
   it("takes no stream of another sender, another term or an earlier index", () => {
-    for (const other of [{ from: "b" }, { term: 2 }, { index: 9 }]) begin(other);
-    chunk(0);
+    for (const other of [{ from: "b" }, { term: 2 }, { index: 9 }]) beginStream(other);
+    sendChunk(0);
     expect(receiver.arriving).to.equal(null);
   });
 
-  // The receiver loosens its CPU throttle every 15 s of a transfer, so the chunk at 15,000 ms causes a "hurry".
   it("writes chunks only in order, and acknowledges duplicates", async () => {
-    begin();
-    chunk(1);
-    chunk(0, { transfer: 2 });
-    receiver.tick(500);
-    expect(await done()).to.deep.equal([]);
-    chunk(0, { nowMs: 15_000 });
-    begin();
-    chunk(0);
-    expect(await done()).to.deep.equal(["hurry", "ack to a", "ack to a"]);
+    beginStream();
+    // One chunk comes too early, and the other belongs to another stream.
+    sendChunk(1);
+    sendChunk(0, { transfer: 2 });
+    receiver.tick(FETCH_AGAIN_MS);
+    expect(await drainActions()).to.deep.equal([]);
+
+    // The right chunk comes, late enough to cause a "hurry". The sender then repeats both of its messages.
+    sendChunk(0, { nowMs: HURRY_MS });
+    beginStream();
+    sendChunk(0);
+    expect(await drainActions()).to.deep.equal(["hurry", "ack to a", "ack to a"]);
     expect(receiver.receivedBytes).to.equal(chunks[0]?.length);
   });
 
   it("queues at most 64 chunks for the disk", async () => {
-    begin();
-    await done();
-    for (let count = 0; count < 70; count += 1) chunk(0);
-    expect(await done()).to.have.length(64);
+    beginStream();
+    await drainActions();
+    for (let count = 0; count < 70; count += 1) sendChunk(0);
+    expect(await drainActions()).to.have.length(64);
   });
 
   it("is stalled once no chunk has come for the idle time", () => {
     expect(receiver.isStalled(IDLE_MS)).to.equal(false);
-    begin();
+    beginStream();
     expect([IDLE_MS - 1, IDLE_MS].map((ms) => receiver.isStalled(ms))).to.deep.equal([false, true]);
   });
 
   it("lacks room only while it wants a snapshot and none is arriving (W12)", () => {
     expect(receiver.lacksRoom).to.equal(false);
     node.hasRoom = false;
-    receiver.tick(500);
-    expect(receiver.lacksRoom).to.equal(true);
-    begin();
-    expect(receiver.lacksRoom).to.equal(false);
+    receiver.tick(FETCH_AGAIN_MS);
+    expect(receiver.lacksRoom, "when a fetch finds no room").to.equal(true);
+    beginStream();
+    expect(receiver.lacksRoom, "while a stream arrives").to.equal(false);
     receiver.discard();
-    expect(receiver.lacksRoom).to.equal(false);
+    expect(receiver.lacksRoom, "when no snapshot is wanted").to.equal(false);
   });
 
   it("waits a minute after the disk has filled up (W12)", async () => {
-    begin();
+    beginStream();
     node.hasRoom = false;
-    chunk(0);
-    await done();
+    sendChunk(0);
+    await drainActions();
     node.hasRoom = true;
     receiver.tick(59_999);
-    expect(await done()).to.deep.equal([]);
+    expect(await drainActions()).to.deep.equal([]);
     receiver.tick(60_000);
-    expect(await done()).to.deep.equal(["fetch to a"]);
+    expect(await drainActions()).to.deep.equal(["fetch to a"]);
   });
 
-  for (const [isWanted, endMs] of [
-    [false, IDLE_MS],
-    [true, 1_000],
-  ] as const)
+  // The stream is wanted if the next leader announces a snapshot. Its sender then gets less time to go on.
+  for (const { isWanted, endMs } of [
+    { isWanted: false, endMs: IDLE_MS },
+    { isWanted: true, endMs: 1_000 },
+  ])
     it(`drops a deposed leader's ${isWanted ? "silent" : "unwanted"} stream after ${endMs} ms`, async () => {
-      begin();
-      await done();
-      receiver.release(0);
+      beginStream();
+      await drainActions();
+      deposeLeader();
       if (isWanted) announce({ from: "b", term: 2 });
       receiver.tick(endMs - 1);
       expect(receiver.arriving).not.to.equal(null);
@@ -156,129 +168,135 @@ describe("SnapshotReceiver (R23, S10)", () => {
     });
 
   it("lets a deposed leader begin no new stream, and drops one that is too short", async () => {
-    begin();
-    receiver.release(0);
-    begin({ transfer: 2, index: 20 });
+    beginStream();
+    deposeLeader();
+    beginStream({ transfer: 2, index: 20 });
     expect(receiver.arriving?.base.index).to.equal(10);
+
+    // The next leader needs index 11, which the stream of index 10 does not reach.
     announce({ from: "b", term: 2, index: 11 });
-    expect(await done()).to.deep.equal(["fetch to b"]);
+    expect(await drainActions()).to.deep.equal(["fetch to b"]);
   });
 
   it("offers a deposed leader's snapshot in the next term, and tells both leaders", async () => {
-    begin();
-    receiver.release(0);
-    for (const number of chunks.keys()) chunk(number);
-    expect(await done()).to.deep.equal(chunks.map(() => "ack to a"));
+    beginStream();
+    deposeLeader();
+    sendAllChunks();
+    expect(await drainActions()).to.deep.equal(chunks.map(() => "ack to a"));
     expect(receiver.isStalled(IDLE_MS)).to.equal(false);
+
+    // The complete snapshot serves the next leader's announcement, so a tick offers it to the core.
     announce({ from: "b", term: 2 });
     receiver.tick(1);
     expect(receiver.healingBase).to.equal(null);
     await receiver.install(async () => true);
-    expect(await done()).to.deep.equal(["offer in term 2", "done to a", "installedOther to b"]);
+    expect(await drainActions()).to.deep.equal(["offer in term 2", "done to a", "installedOther to b"]);
   });
 
   it("keeps the files after a cancelled installation, whatever follows", async () => {
-    begin();
-    for (const number of chunks.keys()) chunk(number);
-    await done();
+    beginStream();
+    sendAllChunks();
+    await drainActions();
     const files = readdirSync(directory.path);
     expect(await receiver.install(async () => false)).to.equal(false);
+
+    // Both a discard and a new stream would otherwise delete the files.
     receiver.discard();
     announce();
-    begin({ transfer: 2 });
-    await done();
+    beginStream({ transfer: 2 });
+    await drainActions();
     await receiver.stop();
     expect(readdirSync(directory.path)).to.deep.equal(files);
   });
 
   it("leaves a stream alone while it installs another snapshot", async () => {
-    begin();
+    beginStream();
     await receiver.install(async () => true);
-    expect(await done()).to.deep.equal([]);
+    expect(await drainActions()).to.deep.equal([]);
     expect(receiver.arriving).not.to.equal(null);
   });
 
   it("asks for a healing snapshot, and drops it when it is released (R26)", async () => {
     announce({ term: HEALING_TERM });
-    begin({ term: HEALING_TERM });
+    beginStream({ term: HEALING_TERM });
     expect(receiver.arrival).not.to.equal(null);
     receiver.release(0);
     expect(receiver.arrival).to.equal(null);
-    expect(await done()).to.deep.equal(["healRequest to a"]);
+    expect(await drainActions()).to.deep.equal(["healRequest to a"]);
   });
 
   it("has a base for the healing once such a snapshot is complete (R26)", async () => {
     announce({ term: HEALING_TERM });
-    begin({ term: HEALING_TERM });
-    for (const number of chunks.keys()) chunk(number, { term: HEALING_TERM });
+    beginStream({ term: HEALING_TERM });
+    sendAllChunks({ term: HEALING_TERM });
     expect(receiver.healingBase).to.equal(null);
-    await done();
+    await drainActions();
     expect(receiver.healingBase).to.deep.equal({ index: 10 });
   });
 
   it("tells only its sender of an installation in the same term", async () => {
-    begin();
-    for (const number of chunks.keys()) chunk(number);
-    await done();
+    beginStream();
+    sendAllChunks();
+    await drainActions();
     await receiver.install(async () => true);
-    expect(await done()).to.deep.equal(["done to a"]);
+    expect(await drainActions()).to.deep.equal(["done to a"]);
   });
 
   it("notes the size that the sender estimates", () => {
-    begin();
-    hear("size", { bytes: 1_234 });
+    beginStream();
+    sendMessage("size", { bytes: 1_234 });
     expect(receiver.arrival?.estimatedBytes).to.equal(1_234);
   });
 
   it("keeps the leader's stream through a repeated announcement and a long silence", async () => {
-    begin();
-    await done();
+    beginStream();
+    await drainActions();
     announce();
     receiver.tick(IDLE_MS);
     expect(receiver.arriving).not.to.equal(null);
   });
 
   it("takes no chunk while the core does not expect the snapshot", async () => {
-    begin();
+    beginStream();
     node.expects = false;
-    chunk(0);
-    expect(await done()).to.deep.equal([]);
+    sendChunk(0);
+    expect(await drainActions()).to.deep.equal([]);
   });
 
   it("does not blame a deposed leader for silence while its chunks wait for the disk, or have all come", async () => {
-    begin();
-    receiver.release(0);
+    beginStream();
+    deposeLeader();
     announce({ from: "b", term: 2 });
     // The core does not take the snapshot yet, so it stays with the receiver once it is complete.
     node.expects = false;
-    for (const number of chunks.keys()) chunk(number);
+    sendAllChunks();
     receiver.tick(IDLE_MS);
     expect(receiver.arriving, "while it writes").not.to.equal(null);
-    await done();
+    await drainActions();
     receiver.tick(2 * IDLE_MS);
     expect(receiver.arriving, "when it is complete").not.to.equal(null);
   });
 
   it("writes no queued chunk of a stream that it has dropped", async () => {
-    begin();
-    chunk(0);
+    beginStream();
+    sendChunk(0);
     await receiver.stop();
     expect(receiver.receivedBytes).to.equal(0);
   });
 
   it("does not acknowledge a chunk whose stream is dropped during the write", async () => {
     node.beforeWrite = () => receiver.discard();
-    begin();
-    chunk(0);
+    beginStream();
+    sendChunk(0);
     await until("the chunk is written", () => receiver.receivedBytes > 0);
-    expect(await done()).to.deep.equal([]);
+    expect(await drainActions()).to.deep.equal([]);
   });
 
   it("keeps a new stream when a write of its predecessor fails", async () => {
-    node.beforeWrite = () => begin({ transfer: 2, index: 20 });
-    begin();
-    hear("chunk", { number: 0, bytes: Buffer.from("not a chunk") });
-    await done();
+    node.beforeWrite = () => beginStream({ transfer: 2, index: 20 });
+    beginStream();
+    sendMessage("chunk", { number: 0, bytes: Buffer.from("not a chunk") });
+    await drainActions();
     expect(receiver.arriving?.base.index).to.equal(20);
   });
 
@@ -287,25 +305,27 @@ describe("SnapshotReceiver (R23, S10)", () => {
 
     it("pauses as long as the throttle asks before it acknowledges a chunk", async () => {
       node.pauseMs = 100;
-      begin();
-      chunk(0);
+      beginStream();
+      sendChunk(0);
       while (node.pausesAsked === 0) await nextTurn();
       const duringPause = [...actions];
       node.pauseMs = 0;
       passMs(100);
-      expect(await done()).to.deep.equal(["ack to a"]);
+      expect(await drainActions()).to.deep.equal(["ack to a"]);
       expect(duringPause).to.deep.equal([]);
     });
 
     it("skips the throttle only for a chunk before which the sender has said that it is quiet too", async () => {
-      begin();
-      hear("quiet");
-      chunk(0);
-      await done();
+      beginStream();
+      sendMessage("quiet");
+      sendChunk(0);
+      await drainActions();
       expect(node.pausesAsked).to.equal(0);
-      hear("keepLog");
-      chunk(1);
-      await done();
+
+      // The notice counts for one chunk, and a message of another kind does not renew it.
+      sendMessage("keepLog");
+      sendChunk(1);
+      await drainActions();
       expect(node.pausesAsked).to.be.above(0);
     });
   });

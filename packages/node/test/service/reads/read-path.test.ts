@@ -12,6 +12,8 @@ import { standIn } from "../../support/stand-in.js";
 // ended, the read must be confirmed again by a majority.
 
 const ignore = () => undefined;
+const VALID_PERMIT = { isValid: () => true };
+const EXPIRED_PERMIT = { isValid: () => false };
 
 function newNode() {
   const events: string[] = [];
@@ -60,18 +62,18 @@ function newNode() {
 }
 
 describe("ReadPath", () => {
-  for (const [answer, read] of [
-    ["sent", {}],
-    ["PERMISSION_DENIED", { denial: () => ({ code: "PERMISSION_DENIED" }) }],
-    ["COMPACTED", { run: () => Promise.reject(new CompactedError(1, 2)) }],
-  ] as const)
+  for (const { answer, read } of [
+    { answer: "sent", read: {} },
+    { answer: "PERMISSION_DENIED", read: { denial: () => ({ code: "PERMISSION_DENIED" }) } },
+    { answer: "COMPACTED", read: { run: () => Promise.reject(new CompactedError(1, 2)) } },
+  ])
     it(`ends a read as ${answer} only while its permit is valid (R19)`, async () => {
       const { events, serve, unconfirmed } = newNode();
       serve({ ...read, linearizable: true });
-      for (const isValid of [false, true]) {
-        unconfirmed[0]?.granted(standIn({ isValid: () => isValid }));
-        await setImmediate();
-      }
+      unconfirmed[0]?.granted(standIn(EXPIRED_PERMIT));
+      await setImmediate();
+      unconfirmed[0]?.granted(standIn(VALID_PERMIT));
+      await setImmediate();
       expect(events).to.deep.equal(["asked majority", answer]);
     });
 
@@ -89,15 +91,16 @@ describe("ReadPath", () => {
     Object.assign(group, { data: { snapshots: { progress: "receiving" } } });
     serve({ linearizable: true });
     serve();
+    // The node has no store while the snapshot is installed.
     Object.assign(serving, { store: null });
     serve();
     expect(events).to.deep.equal(["UNAVAILABLE", "sent", "UNAVAILABLE"]);
   });
 
   it("serves no client that has left or does not read its replies (C7)", () => {
-    for (const [state, expected] of [
-      [{ closed: true }, []],
-      [{ isBehind: true }, ["OVERLOADED"]],
+    for (const { state, expected } of [
+      { state: { closed: true }, expected: [] },
+      { state: { isBehind: true }, expected: ["OVERLOADED"] },
     ]) {
       const { events, reader, serve } = newNode();
       Object.assign(reader, state);
@@ -108,16 +111,17 @@ describe("ReadPath", () => {
 
   it("queues a client's reads for a second after a reply of 64 KiB", () =>
     withSetClock(async (pass) => {
-      for (const [bytes, afterMs, isQueued] of [
-        [65_535, 0, false],
-        [65_536, 999, true],
-        [65_536, 1_000, false],
-      ] as const) {
+      for (const { bytes, afterMs, isQueued } of [
+        { bytes: 64 * 1024 - 1, afterMs: 0, isQueued: false },
+        { bytes: 64 * 1024, afterMs: 999, isQueued: true },
+        { bytes: 64 * 1024, afterMs: 1_000, isQueued: false },
+      ]) {
         const { events, serve } = newNode();
         serve({ run: () => bytes });
         pass(afterMs);
-        // Only the queue looks at the deadline.
-        serve({}, 0);
+        // Only the queue looks at the deadline, so an overdue read times out if it is queued, and is sent if not.
+        const overdueMs = 0;
+        serve({}, overdueMs);
         await setImmediate();
         expect(events).to.deep.equal(["sent", isQueued ? "TIMEOUT" : "sent"]);
       }
@@ -156,14 +160,15 @@ describe("ReadPath", () => {
       return 1;
     }
     serve({ linearizable: true, run: failWhileReading });
-    unconfirmed[0]?.granted(standIn({ isValid: () => false }));
+    unconfirmed[0]?.granted(standIn(EXPIRED_PERMIT));
     expect(events).to.deep.equal(["UNAVAILABLE"]);
   });
 
   it("times a read once, even if it is confirmed twice", () => {
     const { counts, serve, unconfirmed } = newNode();
     serve({ linearizable: true });
-    for (const isValid of [false, true]) unconfirmed[0]?.granted(standIn({ isValid: () => isValid }));
+    unconfirmed[0]?.granted(standIn(EXPIRED_PERMIT));
+    unconfirmed[0]?.granted(standIn(VALID_PERMIT));
     expect(counts.timed).to.equal(1);
   });
 
@@ -197,6 +202,7 @@ describe("ReadPath", () => {
 
     it("queues a new client's read, unless its reply is always small", () => {
       const { events, reader, serve } = busyNode();
+      // A client is new while `largeAnswerAtMs` is null.
       Object.assign(reader, { largeAnswerAtMs: null });
       serve();
       expect(events).to.deep.equal([]);
@@ -219,6 +225,7 @@ describe("ReadPath", () => {
 
   it("sends a large reply in every turn while only large reads arrive (C5)", async () => {
     const { events, serve } = newNode();
+    // A reply of this size uses up what one turn of the event loop may send.
     const wholeTurn = { isLarge: true, run: () => 512 * 1024 };
     serve(wholeTurn);
     serve(wholeTurn);
