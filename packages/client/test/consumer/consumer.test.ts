@@ -92,6 +92,7 @@ describe("Consumer", () => {
 
   it("handles nothing while the position is missing, has moved, or names another worker (C12)", async () => {
     const found = [null, positionKey({ next: 1 }), positionKey({ next: 0, worker: 9 })];
+    // Each of the three finds leads to an empty transaction. The fourth transaction finds the real position.
     expect(await consume({ found })).to.deep.equal({ batches: [[], [], [], [0, 1, 2, 3]], error: null });
   });
 
@@ -112,6 +113,7 @@ describe("Consumer", () => {
   });
 
   it("commits records singly after conflicts, and keeps trying only if it follows the stream", async () => {
+    // A transaction fails with this when conflicts have used up its time.
     const lost = new LostTransactionError("TIMEOUT", "lost");
     expect(await consume({ commitErrors: [lost, lost] })).to.deep.equal({
       batches: [[0, 1, 2, 3], [0]],
@@ -177,7 +179,7 @@ describe("Consumer, around its batches (C12)", () => {
     return { consumer, handled, stubs };
   }
 
-  /** Returns the plan of the read that a consumer begins at this position, in a stream of four records. */
+  /** Returns the plan of the read that a consumer begins at this position, and stops it at its first request. */
   async function readPlanAt(position: object, { follow = false } = {}): Promise<ReadPlan | undefined> {
     const { consumer, stubs } = setUp({ follow });
     stubs.settle.mockImplementationOnce((async () => ({ position, stream: { id: 1, next: 4 } })) as never);
@@ -209,6 +211,7 @@ describe("Consumer, around its batches (C12)", () => {
   it("waits for a missing stream, and ends if the read ends without a record", async () => {
     for (const appears of [true, false]) {
       const { consumer, handled, stubs } = setUp();
+      // The first `settle` finds no stream, so the consumer reads in order to wait for a record.
       stubs.settle.mockImplementationOnce((async () => null) as never);
       stubs.batches.mockImplementationOnce(async function* () {
         if (appears) yield RECORDS;
@@ -219,6 +222,7 @@ describe("Consumer, around its batches (C12)", () => {
   });
 
   it("claims the work before its first batch, and again only if its lease has lapsed", async () => {
+    // `mayWork` is false once the lease has lapsed, and `hold` makes a claim. There are two batches.
     for (const { mayWork, claims } of [
       { mayWork: true, claims: 1 },
       { mayWork: false, claims: 2 },
@@ -245,6 +249,7 @@ describe("Consumer, around its batches (C12)", () => {
     const { consumer, stubs } = setUp();
     const events: string[] = [];
     const ofOtherCopy = parsePosition(positionKey({ next: 0, worker: 9 }));
+    // The first two reads of the position name another copy, whose lease is alive only at the first check.
     for (const call of [0, 1]) stubs.read.mockImplementationOnce((async () => ofOtherCopy) as never, call);
     mock.method(Claim.prototype, "isHeldByOther", async () => {
       const isHeld = events.length === 0;

@@ -10,9 +10,13 @@ import { warningsOf } from "../support/warnings.js";
 
 // `PositionKey` manages the key that stores a consumer's position: the `next` record to handle, and the id of its
 // `stream`. `settle` creates the position, or adjusts it if the stream was recreated or imported.
+// A position recognises its stream by the id, which counts only in an "original" that a consumer wrote, or else by the
+// `timestampMs` and `digest` of the last consumed record. An import copies the key before the records, and may lower
+// their timestamps but never raises them. Release 0.2.0 stored only `next` and `timestampMs`.
 
 /** All records of this stream are trimmed, so a position has to be judged without them. */
 const STREAM = { id: 2, first: 5, next: 5, lastTimestampMs: 100 };
+/** A `fromTimestampMs` of 0 selects whichever record is the first. */
 const AT_FIRST_RECORD = { next: STREAM.first, stream: STREAM.id, fromTimestampMs: 0 };
 const EARLIER_STREAM_ID = 1;
 
@@ -60,7 +64,7 @@ interface Scene {
   readonly from?: object | null;
 }
 
-/** Calls `settle`, and returns the position that the key holds afterwards. */
+/** Calls `settle`, and returns the position that the key holds afterwards, and whether the consumer may begin. */
 async function settle(scene: Scene) {
   const { stored, keyVersion = 2, history = {}, stream = STREAM, laterStream = stream, from = null } = scene;
   const version = stored === undefined ? 0 : keyVersion;
@@ -116,11 +120,15 @@ describe("PositionKey (C12)", () => {
   });
 
   it("keeps a position that may belong to this stream", async () => {
-    for (const stored of ["3", original({}), original({ stream: STREAM.id }), '{"next":3,"stream":1}'])
+    const bareNumber = "3";
+    const withoutStreamId = original({});
+    const copyWithForeignId = '{"next":3,"stream":1}';
+    for (const stored of [bareNumber, withoutStreamId, original({ stream: STREAM.id }), copyWithForeignId])
       expect(await settle({ stored }), stored).to.include({ next: 3, stream: STREAM.id, isOriginal: true });
   });
 
   it("starts over in a stream that was created again", async () => {
+    // The stream's last timestamp, 100, is later than 99, so the stream is not an unfinished import.
     for (const fields of [{}, { timestampMs: 99 }, { next: 9, timestampMs: 99 }]) {
       const stored = original({ stream: EARLIER_STREAM_ID, ...fields });
       expect(await settle({ stored })).to.include(AT_FIRST_RECORD);
@@ -128,6 +136,7 @@ describe("PositionKey (C12)", () => {
   });
 
   it("leaves a position alone while an import may still bring its records", async () => {
+    // The stream ends before record 5, which the consumer has handled, and has nothing newer than that record.
     const stored = original({ stream: EARLIER_STREAM_ID, next: 6, timestampMs: STREAM.lastTimestampMs });
     expect(await settle({ stored })).to.include({ next: 6, stream: EARLIER_STREAM_ID, isReady: false });
   });
@@ -169,6 +178,7 @@ describe("PositionKey (C12)", () => {
 describe("PositionKey, in a stream that ends with record 6 (C12)", () => {
   const RECORD = { seq: 6, timestampMs: 100, headers: [], body: Buffer.from("x") };
   const FULL_STREAM = { ...STREAM, next: 7 };
+  const STREAM_BEFORE_RECORD = { ...STREAM, next: 6 };
   const AFTER_RECORD = { next: 7, timestampMs: 100, digest: digestOf(RECORD as never) };
   const KEPT = { next: 7, warnings: 0 };
   const RESTARTED = { next: STREAM.first, warnings: 0 };
@@ -213,16 +223,19 @@ describe("PositionKey, in a stream that ends with record 6 (C12)", () => {
   });
 
   it("starts over silently if the record is newer than the position", async () => {
-    expect(await resume({ stored: copy({ timestampMs: 99 }) })).to.deep.equal(RESTARTED);
+    const stored = copy({ timestampMs: RECORD.timestampMs - 1 });
+    expect(await resume({ stored })).to.deep.equal(RESTARTED);
   });
 
   it("accepts a lowered timestamp only if the position was imported too", async () => {
-    expect(await resume({ stored: copy({ timestampMs: 101 }) })).to.deep.equal(KEPT);
-    const stored = ofEarlierStream({ timestampMs: 101 });
+    const beforeLowering = { timestampMs: RECORD.timestampMs + 1 };
+    expect(await resume({ stored: copy(beforeLowering) })).to.deep.equal(KEPT);
+    const stored = ofEarlierStream(beforeLowering);
     expect(await resume({ stored })).to.deep.equal(RESTARTED_WITH_WARNING);
   });
 
   it("takes a position of release 0.2.0 for imported only if it has overwritten an equal one", async () => {
+    // The key holds this at revision 3, and `earlier` gives its texts by revision. Missing ones are compacted.
     const stored = '{"next":7,"timestampMs":101}';
     const resumeWith = (earlier: History) =>
       resume({ stored, keyVersion: 3, history: { ...earlier, 3: stored } });
@@ -234,12 +247,12 @@ describe("PositionKey, in a stream that ends with record 6 (C12)", () => {
   });
 
   it("waits with a warning for an import to bring the position's records", async () => {
-    const scene = { stored: copy(), stream: { ...STREAM, next: 6 }, laterStream: FULL_STREAM };
+    const scene = { stored: copy(), stream: STREAM_BEFORE_RECORD, laterStream: FULL_STREAM };
     expect(await resume(scene)).to.deep.equal({ next: 7, warnings: 1 });
   });
 
   it("leaves the position alone if the stream is deleted during that wait", async () => {
-    const scene = { stored: copy(), stream: { ...STREAM, next: 6 }, laterStream: null };
+    const scene = { stored: copy(), stream: STREAM_BEFORE_RECORD, laterStream: null };
     expect(await resume(scene)).to.deep.equal({ next: 7, warnings: 1 });
   });
 });

@@ -6,7 +6,10 @@ import { Layout } from "../../dist/queue/layout.js";
 
 // `runUndo` asks the cluster for a verdict on each selected key, and then takes the changes back in steps. It serves
 // `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period).
+// The verdict "restore" means that a key can be taken back, and "done" that it is as wanted already. Any other verdict
+// is a reason to skip it. The result's `rest` lists the keys that could be restored but were not.
 
+// This selects all keys. A query with `runs` is a revert, unless it names a `revision`, which makes it an undo.
 const UNDELETE = {
   range: { start: Buffer.of(0), end: null },
   revision: 0,
@@ -101,18 +104,17 @@ describe("runUndo", () => {
       { range: { start: Buffer.of(0), end: null }, revision: 2, fromRevision: 0, toRevision: 0, by: null },
       { isPartial: true, isDryRun: false, onProgress: null },
     );
+    // Two keys of 500 bytes fill a quarter of 4,000.
     expect(stepSizes).to.deep.equal([2, 1]);
   });
 
   it("splits the steps at the cluster's limit of operations, and above 4 MiB of values", async () => {
     const checked = { a: "restore", b: "restore", c: "restore" } as const;
-    const [few, large, oversized] = [
-      await undo(UNDO, { checked, keysInStep: 2 }),
-      await undo(UNDO, { checked, valueBytes: { a: 3 * MIB, b: MIB, c: 1 } }),
-      await undo(UNDO, { checked, valueBytes: { a: 5 * MIB } }),
-    ];
+    const few = await undo(UNDO, { checked, keysInStep: 2 });
     expect(few).to.deep.include({ steps: [["a", "b"], ["c"]], restored: 3, revisions: [101, 102] });
+    const large = await undo(UNDO, { checked, valueBytes: { a: 3 * MIB, b: MIB, c: 1 } });
     expect(large.steps).to.deep.equal([["a", "b"], ["c"]]);
+    const oversized = await undo(UNDO, { checked, valueBytes: { a: 5 * MIB } });
     expect(oversized.steps).to.deep.equal([["a"], ["b", "c"]]);
   });
 

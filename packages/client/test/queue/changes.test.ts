@@ -25,9 +25,12 @@ const stored = (id: string | null) => ({
     data: Buffer.from("1"),
   }),
 });
-// Builds the answer to a transaction of gets, with null for a missing key. `removeJob` gets three keys: the pointer
-// from the id to the entry, the entry that is named like the id, and the job's result.
+/** Builds the answer to a transaction of gets, with null for a missing key. */
 const finding = (...kvs: (object | null)[]) => ({ results: kvs.map((kv) => ({ kind: "get", kv })) });
+// `removeJob` first gets three keys: the pointer from the id to the entry, the entry that is named like the id, and the
+// finished job's result.
+const findingEntry = (entry: object) => finding(null, entry, null);
+const findingResult = (result: object) => finding(null, null, result);
 
 /** Returns a queue whose transactions and range reads get the answers in turn. One more request fails the test. */
 function answering(...answers: object[]): never {
@@ -42,39 +45,31 @@ function answering(...answers: object[]): never {
 
 describe("retryJob, removeJob, promoteJob and pageOf", () => {
   it("count a retry only if the dead job was still there", async () => {
-    for (const succeeded of [true, false])
-      expect(
-        await retryJob(
-          answering({ entries: [stored("id")] }, { results: [{ kind: "txn", succeeded }] }, { entries: [] }),
-          "id",
-          {},
-        ),
-      ).to.equal(succeeded);
+    for (const succeeded of [true, false]) {
+      const deadJob = { entries: [stored("id")] };
+      const retryAnswer = { results: [{ kind: "txn", succeeded }] };
+      const noDeadJobOnSecondLook = { entries: [] };
+      const queue = answering(deadJob, retryAnswer, noDeadJobOnSecondLook);
+      expect(await retryJob(queue, "id", {})).to.equal(succeeded);
+    }
   });
 
   it("remove a job by its entry's name only if it has no other id", async () => {
-    expect(
-      await removeJob(answering(finding(null, stored(null), null), { succeeded: true }), "entry", {}),
-    ).to.equal(true);
-    expect(await removeJob(answering(finding(null, stored("id"), null)), "entry", {})).to.equal(false);
+    const withoutId = answering(findingEntry(stored(null)), { succeeded: true });
+    expect(await removeJob(withoutId, "entry", {})).to.equal(true);
+    const withId = answering(findingEntry(stored("id")));
+    expect(await removeJob(withId, "entry", {})).to.equal(false);
   });
 
   it("count a removal only if the job or its result was still there", async () => {
-    expect(
-      await removeJob(
-        answering(finding(null, stored(null), null), { succeeded: false }, finding()),
-        "entry",
-        {},
-      ),
-    ).to.equal(false);
-    for (const deleted of [0, 1])
-      expect(
-        await removeJob(
-          answering(finding(null, null, stored("id")), { results: [{ kind: "delete", deleted }] }),
-          "id",
-          {},
-        ),
-      ).to.equal(deleted === 1);
+    const nothingOnSecondLook = finding();
+    const jobVanishes = answering(findingEntry(stored(null)), { succeeded: false }, nothingOnSecondLook);
+    expect(await removeJob(jobVanishes, "entry", {})).to.equal(false);
+
+    for (const deleted of [0, 1]) {
+      const queue = answering(findingResult(stored("id")), { results: [{ kind: "delete", deleted }] });
+      expect(await removeJob(queue, "id", {})).to.equal(deleted === 1);
+    }
   });
 
   it("promote no job that is due, has another id or is damaged", async () => {
@@ -88,9 +83,11 @@ describe("retryJob, removeJob, promoteJob and pageOf", () => {
 
   it("take as many jobs at once as fit a transaction, from 1 to 128", () => {
     // Each job counts as 8 operations.
-    expect(
-      [7, 23, 24, 10_000].map((operationsInTxn) => pageOf({ limits: () => ({ operationsInTxn }) as never })),
-    ).to.deep.equal([1, 2, 3, 128]);
+    const jobsAtOnce = (operationsInTxn: number) => pageOf({ limits: () => ({ operationsInTxn }) as never });
+    expect(jobsAtOnce(7)).to.equal(1);
+    expect(jobsAtOnce(3 * 8 - 1)).to.equal(2);
+    expect(jobsAtOnce(3 * 8)).to.equal(3);
+    expect(jobsAtOnce(10_000)).to.equal(128);
   });
 });
 
@@ -114,6 +111,7 @@ describe("the changes to a queue, against a fake node", () => {
 
   /** Returns the keys of the job "id", which waits in the entry of this name. */
   const waitingIn = (name: string) => ({ [`${layout.job}id`]: name, [layout.due + name]: JOB });
+  // This job is due at time 0, but a key under `delay` holds it back for as long as that key exists.
   const WITH_DELAY_KEY = { ...waitingIn(dueText(0)), [layout.delay + dueText(0)]: "" };
 
   it("pause a queue with one write, however often they are asked", async () => {
@@ -124,6 +122,7 @@ describe("the changes to a queue, against a fake node", () => {
   });
 
   it("refuse a pause that a worker of 0.3.0 would ignore (C18)", async () => {
+    // A worker of 0.3.0 leaves its key under `claimer` empty, where a newer one names its process.
     const { context } = await queueWith({ [`${layout.claimer}epoch`]: "" });
     expect(await codeOf(pauseQueue(context, {}))).to.equal("NOT_UPGRADED");
   });
@@ -142,6 +141,7 @@ describe("the changes to a queue, against a fake node", () => {
   });
 
   it("promote no job that is missing, or that a worker has claimed (C21)", async () => {
+    // A claim lists the name and the revision of each entry that it holds.
     const keys = { ...waitingIn(DUE_LATER), [`${layout.claim}epoch/1`]: `${DUE_LATER} 1` };
     const { context, keysLeft } = await queueWith(keys);
     expect(await promoteJob(context, "missing", {})).to.equal(false);

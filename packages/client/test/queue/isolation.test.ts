@@ -6,12 +6,15 @@ import type { Entry } from "../../dist/queue/layout.js";
 import { hidePauses, showPauses, skipTime } from "../support/steady-clock.js";
 
 // `Isolation` decides which due jobs a worker may claim. A job whose worker has crashed is a "suspect", and may run
-// beside only a few other suspects. On its last attempt it runs alone.
+// beside only a few other suspects. On its last attempt it runs alone, and is called a "loner".
+
+// Every job has three attempts, and is represented by the number of times that its worker has crashed.
+const ORDINARY = 0;
+const SUSPECT = 1;
+const LONER = 2;
 
 /**
- * Returns a `take` function over an `Isolation` with a stubbed worker. Every job has three attempts, and is represented
- * by the number of times that its worker has crashed: 0 is an ordinary job, 1 a suspect, and 2 a suspect on its last
- * attempt, which must run alone. `take(2, 0)` offers two due jobs, and returns those that may be claimed. A claimed job
+ * Returns a function that offers due jobs to an `Isolation`, and returns those that may be claimed. A claimed job
  * counts as running until the test deletes it from `held`.
  */
 function takerOf(held = new Set<Entry>()): (...crashes: number[]) => number[] {
@@ -44,28 +47,33 @@ describe("Isolation (C15)", () => {
 
   it("lets ordinary jobs, but never other suspects, join a job that has run alone for 30 s", () => {
     const take = takerOf();
-    expect([take(2, 0), take(1, 0)]).to.deep.equal([[2], []]);
+    expect(take(LONER, ORDINARY)).to.deep.equal([LONER]);
+    expect(take(SUSPECT, ORDINARY)).to.deep.equal([]);
     skipTime(31_000);
-    expect(take(1, 0, 2)).to.deep.equal([0]);
+    expect(take(SUSPECT, ORDINARY, LONER)).to.deep.equal([ORDINARY]);
     skipTime(300_000);
-    expect(take(1, 0, 2)).to.deep.equal([0]);
+    expect(take(SUSPECT, ORDINARY, LONER)).to.deep.equal([ORDINARY]);
   });
 
   it("claims nothing while a suspect waits to run alone, except while a job runs that outlasted a 30 s wait", () => {
     const held = new Set<Entry>();
     const take = takerOf(held);
-    expect([take(0), take(2, 0)]).to.deep.equal([[0], []]);
+    expect(take(ORDINARY)).to.deep.equal([ORDINARY]);
+    const [slowJob] = held;
+    expect(take(LONER, ORDINARY), "the loner waits for the slow job").to.deep.equal([]);
+
     skipTime(31_000);
-    expect(take(2, 0)).to.deep.equal([0]);
+    expect(take(LONER, ORDINARY), "the slow job has outlasted the wait").to.deep.equal([ORDINARY]);
+
     skipTime(60_000);
-    held.delete([...held][0] as Entry);
-    expect(take(2, 0)).to.deep.equal([]);
+    held.delete(slowJob as Entry);
+    expect(take(LONER, ORDINARY), "the loner waits again, for the second job").to.deep.equal([]);
   });
 });
 
 describe("Isolation, with several kinds of job and several workers (C15)", () => {
   const clock = stoppedClock();
-  // Each job has three attempts. A "loner" is a suspect on its last one.
+  // Each job has three attempts.
   const JOBS = {
     fresh: { failed: 0, crashes: 0 },
     lastAttempt: { failed: 2, crashes: 0 },
@@ -73,6 +81,7 @@ describe("Isolation, with several kinds of job and several workers (C15)", () =>
     loner: { failed: 2, crashes: 2 },
   };
   type Kind = keyof typeof JOBS;
+  // The worker wants 8 jobs, drawn at random from the first 64. `Isolation` sets `among` to 0 to take them in order.
   const CHOICE = { count: 8, among: 64, due: 8, nowMs: 0 };
 
   function entryOf(kind: Kind): Entry {
@@ -104,6 +113,7 @@ describe("Isolation, with several kinds of job and several workers (C15)", () =>
       claimed,
       runs,
       choseAtRandom: () => lastAmong > 0,
+      /** Returns how many of the due jobs `take` would claim, without claiming them. */
       count: (...due: Kind[]) => isolation.count(backlogOf(due) as never, CHOICE),
       /** Offers the due jobs, and claims and returns those that are admitted. */
       take(...due: Kind[]): string[] {
@@ -162,8 +172,11 @@ describe("Isolation, with several kinds of job and several workers (C15)", () =>
 
   it("takes the jobs in order while it waits for a loner, even after it has counted that one", () => {
     const worker = startWorker();
+    // The worker claims the fresh job, and begins to wait for the loner.
     worker.take("fresh", "loner");
     expect(worker.choseAtRandom()).to.equal(true);
+
+    // The fresh job ends, so the loner may run.
     worker.claimed.clear();
     expect(worker.count("loner")).to.equal(1);
     worker.take("loner");
@@ -173,7 +186,7 @@ describe("Isolation, with several kinds of job and several workers (C15)", () =>
   it("stops waiting when a count finds the loner gone", () => {
     const worker = startWorker();
     worker.take("fresh", "loner");
-    expect(worker.count()).to.equal(0);
+    expect(worker.count(), "no job is due").to.equal(0);
     worker.take("fresh");
     expect(worker.choseAtRandom()).to.equal(true);
   });

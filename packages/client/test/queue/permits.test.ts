@@ -7,6 +7,8 @@ import { Permits } from "../../dist/queue/worker/permits.js";
 
 // `Permits` is one worker's part in a shared rate limit. Each window of time has a counter, and a worker gets permits
 // by adding to it. In a window of more than a second, the worker subtracts its unused permits again.
+// A window is "exhausted" once its counter has reached the limit. `waitMs` is the time until the worker may ask again:
+// 0 for now, and otherwise until the next poll, or until 1 ms into the next window.
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;
@@ -25,7 +27,8 @@ function onePermitASecond() {
   return { clock, cluster, permits: new Permits(context as never, { max: 1, perMs: 1_000 }) };
 }
 
-async function useUpWindow(permits: Permits): Promise<void> {
+/** Asks for one permit, and uses it. With `max: 1`, that exhausts the window. */
+async function takeOnePermit(permits: Permits): Promise<void> {
   await permits.ask(1);
   expect(permits.use()).to.equal(true);
   expect(permits.use()).to.equal(false);
@@ -58,17 +61,17 @@ describe("toRate (C20)", () => {
 describe("Permits (C20)", () => {
   it("survive a clock that is set back between requests", async () => {
     const { clock, cluster, permits } = onePermitASecond();
-    await useUpWindow(permits);
+    await takeOnePermit(permits);
     cluster.nowMs -= DAY_MS;
     await clock.refresh();
-    expect(permits.waitMs({ isHolding: false })).to.equal(0);
+    expect(permits.waitMs(IDLE)).to.equal(0);
     await permits.ask(1);
     expect(permits.available).to.equal(1);
   });
 
   it("survive a clock that is set back during a request", async () => {
     const { cluster, permits } = onePermitASecond();
-    await useUpWindow(permits);
+    await takeOnePermit(permits);
     cluster.nowMs -= DAY_MS;
     await permits.ask(1);
     expect(permits.available).to.equal(1);
@@ -121,58 +124,65 @@ describe("Permits, with the cluster's counters (C20)", () => {
 
   it("are used up if none is left, and the next window is more than 5 s away", async () => {
     const { permits } = setUp({ max: 2, perMs: MINUTE_MS });
-    await useUpWindow(permits);
-    expect(permits.isUsedUp).to.equal(false);
+    await takeOnePermit(permits);
+    expect(permits.isUsedUp, "the counter has room for another").to.equal(false);
     await permits.ask(1);
-    expect(permits.isUsedUp).to.equal(false);
+    expect(permits.isUsedUp, "the worker has the last one").to.equal(false);
     permits.use();
     time.nowMs = MINUTE_MS - 5_001;
     expect(permits.isUsedUp).to.equal(true);
     time.nowMs += 1;
-    expect(permits.isUsedUp).to.equal(false);
+    expect(permits.isUsedUp, "the next window is 5 s away").to.equal(false);
   });
 
   it("make the worker wait for the end of an exhausted window, unless its job lacks a permit", async () => {
     const { permits } = setUp({ max: 1, perMs: SECOND_MS });
     time.nowMs = 400;
+    const untilNextWindowMs = SECOND_MS - 400 + 1;
     await permits.ask(1);
-    expect(permits.waitMs(HOLDING_A_JOB)).to.equal(600 + 1);
+    expect(permits.waitMs(HOLDING_A_JOB), "the job has a permit").to.equal(untilNextWindowMs);
+
     permits.use();
-    expect(permits.waitMs(IDLE)).to.equal(600 + 1);
-    expect(permits.waitMs(HOLDING_A_JOB)).to.equal(0);
+    expect(permits.waitMs(IDLE)).to.equal(untilNextWindowMs);
+    expect(permits.waitMs(HOLDING_A_JOB), "the job lacks a permit").to.equal(0);
+
     time.nowMs = SECOND_MS;
     expect(permits.waitMs(IDLE)).to.equal(0);
   });
 
   it("are asked for ahead of their window by a worker that holds a job, if that window is near", async () => {
     const { counters, permits } = setUp({ max: 1, perMs: MINUTE_MS });
-    await useUpWindow(permits);
-    expect(permits.waitMs(HOLDING_A_JOB)).to.be.above(0);
+    await takeOnePermit(permits);
+    expect(permits.waitMs(HOLDING_A_JOB), "window 1 is a minute away").to.be.above(0);
+
+    // Window 1 is near, so the worker gets its permit, but may not use it yet.
     time.nowMs = MINUTE_MS - 3_000;
     expect(permits.waitMs(HOLDING_A_JOB)).to.equal(0);
     await permits.ask(1);
     expect(counters).to.deep.equal({ 0: 1, 1: 1 });
     expect(permits.available).to.equal(0);
     expect(permits.waitMs(HOLDING_A_JOB)).to.equal(3_000 + 1);
+
     time.nowMs = MINUTE_MS;
     expect(permits.available).to.equal(1);
   });
 
   it("are asked for in the next window once a short one is exhausted", async () => {
     const { counters, permits } = setUp({ max: 1, perMs: SECOND_MS });
-    await useUpWindow(permits);
+    await takeOnePermit(permits);
     await permits.ask(1);
     expect(counters).to.deep.equal({ 0: 1, 1: 1 });
   });
 
   it("poll an exhausted long window every second, until another worker gives a permit back", async () => {
     const { counters, permits } = setUp({ max: 1, perMs: MINUTE_MS });
-    await useUpWindow(permits);
+    await takeOnePermit(permits);
     time.nowMs += SECOND_MS;
     await permits.ask(1);
-    expect(counters).to.deep.equal({ 0: 1 });
+    expect(counters, "a poll only reads the counter").to.deep.equal({ 0: 1 });
     expect(permits.waitMs(IDLE)).to.equal(SECOND_MS);
 
+    // Another worker gives a permit back, and the next poll finds room.
     counters[0] = 0;
     await permits.ask(1);
     expect(permits.waitMs(IDLE)).to.equal(0);
@@ -180,13 +190,15 @@ describe("Permits, with the cluster's counters (C20)", () => {
 
   it("are granted by the first request in the window after an exhausted one", async () => {
     const { permits } = setUp({ max: 1, perMs: MINUTE_MS });
-    await useUpWindow(permits);
+    await takeOnePermit(permits);
     time.nowMs = MINUTE_MS;
     await permits.ask(1);
     expect(permits.available).to.equal(1);
   });
 
   it("are asked for ahead after two replies that came too late, but not after timely ones", async () => {
+    // The first two replies arrive after their windows, at 1.5 s and 3 s. The third request is therefore for the
+    // window in which its reply arrives, at 4.5 s.
     const slow = setUp({ max: 9, perMs: SECOND_MS }, { replyMs: 1_500 });
     for (let round = 0; round < 3; round += 1) await slow.permits.ask(1);
     expect(slow.permits.available).to.equal(1);
@@ -200,13 +212,15 @@ describe("Permits, with the cluster's counters (C20)", () => {
   it("are given back unless they are needed, along with what was asked for beyond the limit", async () => {
     const { counters, permits } = setUp({ max: 5, perMs: MINUTE_MS });
     await permits.ask(7);
+    // The argument is the number of permits to keep, so only the 2 beyond the limit go back.
     await permits.giveBack(5);
     expect(counters).to.deep.equal({ 0: 5 });
-    expect(permits.waitMs(IDLE)).to.be.above(0);
+    expect(permits.waitMs(IDLE), "the window is still exhausted").to.be.above(0);
+
     await permits.giveBack(2);
     expect(counters).to.deep.equal({ 0: 2 });
     expect(permits.waitMs(IDLE)).to.equal(0);
-    expect(permits.giveBack(2)).to.equal(null);
+    expect(permits.giveBack(2), "nothing more to give back").to.equal(null);
   });
 
   it("are not given back during a request, or after their window", async () => {

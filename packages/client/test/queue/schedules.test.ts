@@ -12,6 +12,8 @@ import {
 import type { StoredSchedule } from "../../dist/queue/schedules.js";
 
 // A schedule is a key that holds a cron expression, the next time at which it is due, and the job to add then.
+// It is stored as the JSON header [cron, timeZone, nextAtMs, ...earlier, lastId], a newline, and the job. `earlier` is
+// set if the expression changed while a time was due, as [times missed, time of the change]. `lastId` is its last job.
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -9,6 +9,8 @@ import { holdTimers, settle, track } from "../support/held-timers.js";
 
 const REVISION = 7;
 
+// The candidate is granted a lease, enters the line, and reads who is ahead. It attaches to its lease again if that may
+// have run out, and in the end stops renewing it or revokes it.
 type Step = "grant" | "attach" | "enter" | "read" | "stop" | "revoke";
 
 /** Returns a line with these keys ahead of the candidate. `steps` records what it does with its lease and the line. */
@@ -89,6 +91,7 @@ describe("takeTurn and tryTurn", () => {
       failNext("read", "UNAVAILABLE");
       track(wait());
       await settle();
+      // The lease runs out during the backoff, so the next try first asks the cluster whether it still exists.
       lease.remainingMs = 0;
       failNext("attach", answerToAttach);
       await timers.fire();

@@ -1,5 +1,6 @@
 // After a conflict, `transact` backs off, queues for its "turn" behind the same client's transactions on the same keys,
-// and runs its body again, until its time is up.
+// and runs its body again, until its time is up. The holder of a turn may "invite" those behind it to run early. An
+// "urgent" transaction claims its keys, so that the client's other transactions wait for it.
 import { mock } from "node:test";
 import { failure, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
@@ -41,6 +42,8 @@ describe("transact", () => {
     async function messageOf(runMs: number, options: object = {}): Promise<string> {
       return (await failure(start(() => (clock.nowMs += runMs), options))).message;
     }
+    // The message counts the runs. Time is up after one whole timeout, or after two runs of 0.6 timeouts. If it is
+    // counted from the first conflict, the first run is free.
     expect(await messageOf(TIMEOUT_MS)).to.include("other writers once");
     expect(await messageOf(0.6 * TIMEOUT_MS)).to.include("other writers 2 times");
     expect(await messageOf(0.6 * TIMEOUT_MS, { isTimedFromConflict: true })).to.include("3 times");
@@ -72,12 +75,12 @@ describe("transact", () => {
     track(
       start(() => {
         runs += 1;
-        // The second run is the first that holds the turn.
+        // The second run is the first that holds the turn. A rival joins the line then, and never leaves it.
         if (runs === 2) turns.join(writing("a"));
       }),
     );
     await settle();
-    expect(runs).to.equal(1 + 4);
+    expect(runs, "one run before its turn, and four during it").to.equal(1 + 4);
   });
 
   it("runs again without a commit if a run's snapshot was compacted", async () => {
@@ -100,11 +103,15 @@ describe("transact", () => {
     const { commit, start, turns } = await setUp({ backoffShare: 0.5 });
     mock.method(Attempt.prototype, "updatedKeys", () => ["a"]);
     const holder = turns.join(writing("a"));
+    // The first commit meets a conflict, so the transaction queues behind `holder`.
     const transaction = track(start());
     await settle();
+
     turns.inviteBehind(holder, new Map());
     await settle();
-    expect(commit.mock.callCount()).to.equal(1);
+    expect(commit.mock.callCount(), "no commit but the first").to.equal(1);
+
+    // No timer is fired, so a backoff would leave the transaction pending.
     turns.leave(holder);
     await settle();
     expect(transaction.state).to.equal("resolved");
@@ -119,6 +126,7 @@ describe("transact", () => {
       const holder = turns.join(writing("a"));
       const transaction = track(start());
       await settle();
+      // The transaction has met a conflict and waits in line. The line moves, and then half of its time is over.
       turns.leave(earlier);
       await timers.fire();
       expect(transaction.state).to.equal("pending");

@@ -189,8 +189,10 @@ describe("Dispatcher, with sessions", () => {
   it("paces callers while a lease is held, even failing ones, but not the lease's own renewals", async () => {
     const { dispatcher, send } = await setUp();
     let pacedCallers = 0;
+    // A held lease sets this hook, which is called before a caller resumes, so that renewals are not starved.
     dispatcher.resumptions.keepUp = () => (pacedCallers += 1);
-    await (await send({ ...READ, op: Op.leaseKeepAlive })).answer();
+    const renewal = await send({ ...READ, op: Op.leaseKeepAlive });
+    await renewal.answer();
     expect(pacedCallers).to.equal(0);
     await (await send(READ)).refuse("PERMISSION_DENIED");
     expect(pacedCallers).to.equal(1);
@@ -218,6 +220,7 @@ describe("Dispatcher, with sessions", () => {
     });
 
     it("repeats a write under a new id, but a batch under the id that its successor names (F3)", async () => {
+      // A write with a `Chain` is a batch of an appender.
       async function distinctIdsOf(chain: Chain | null): Promise<number> {
         const { send, sentIds, timers } = await setUp();
         await (await send(WRITE, chain)).refuse("OVERLOADED");
@@ -230,32 +233,41 @@ describe("Dispatcher, with sessions", () => {
       expect(await distinctIdsOf(new Chain())).to.equal(1);
     });
 
-    for (const { code, leftMs, isRepeated } of [
-      { code: "NO_SPACE", leftMs: 5_000, isRepeated: true },
-      { code: "NO_SPACE", leftMs: 500, isRepeated: false },
-      { code: "OVERLOADED", leftMs: 500, isRepeated: true },
-    ] as const)
-      it(`${isRepeated ? "repeats" : "does not repeat"} a write after ${code} with ${leftMs} ms left (C1)`, async () => {
-        const { send, sentIds, timers } = await setUp();
-        const write = await send(WRITE);
-        clock.nowMs = TIMEOUT_MS - leftMs;
-        await write.refuse(code);
-        clock.nowMs += BACKOFF_MS;
-        await timers.fire();
-        expect(sentIds).to.have.length(isRepeated ? 2 : 1);
-      });
+    /** Refuses a write `leftMs` before its timeout, and returns how often it has been sent after the backoff. */
+    async function copiesAfter(code: ErrorCode, { leftMs }: { leftMs: number }): Promise<number> {
+      const { send, sentIds, timers } = await setUp();
+      const write = await send(WRITE);
+      clock.nowMs = TIMEOUT_MS - leftMs;
+      await write.refuse(code);
+      clock.nowMs += BACKOFF_MS;
+      await timers.fire();
+      return sentIds.length;
+    }
+
+    it("repeats a write after NO_SPACE with 5000 ms left (C1)", async () => {
+      expect(await copiesAfter("NO_SPACE", { leftMs: 5_000 })).to.equal(2);
+    });
+
+    it("does not repeat a write after NO_SPACE with 500 ms left (C1)", async () => {
+      expect(await copiesAfter("NO_SPACE", { leftMs: 500 })).to.equal(1);
+    });
+
+    it("repeats a write after OVERLOADED with 500 ms left (C1)", async () => {
+      expect(await copiesAfter("OVERLOADED", { leftMs: 500 })).to.equal(2);
+    });
 
     it("logs in only for UNAUTHENTICATED, and repeats the request at once the first time", async () => {
       const { send, sentIds } = await setUp({ logIn: async () => null });
       const denied = await send(READ);
       await denied.refuse("PERMISSION_DENIED");
       expect(denied.outcome.state).to.equal("PERMISSION_DENIED");
+
       const read = await send(READ);
       const copies = () => sentIds.filter((id) => id === read.request.id).length;
       await read.refuse("UNAUTHENTICATED");
-      expect(copies()).to.equal(2);
+      expect(copies(), "repeated at once").to.equal(2);
       await read.refuse("UNAUTHENTICATED");
-      expect(copies()).to.equal(2);
+      expect(copies(), "not repeated at once a second time").to.equal(2);
     });
 
     it("passes on UNAUTHENTICATED if it has no credentials", async () => {
@@ -266,6 +278,7 @@ describe("Dispatcher, with sessions", () => {
   });
 
   describe("with two batches of an appender (F3)", () => {
+    // A `Chain` links an appender's batches, so that the cluster applies each only after the one before it.
     async function setUpBatches() {
       const scene = await setUp();
       const chain = new Chain();
@@ -279,7 +292,9 @@ describe("Dispatcher, with sessions", () => {
       const [firstId, secondId] = sentIds.splice(0);
       await second.refuse("OUT_OF_ORDER");
       await first.refuse("OUT_OF_ORDER");
-      expect(sentIds.splice(0)).to.deep.equal([firstId]);
+      expect(sentIds.splice(0), "the second waits for the first").to.deep.equal([firstId]);
+
+      // The second is repeated when the first is answered, and again when it is refused with nothing ahead of it.
       await first.answer();
       await second.refuse("OUT_OF_ORDER");
       expect(sentIds).to.deep.equal([secondId, secondId]);

@@ -1,5 +1,6 @@
 // `ConnectionPool` dials and drops a client's connections. With a leader it keeps that one, a standby to another node,
 // and the caller's only endpoint ("home"). A "relayed" connection reaches the leader through the node at its address.
+// The pool acts in `seek`: it dials what is missing and drops what is spare. `dialAll` dials every endpoint at once.
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -12,13 +13,16 @@ const [N1, N2, N3] = ["n1:1", "n2:1", "n3:1"] as const;
 const N1_LEADS = { name: "n1", address: N1, term: 1 };
 const DOWN = new RaftKvError("UNAVAILABLE", "down");
 
+/** A connection without a socket. It is still connecting until it has the node's `welcome`. */
 class FakeConnection {
   readonly address: string;
   readonly isRelayed: boolean;
   readonly inFlight = { size: 0 };
   welcome: { nodeName: string } | null = null;
+  /** Whether the node has missed a leader change. */
   isSuperseded = false;
   isClosed = false;
+  /** The end of the pause that follows a refusal by the node, or 0 if it is not paused. */
   askAgainAt = 0;
   answers = 0;
 
@@ -61,19 +65,23 @@ async function setUp(endpoints: readonly string[]) {
     pool,
     timers,
     /** Completes the handshake of the latest connection to an address. By default, the node of that address answers. */
-    open(address: string, nodeName = address.replace(":1", "")): FakeConnection {
+    open(address: string, { answeredBy = address.replace(":1", "") } = {}): FakeConnection {
       const connection = lastTo(address);
-      connection.welcome = { nodeName };
+      connection.welcome = { nodeName: answeredBy };
       pool.opened(connection as never);
       return connection;
     },
+    learnOfN3: () => pool.endpoints.learn([{ name: "n3", client: N3 }], false),
     lose: (connection: FakeConnection, error = DOWN) => pool.lost(connection as never, error),
-    /** Seeks while n1 is known to lead. */
+    /** Seeks while n1 is known to lead. `leader` is the open connection to n1, or null if there is none. */
     seek: (leader: FakeConnection | null) => pool.seek(N1_LEADS, leader as never),
   };
 }
 
-/** Returns a pool with a direct connection to its home n2, and a relay through n2 that is still connecting. */
+/**
+ * Returns a pool that cannot reach the leader n1 directly. It has two connections to the address of n2: its open
+ * `home`, and a `relay` to n1, which is still connecting until `openRelay` is called.
+ */
 async function setUpWithRelay() {
   const scene = await setUp([N2]);
   const { lastTo, open, pool, seek } = scene;
@@ -83,7 +91,7 @@ async function setUpWithRelay() {
   seek(null);
   const relay = lastTo(N2);
   expect(relay.isRelayed).to.equal(true);
-  return { ...scene, home, relay };
+  return { ...scene, home, relay, openRelay: () => open(N2, { answeredBy: "n1" }) };
 }
 
 describe("ConnectionPool", () => {
@@ -115,7 +123,7 @@ describe("ConnectionPool", () => {
       leader.askAgainAt = 5_000;
       clock.nowMs += HEAD_START_MS;
       seek(leader);
-      expect(timers.delays()).to.deep.equal([HEAD_START_MS]);
+      expect(timers.delays(), "the head start of the second dial").to.deep.equal([HEAD_START_MS]);
       clock.nowMs += HEAD_START_MS;
       seek(leader);
       expect(dialed).to.have.length(3);
@@ -170,6 +178,7 @@ describe("ConnectionPool", () => {
         seek(null);
         clock.nowMs += HEAD_START_MS;
       }
+      // All three endpoints are connecting, n1 first. The second one never opens.
       const standby = open(dialed[2]!.address);
       const leader = open(N1);
       seek(leader);
@@ -177,14 +186,14 @@ describe("ConnectionPool", () => {
     });
 
     it("keeps its home, but needs another standby if that node has missed a leader change", async () => {
-      const { dialed, open, pool, seek } = await setUp([N2]);
+      const { dialed, learnOfN3, open, pool, seek } = await setUp([N2]);
       pool.dialAll();
       const home = open(N2);
       seek(null);
       const leader = open(N1);
-      pool.endpoints.learn([{ name: "n3", client: N3 }], false);
+      learnOfN3();
       seek(leader);
-      expect(dialed).to.have.length(2);
+      expect(dialed, "the home serves as the standby").to.have.length(2);
       home.isSuperseded = true;
       seek(leader);
       expect(dialed.at(-1)?.address).to.equal(N3);
@@ -196,7 +205,7 @@ describe("ConnectionPool", () => {
       const { open, pool, seek } = await setUp([N1, alias]);
       pool.dialAll();
       const leader = open(N1);
-      open(alias, "n1");
+      open(alias, { answeredBy: "n1" });
       pool.endpoints.get(alias).nodeName = "n1";
       seek(leader);
       expect([...pool.all]).to.deep.equal([leader]);
@@ -210,69 +219,81 @@ describe("ConnectionPool", () => {
     });
 
     it("learns nothing about an address from a relay through it", async () => {
-      const { lose, open, pool, relay } = await setUpWithRelay();
+      const { lose, openRelay, pool, relay } = await setUpWithRelay();
+      // A direct connection would clear `isFull` by opening, and reset `failures` by getting an answer.
       const endpoint = Object.assign(pool.endpoints.get(N2), { isFull: true, failures: 3 });
-      open(N2, "n1");
+      openRelay();
       relay.answers = 1;
       lose(relay);
       expect(endpoint).to.include({ isFull: true, failures: 3 });
     });
 
     it("keeps an attempt at the leader's own address, unless it leads to another node", async () => {
-      const { lastTo, open, relay, seek } = await setUpWithRelay();
-      open(N2, "n1");
+      const { lastTo, open, openRelay, relay, seek } = await setUpWithRelay();
+      openRelay();
+      // A relayed pool tries the leader's own address every 2 s, so that attempt is overdue.
       clock.nowMs += 10_000;
       seek(relay);
-      const attempt = lastTo(N1);
+      const directAttempt = lastTo(N1);
+
       seek(relay);
-      expect(attempt.isClosed).to.equal(false);
-      open(N1, "n3");
+      expect(directAttempt.isClosed, "while it is connecting").to.equal(false);
+
+      open(N1, { answeredBy: "n3" });
       seek(relay);
-      expect(attempt.isClosed).to.equal(true);
+      expect(directAttempt.isClosed, "after the wrong node has answered").to.equal(true);
     });
 
     it("drops an attempt at any other address once the relay is open", async () => {
-      const { lastTo, open, pool, relay, seek } = await setUpWithRelay();
-      pool.endpoints.learn([{ name: "n3", client: N3 }], false);
+      const { lastTo, learnOfN3, openRelay, relay, seek } = await setUpWithRelay();
+      // While the relay is connecting, the pool has no leader, and so dials any address that it learns.
+      learnOfN3();
       seek(null);
-      open(N2, "n1");
+
+      openRelay();
       seek(relay);
       expect(lastTo(N3).isClosed).to.equal(true);
     });
 
     it("does not take a relay as its standby", async () => {
       const { home, open, pool, relay, seek } = await setUpWithRelay();
+      // A superseded home cannot be the standby, which leaves the relay as the only candidate.
       home.isSuperseded = true;
+      // An election ends the backoff of n1, so the pool dials it directly.
       pool.elected(N1_LEADS);
       seek(null);
-      seek(open(N1));
+      const directLeader = open(N1);
+
+      seek(directLeader);
       expect(relay.isClosed).to.equal(true);
     });
   });
 
   describe("a lost connection", () => {
     it("resets its address's backoff only if the node has answered a request", async () => {
-      async function failuresAfterLoss(answers: number): Promise<number> {
+      async function failuresAfterLoss({ answers }: { answers: number }): Promise<number> {
         const { lose, open, pool } = await setUp([N1]);
         pool.endpoints.get(N1).failures = 3;
         pool.dialAll();
         lose(Object.assign(open(N1), { answers }));
         return pool.endpoints.get(N1).failures;
       }
-      expect(await failuresAfterLoss(0)).to.equal(4);
-      expect(await failuresAfterLoss(1)).to.equal(1);
+      // The loss itself counts as one failure.
+      expect(await failuresAfterLoss({ answers: 0 })).to.equal(3 + 1);
+      expect(await failuresAfterLoss({ answers: 1 })).to.equal(0 + 1);
     });
 
     it("makes earlier failures of other addresses stale only if it has worked", async () => {
       const { lastTo, lose, open, pool } = await setUp([N1, N2, N3]);
       pool.dialAll();
-      const failed = pool.endpoints.get(N1);
+      // `isMissed` says that an address has failed since the pool last lost a working connection.
+      const n1 = pool.endpoints.get(N1);
       lose(lastTo(N1));
-      expect(failed.isMissed).to.equal(true);
+      expect(n1.isMissed, "after its own dial has failed").to.equal(true);
       lose(open(N2), new RaftKvError("WRONG_CLUSTER", "another cluster"));
-      expect(failed.isMissed).to.equal(true);
+      expect(n1.isMissed, "after losing a node of another cluster").to.equal(true);
       lose(open(N3));
-      expect(failed.isMissed).to.equal(false);
+      expect(n1.isMissed, "after losing a working connection").to.equal(false);
     });
   });
 });

@@ -227,7 +227,9 @@ describe("Connection, after the welcome", () => {
     const { answer, connection, events, node, requestsPerFrame, roundTrip } = scene;
     node.send(encodeLeaderNotice(null));
     node.send(encodeMembersNotice([]));
-    answer(LOGIN_ID + 2);
+    const otherRequestId = LOGIN_ID + 2;
+    answer(otherRequestId);
+    // On an open connection, each of these would send a frame. Their ids are arbitrary.
     connection.cancelWatch(1, 6);
     connection.leaveSession({ header: { session: 1, answeredBelow: 1 } }, 8);
     connection.flush();
@@ -235,6 +237,7 @@ describe("Connection, after the welcome", () => {
     expect(connection.isOpen).to.equal(false);
     expect(events).to.deep.equal([]);
     expect(requestsPerFrame, "only the login").to.deep.equal([1]);
+
     answer(LOGIN_ID);
     await until("it is open", () => connection.isOpen);
     expect(events).to.deep.equal(["opened", "leader", "members"]);
@@ -256,11 +259,12 @@ describe("Connection, after the welcome", () => {
   });
 
   it("stays congested and answers no ping while its buffer is at the limit (C7)", async () => {
-    // With a limit of 0, even an empty buffer is at the limit.
+    // With a limit of 0, even an empty buffer is at the limit, so any frame congests the connection.
     const { connection, events, node } = await setUp({ maxBufferedBytes: 0 });
     node.on("pong", () => events.push("pong"));
     connection.cancelWatch(1, 2);
     node.ping();
+    // This notice follows the ping, so its arrival proves that of the ping.
     node.send(encodeLeaderNotice(null));
     await until("the ping has arrived", () => events.includes("leader"));
     expect(connection.congested).to.equal(true);

@@ -11,6 +11,7 @@ import { HeldJob } from "../../../dist/queue/worker/held-job.js";
 // `HeldJob` is a job that a worker has claimed, with the transactions that end its attempt. To "bury" a job is to move
 // it to the dead jobs, and `recover` records an attempt whose worker crashed. A job's "entry" is its key under `due`,
 // and large data lies apart under `payload`. `failed` counts the earlier failures, of three allowed attempts.
+// Its key under `job` points from its id to its entry. Its claim names the entry at revision 5.
 
 const HOUR_MS = 3_600_000;
 const LAYOUT = new Layout("q");
@@ -95,6 +96,7 @@ describe("HeldJob (C15)", () => {
   });
 
   it("delays a job with an expiring key if the cluster's time is refused", async () => {
+    // Without the time, the entry is due at time 0, and a key under `delay` holds it back until that key expires.
     for (const delayMs of [0, 1_000]) {
       const { clock, job, written } = holdJob();
       clock.refresh = () => Promise.reject(TOO_LARGE);
@@ -113,6 +115,7 @@ describe("HeldJob (C15)", () => {
   it("keeps a job's place after its first crash, and buries it after the last", async () => {
     for (const { failed, key, reportCount } of [
       { failed: 0, key: `${LAYOUT.due}entry`, reportCount: 0 },
+      // A later crash moves the job to a new entry, which is named after its backoff of 0.
       { failed: 1, key: `${LAYOUT.due}0`, reportCount: 0 },
       { failed: 2, key: `${LAYOUT.dead}id`, reportCount: 1 },
     ]) {
@@ -136,6 +139,7 @@ describe("HeldJob (C15)", () => {
       const hasError = storedAt(`${LAYOUT.dead}id`).error !== null;
       return { isDataApart: written.has(`${LAYOUT.payload}id`), hasError };
     }
+    // After each refusal, the job tries again with a smaller record.
     expect(await buryWith([])).to.deep.equal({ isDataApart: false, hasError: true });
     expect(await buryWith([TOO_LARGE])).to.deep.equal({ isDataApart: true, hasError: true });
     expect(await buryWith([TOO_LARGE, TOO_LARGE])).to.deep.equal({ isDataApart: true, hasError: false });
@@ -200,6 +204,7 @@ describe("HeldJob (C15)", () => {
       { id: "id", prefix: "other/", isSuccessor: false },
     ]) {
       const { context, deleted, job, written } = holdJob();
+      // The handler adds a job in its transaction. A successor takes over the key under `job`, which then stays.
       const newJob = { ...job.stored, id, delayMs: 0 };
       await finish(job, jobOperation({ ...context, stm: { prefix } } as never, newJob));
       // Any other job stays in its nested transaction, whose writes are not recorded here.

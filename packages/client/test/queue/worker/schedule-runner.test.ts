@@ -110,6 +110,7 @@ describe("ScheduleRunner (C19)", () => {
 
   it("waits for the previous job only with overlap: false, and only while that is unfinished", async () => {
     const { added, cluster, declare, runBatch } = setUp();
+    // An unfinished job's key names its entry. A dead job's key is empty, and a job that is done has none.
     cluster.jobKeys.set("running", "its entry").set("dead", "");
     declare("may overlap", { lastId: "running" });
     for (const lastId of ["running", "dead", "done"]) declare(`after ${lastId}`, { overlap: false, lastId });

@@ -13,7 +13,7 @@ import { FakeQueue, LEASE_TTL_MS, PLAIN_JOB } from "./fake-queue.js";
 
 // A `WorkerEpoch` is the work that a queue's worker does under one lease. To "drain" is to wind that work down.
 // Aborting `loss` simulates the loss of the lease. `acts` records what the epoch does, and the messages of the errors
-// that it reports.
+// that it reports. A draining epoch that is "out of grace" has used up the time that its jobs were given to end.
 describe("WorkerEpoch", () => {
   stoppedClock();
   let loss: AbortController;
@@ -72,11 +72,13 @@ describe("WorkerEpoch", () => {
       await settle();
     }
     expect(epoch.isDrained).to.equal(false);
+
     runs.clear();
     epoch.wake();
     await epoch.ended;
     loss.abort(new Error("revoked"));
-    expect([epoch.isDrained, acts]).to.deep.equal([true, ["read"]]);
+    expect(epoch.isDrained).to.equal(true);
+    expect(acts, "the loss of its lease afterwards has no effect").to.deep.equal(["read"]);
   });
 
   it("keeps draining through an outage", async () => {
@@ -118,6 +120,9 @@ async function setUpWithClaimInFlight() {
   return { ...scene, applyClaim, job };
 }
 
+// The tests play other workers and operators by writing the queue's keys. A live worker has a key under `claimer`, and
+// its keys under `claim` list the `version` of each job that it holds. A job is stored under `due`, and is held back
+// while it has a key under `delay`. `queue.claims` lists the versions in each claim that the epoch has sent.
 describe("WorkerEpoch, on a queue in memory", () => {
   const clock = stoppedClock();
 
@@ -139,6 +144,7 @@ describe("WorkerEpoch, on a queue in memory", () => {
       await settle();
       expect(queue.claims).to.deep.equal([[first.version, second.version]]);
       expect(queue.started).to.have.length(2);
+      // The first handler has returned, and only its commit is outstanding.
       queue.started[0]!.run.isEnding = true;
       epoch.wake();
       await settle();
@@ -203,6 +209,7 @@ describe("WorkerEpoch, on a queue in memory", () => {
       const { queue } = await setUp({ concurrency: 2 });
       // Without a watch, the epoch must read the jobs in pages of 512.
       queue.compact();
+      // Each of these has crashed three workers, so the epoch may hold only one of them at a time.
       for (let count = 0; count < 512; count += 1) queue.addJob({ attempts: 5, crashes: 3 });
       const harmless = queue.addJob();
       await settle();
@@ -212,6 +219,7 @@ describe("WorkerEpoch, on a queue in memory", () => {
     for (const rate of [null, { max: 10, perMs: 1_000 }])
       it(`polls while a job that may crash it runs alone, ${rate === null ? "without" : "with"} a rate limit`, async () => {
         const { queue, timers } = await setUp({ concurrency: 2, rate });
+        // This job has crashed a worker before.
         const suspect = queue.addJob({ crashes: 1 });
         queue.addJob();
         await settle();
@@ -239,6 +247,7 @@ describe("WorkerEpoch, on a queue in memory", () => {
       expect(queue.permitRequests).to.deep.equal([2]);
       expect(queue.started).to.have.length(1);
       expect(timers.delays()).to.deep.equal([1_000]);
+
       const nextAtMs = queue.clock.earliestMs + 300;
       const schedule = { cron: "* * * * *", timeZone: "UTC", nextAtMs, job: encodeJob(PLAIN_JOB) };
       queue.put(`${layout.cron}soon`, encodeSchedule(schedule));
@@ -344,6 +353,7 @@ describe("WorkerEpoch, on a queue in memory", () => {
         await settle();
         return recover.mock.callCount();
       }
+      // The count is a running total, and only "other" holds a job.
       expect(await recoveriesAfterDeathOf("third")).to.equal(0);
       expect(await recoveriesAfterDeathOf("other")).to.equal(1);
       expect(await recoveriesAfterDeathOf("fourth")).to.equal(1);

@@ -66,7 +66,8 @@ describe("Worker", () => {
       queue.leases[0]?.lose();
       await settle();
       await timers.fire();
-      expect(queue.leases.map(({ isRevoked }) => isRevoked)).to.deep.equal([false, false]);
+      const revocations = queue.leases.map(({ isRevoked }) => isRevoked);
+      expect(revocations, "of the lost lease and the new one").to.deep.equal([false, false]);
     });
 
     it("reports a failure to get a lease, but not once it is closing", async () => {
@@ -75,9 +76,11 @@ describe("Worker", () => {
       queue.client.lease = () => new Promise((_, reject) => refusals.push(() => reject(OUTAGE)));
       const errors: unknown[] = [];
       const worker = await work({ onError: (error) => void errors.push(error) });
+      // The first request for a lease fails, and the worker asks again after a backoff.
       refusals[0]?.();
       await settle();
       await timers.fire();
+      // The second request fails while the worker is closing.
       const closing = worker.close();
       refusals[1]?.();
       await closing;
