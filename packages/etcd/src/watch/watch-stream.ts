@@ -63,7 +63,8 @@ interface OpenWatch {
  * it has delivered events to `tell`: `seenThrough` gives that revision for one watch, and `syncedRevision` for all of
  * them, or null while any is behind.
  *
- * No request is read while the client is not reading responses, or while a new watch waits for this member to catch up.
+ * Requests are paused once `#answer` finds that the client is not reading responses, and while a new watch waits for
+ * this member to catch up.
  */
 export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #host: StreamHost;

@@ -62,8 +62,9 @@ interface NoteScan {
  * just after its first pack, so the iterator meets it on its way. After the note, a new iterator starts at `next`.
  *
  * In a change's header, `previous` is the revision of the key's previous change, or 0. `version` is 0 for a deletion,
- * and 1 for a put that creates the key. A note has the same link, as `superseded`, but no keys. It gives a `packBytes`
- * of 0 for a pack that it cannot describe, such as one with a deletion.
+ * and 1 for a put that creates the key. A note has no keys. It has that link as `superseded`, which is 0 if the
+ * previous change is a deletion. It gives a `packBytes` of 0 for a pack that it cannot describe, such as one with a
+ * deletion.
  */
 export class CollectionWindow {
   readonly #database: Database;

@@ -63,8 +63,8 @@ interface Opened {
  * key was deleted, and is an ordinary value here. A *removal* is this tree's own tombstone, which hides older entries.
  *
  * Besides merges of tables of similar size, there are three kinds of background work:
- *   - Once scans have wasted enough work (`#waste`), all tables are merged. Such a merge may also *fill* entries, which
- *     means copying in the values that the scans had to fetch from LevelDB.
+ *   - Once scans have wasted enough work (`#waste`), or removals have piled up, all tables are merged. A merge for scans
+ *     may also *fill* entries, which means copying in the values that the scans had to fetch from LevelDB.
  *   - If the disk has no room to merge all tables, `#pruner` rewrites them one by one without their hidden entries.
  *   - After many deletions, `#sweep` looks for the ranges that scans can jump over.
  */

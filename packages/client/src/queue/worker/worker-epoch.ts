@@ -221,8 +221,9 @@ export class WorkerEpoch {
   }
 
   /**
-   * Aims at one permit for each claimed job that has not started, plus `furtherJobs`: it gives back any more, and asks
-   * for those that are missing. Returns how many of the further jobs have a permit already.
+   * Aims at one permit for each claimed job that has not started, plus `furtherJobs`: it asks for those that are
+   * missing, and in a long window gives back any more once no request is running. Returns how many of the further jobs
+   * have a permit already.
    */
   #balancePermits(furtherJobs: number): number {
     const permits = this.#permits;

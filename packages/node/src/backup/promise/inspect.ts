@@ -3,8 +3,9 @@
 // *promised period* is the span that the record says can be restored. It starts at the snapshot `fromIndex`.
 //
 // A backup consists of log objects and snapshots. A snapshot is a small manifest plus its *parts*, which hold the data.
-// An object's name includes its last log index, by which names sort, and its size. An object is *cut* if its real size
-// is wrong. The record names only a few unreadable objects, and `unnamedIndex` is the highest index of the others.
+// The name of a log object or a manifest includes its last log index, by which names sort, and its size. An object is
+// *cut* if its real size is wrong. The record names only a few unreadable objects, and `unnamedIndex` is the highest
+// index of the others.
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
