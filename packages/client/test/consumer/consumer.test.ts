@@ -212,7 +212,7 @@ describe("Consumer, around its batches (C12)", () => {
     for (const appears of [true, false]) {
       const { consumer, handled, stubs } = setUp();
       // The first `settle` finds no stream, so the consumer reads in order to wait for a record.
-      stubs.settle.mockImplementationOnce((async () => null) as never);
+      stubs.settle.mockImplementationOnce(async () => null);
       stubs.batches.mockImplementationOnce(async function* () {
         if (appears) yield RECORDS;
       } as never);
@@ -250,7 +250,7 @@ describe("Consumer, around its batches (C12)", () => {
     const events: string[] = [];
     const ofOtherCopy = parsePosition(positionKey({ next: 0, worker: 9 }));
     // The first two reads of the position name another copy, whose lease is alive only at the first check.
-    for (const call of [0, 1]) stubs.read.mockImplementationOnce((async () => ofOtherCopy) as never, call);
+    for (const call of [0, 1]) stubs.read.mockImplementationOnce(async () => ofOtherCopy, call);
     mock.method(Claim.prototype, "isHeldByOther", async () => {
       const isHeld = events.length === 0;
       events.push(isHeld ? "lease is alive" : "lease has ended");

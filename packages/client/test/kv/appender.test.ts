@@ -18,9 +18,9 @@ function setUp(pipelineSize: number) {
   const unanswered: { resolve: (result: object) => void; reject: (error: Error) => void }[] = [];
   const submit = () => new Promise((resolve, reject) => void unanswered.push({ resolve, reject }));
   return {
-    appender: new Appender({ check: ignore, submit } as never, { pipelineSize }),
+    appender: new Appender({ check: ignore, submit }, { pipelineSize }),
     unanswered,
-    async answer(): Promise<void> {
+    answer: async (): Promise<void> => {
       unanswered.shift()?.resolve(RESULT);
       await nextTurn();
     },

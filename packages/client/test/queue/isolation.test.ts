@@ -116,7 +116,7 @@ describe("Isolation, with several kinds of job and several workers (C15)", () =>
       /** Returns how many of the due jobs `take` would claim, without claiming them. */
       count: (...due: Kind[]) => isolation.count(backlogOf(due) as never, CHOICE),
       /** Offers the due jobs, and claims and returns those that are admitted. */
-      take(...due: Kind[]): string[] {
+      take: (...due: Kind[]): string[] => {
         const taken = isolation.take(backlogOf(due), CHOICE);
         for (const entry of taken) claimed.add(entry);
         return taken.map(({ name }) => name);

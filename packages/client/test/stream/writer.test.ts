@@ -38,11 +38,11 @@ function setUp(options: StreamWriterOptions = {}) {
     sizes: () => batches.map(({ count }) => count),
     /** Appends one record at a time. */
     appendEach: (count: number) => Array.from({ length: count }, () => track(writer.append([RECORD]))),
-    apply(index: number, first = 0): Promise<void> {
+    apply: (index: number, first = 0): Promise<void> => {
       batches[index]?.resolve({ first, timestampMs: 7, revision: 9 });
       return settle();
     },
-    refuse(index: number): Promise<void> {
+    refuse: (index: number): Promise<void> => {
       batches[index]?.reject(REFUSAL);
       return settle();
     },

@@ -69,7 +69,7 @@ export function track(promise: Promise<unknown>): { readonly state: string } {
   const tracked = { state: "pending" };
   promise.then(
     () => (tracked.state = "resolved"),
-    (error: { code?: string }) => (tracked.state = error.code ?? String(error)),
+    (error: Error & { code?: string }) => (tracked.state = error.code ?? String(error)),
   );
   return tracked;
 }

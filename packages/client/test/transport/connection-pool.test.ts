@@ -65,7 +65,7 @@ async function setUp(endpoints: readonly string[]) {
     pool,
     timers,
     /** Completes the handshake of the latest connection to an address. By default, the node of that address answers. */
-    open(address: string, { answeredBy = address.replace(":1", "") } = {}): FakeConnection {
+    open: (address: string, { answeredBy = address.replace(":1", "") } = {}): FakeConnection => {
       const connection = lastTo(address);
       connection.welcome = { nodeName: answeredBy };
       pool.opened(connection as never);

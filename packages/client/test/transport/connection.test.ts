@@ -214,7 +214,7 @@ async function setUp(options: SceneOptions = {}) {
     requestsPerFrame,
     answer: (id: number) => node.send(encodeReplies([putReply(id, 1)], DEFAULT_LIMITS.frameBytes)[0]!),
     /** Resolves once the connection has handled all that the node has sent. */
-    async roundTrip(): Promise<void> {
+    roundTrip: async (): Promise<void> => {
       node.ping();
       await once(node, "pong");
     },

@@ -1,5 +1,5 @@
 // `formatOf` returns the lowest log format that can express a command. A member that is too old stops at such an entry.
-import type { KeyChange, Permission } from "@raftkv/protocol/model";
+import type { KeyChange, Permission } from "@raftkv/protocol";
 import { expect } from "chai";
 import {
   LOG_FORMAT_BASE,

@@ -1,7 +1,7 @@
 // `PastReads` answers queries about the past: the history of a range, the revision at a time, and an undo's dry run.
 import { failure } from "@raftkv/kit";
 import { PLAIN_PUT } from "@raftkv/protocol";
-import type { HistoryQuery, UndoQuery } from "@raftkv/protocol/model";
+import type { HistoryQuery, UndoQuery } from "@raftkv/protocol";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import type { Version } from "@raftkv/store";
 import { expect } from "chai";

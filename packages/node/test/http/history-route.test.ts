@@ -13,10 +13,7 @@ interface Outcome {
 }
 
 /** `answer` ends each write, and `written` lists the limits that were proposed. */
-function setUp({
-  logFormat = CALENDAR_FORMAT as number,
-  answer = (outcome: Outcome) => outcome.done({}),
-} = {}) {
+function setUp({ logFormat = CALENDAR_FORMAT, answer = (outcome: Outcome) => outcome.done({}) } = {}) {
   const written: unknown[] = [];
   const write = ({ keepMs }: { keepMs: unknown }, _deadlineMs: number, outcome: Outcome) => {
     written.push(keepMs);

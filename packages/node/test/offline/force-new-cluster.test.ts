@@ -96,7 +96,10 @@ describe("forceNewCluster, on a survivor whose store is at index 3", () => {
   const directory = scratchDirectory();
   const APPLIED_INDEX = 3;
 
-  async function setUp({ baseIndex = APPLIED_INDEX, fields = {} as Partial<NodeRecord> } = {}) {
+  async function setUp({
+    baseIndex = APPLIED_INDEX,
+    fields = {},
+  }: { baseIndex?: number; fields?: Partial<NodeRecord> } = {}) {
     const dataDir = directory.path;
     saveRecord(dataDir, founder({ clusterId: "old", ...fields }));
     await writeLog(dataDir, { baseIndex });

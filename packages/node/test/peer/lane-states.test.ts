@@ -30,7 +30,7 @@ function heldRetries() {
   const retries = new EventEmitter();
   return {
     nextDelayMs: async () => ((await once(retries, "planned")) as [number])[0],
-    retryAfter(_dial: () => void, delayMs: number) {
+    retryAfter: (_dial: () => void, delayMs: number) => {
       retries.emit("planned", delayMs);
       return setTimeout(() => undefined, 0);
     },

@@ -14,7 +14,11 @@ import { standIn } from "../support/stand-in.js";
 // statistics.
 
 /** Connects the user ann. `takeActions` returns what the node's parts and the client have seen since its last call. */
-function connect({ isServing = true, hasRoom = true, prepared = put("k") as object } = {}) {
+function connect({
+  isServing = true,
+  hasRoom = true,
+  prepared = put("k"),
+}: { isServing?: boolean; hasRoom?: boolean; prepared?: object } = {}) {
   const actions: string[] = [];
   const note = (action: string) => () => void actions.push(action);
   const writes: WriteCall[] = [];

@@ -122,7 +122,11 @@ describe("JobRun (C15)", () => {
       expect(await outcomeOf(returning.run)).to.equal("postponed");
       expect(returning.events).to.deep.equal(["handler", "postpone"]);
 
-      const forgetful = setUp({ handler: (job) => void job.postpone(1) });
+      const forgetful = setUp({
+        handler: (job) => {
+          job.postpone(1);
+        },
+      });
       await forgetful.run.run();
       expect(forgetful.events).to.deep.equal(["handler", "warn", "postpone"]);
     });
@@ -148,7 +152,7 @@ describe("JobRun (C15)", () => {
       const messages: unknown[] = [];
       const listen = (message: unknown) => void messages.push(message);
       JOB_START.subscribe(listen);
-      closeWithTest({ close: () => void JOB_START.unsubscribe(listen) });
+      closeWithTest({ close: () => JOB_START.unsubscribe(listen) });
       await setUp().run.run();
       expect(messages).to.have.length(1);
       expect(messages[0]).to.include({ queue: "q", id: "id", attempt: 1 });

@@ -169,8 +169,8 @@ describe("Worker", () => {
     it("warns of a failed attempt with the error's stack, and says if the job is dead", async () => {
       const { config, warnings } = await setUpWithConfig();
       const error = new Error("boom");
-      config.report(error, { id: "j", attempt: 1, isDead: false } as never);
-      config.report(error, { id: "j", attempt: 2, isDead: true } as never);
+      config.report(error, { id: "j", attempt: 1, isDead: false });
+      config.report(error, { id: "j", attempt: 2, isDead: true });
       expect(warnings.map(({ message }) => message)).to.deep.equal([
         "in the queue q, attempt 1 of the job j failed: boom",
         "in the queue q, attempt 2 of the job j failed, and the job is dead: boom",

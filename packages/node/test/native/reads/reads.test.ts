@@ -11,7 +11,6 @@ import {
   singleKey,
 } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
-import { usageReply } from "@raftkv/protocol/internal";
 import { expect } from "chai";
 import { Reads } from "../../../dist/native/reads/reads.js";
 import { TOO_LATE } from "../../../dist/service/reads/read-path.js";
@@ -58,9 +57,9 @@ function setUp(limits = {}) {
   const group = { leads: true, leader: { name: "n2", address: "n2:1" }, logTimeMs: LOG_TIME_MS };
   const context = { isWanted: (): boolean => true };
   const requester = { isOld: false };
-  const served: PathRead<unknown>[] = [];
+  const served: PathRead[] = [];
   const options = {
-    readPath: { serve: (read: PathRead<unknown>) => served.push(read) },
+    readPath: { serve: (read: PathRead) => served.push(read) },
     limits: { ...DEFAULT_LIMITS, ...limits },
     requestTimeoutMs: 1_000,
     clients: async (): Promise<object> => ({ clients: [] }),
@@ -68,7 +67,7 @@ function setUp(limits = {}) {
   const reads = new Reads(standIn(options));
 
   /** Returns what the read path gets for a request. */
-  function readOf(request: object): PathRead<unknown> {
+  function readOf(request: object): PathRead {
     reads.serve(standIn({ requestId: ID, deadlineMs: 0, ...request }), standIn(requester));
     return served.pop() ?? expect.fail("the read path got no read");
   }
@@ -219,7 +218,7 @@ describe("Reads", () => {
 
 describe("Reads, for a report of usage", () => {
   const ROWS = ["largest", "second", "third", "smallest"];
-  const replyOf = (report: object) => usageReply(ID, standIn(report));
+  const replyOf = (report: object): WireReply => [ID, Op.usage, JSON.stringify(report)];
 
   it("reads the whole store only for an exact report", async () => {
     const { answerTo, store } = setUp();
