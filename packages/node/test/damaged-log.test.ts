@@ -1,10 +1,10 @@
 // With --auto, a node whose log is damaged moves its files aside and starts as a new server, but only if the cluster
 // can do without it (R32). An error with `mayPass` tells the supervisor that a later start may succeed.
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { closeWithTest, failure, temporaryDirectory } from "@raftkv/kit";
+import { closeWithTest, failure } from "@raftkv/kit";
 import { encodePeerRefusal } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocketServer } from "ws";
@@ -15,6 +15,7 @@ import type { NodeParts } from "../dist/running-node.js";
 import { parseNodeOptions } from "../dist/settings/options.js";
 import { manualTimers } from "./support/manual-timers.js";
 import { standIn } from "./support/stand-in.js";
+import { testDirectory } from "./support/test-directory.js";
 
 const ROLL_CALL_MS = 5_000;
 
@@ -33,8 +34,7 @@ async function startOthers(): Promise<number> {
 
 /** Creates the data directory of the member n1. */
 async function setUp({ auto = true, names = ["n1", "n2", "n3"], hasFormed = true } = {}) {
-  const dataDir = temporaryDirectory();
-  closeWithTest({ close: () => rmSync(dataDir, { recursive: true, force: true }) });
+  const dataDir = testDirectory();
   const port = await startOthers();
   const address = `127.0.0.1:${port}`;
   const addresses = { listenClient: "127.0.0.1:1", listenPeer: address, initialCluster: `n1=${address}` };
@@ -86,9 +86,15 @@ describe("markIfRecoverable", () => {
 describe("retireDamagedServer", () => {
   const pass = manualTimers();
 
+  /** Lets time pass slowly meanwhile, so that a lane dials again if a stall trips its real handshake timeout. */
+  function whileTimePasses(retiring: Promise<void>): Promise<void> {
+    const interval = setInterval(() => pass(10), 100);
+    return retiring.finally(() => clearInterval(interval));
+  }
+
   it("makes a new server once the cluster no longer needs the old one", async () => {
     const { options, record, serverId } = await setUp();
-    await retireDamagedServer(options, {}, errorWith("WAL_CORRUPT"));
+    await whileTimePasses(retireDamagedServer(options, {}, errorWith("WAL_CORRUPT")));
     expect(serverId()).not.to.equal(record.serverId);
   });
 
@@ -109,7 +115,7 @@ describe("retireDamagedServer", () => {
   it("leaves alone the new server that another process has made meanwhile", async () => {
     const { dataDir, options, record, serverId } = await setUp();
     const parts = lockedAfter(() => saveRecord(dataDir, { ...record, serverId: "successor" }));
-    await retireDamagedServer(options, parts, errorWith("WAL_CORRUPT"));
+    await whileTimePasses(retireDamagedServer(options, parts, errorWith("WAL_CORRUPT")));
     expect(serverId()).to.equal("successor");
   });
 });

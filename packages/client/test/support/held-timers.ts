@@ -1,4 +1,4 @@
-import { createHook } from "node:async_hooks";
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import type { AsyncHook } from "node:async_hooks";
 import { closeWithTest } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/protocol/timers";
@@ -17,6 +17,9 @@ export interface HeldTimers {
 }
 
 let latestHook: AsyncHook | null = null;
+/** Tells the running test's code from what earlier tests have left running. The number changes when a test ends. */
+const testOfCaller = new AsyncLocalStorage<number>();
+let runningTest = 0;
 
 /** Lets everything happen that waits neither for a timer nor for a socket. */
 export async function settle(): Promise<void> {
@@ -24,17 +27,19 @@ export async function settle(): Promise<void> {
 }
 
 /**
- * Keeps the timers that are set during the rest of the test from firing by themselves, so `until` cannot be used. The
+ * Keeps the timers that the rest of the test sets from firing by themselves, so `until` cannot be used. The
  * product's timers cannot be faked, so their callbacks are taken from Node's timer objects. A second call in
- * one test takes over the timers that are set from then on.
+ * one test takes over the timers that are set from then on. A set-up function must call this before its first
+ * `await`, or the test that awaits it is not recognised.
  */
 export async function holdTimers(): Promise<HeldTimers> {
+  testOfCaller.enterWith(runningTest);
   // Mocha sets its own timer for the test in this turn.
   await nextTurn();
   const held = new Map<NodeTimer, { readonly delayMs: number; readonly run: (() => void) | null }>();
   const hook = createHook({
     init(_id, type, _trigger, resource) {
-      if (type !== "Timeout") return;
+      if (type !== "Timeout" || testOfCaller.getStore() !== runningTest) return;
       const timer = resource as NodeTimer;
       held.set(timer, { delayMs: timer._idleTimeout, run: timer._onTimeout });
       timer._onTimeout = () => {};
@@ -47,6 +52,7 @@ export async function holdTimers(): Promise<HeldTimers> {
   closeWithTest({
     close() {
       hook.disable();
+      runningTest += 1;
       for (const timer of held.keys()) clear(timer);
     },
   });

@@ -1,8 +1,8 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
 import { ClusterFile, entryOf, hasHadCluster, readClusterFile } from "../../dist/data-dir/cluster-file.js";
+import { testDirectory } from "../support/test-directory.js";
 
 // `ClusterFile` records a node's cluster outside the data directory, so that the record survives a lost disk.
 
@@ -10,7 +10,7 @@ const RECORD = { clusterId: "id", members: [{ name: "a", peer: "localhost:1", wi
 
 describe("ClusterFile", () => {
   it("is written once a leader has been seen, with a rounded revision that never falls (R31)", () => {
-    const options = { clusterFile: join(temporaryDirectory(), "new", "cluster.json") };
+    const options = { clusterFile: join(testDirectory(), "new", "cluster.json") };
     const file = new ClusterFile(options as never, (warning) => expect.fail(warning));
     file.keep(RECORD, false, 1);
     expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([false, null]);
@@ -30,7 +30,7 @@ describe("ClusterFile", () => {
   });
 
   it("proves an earlier cluster even if it is unusable (R33)", () => {
-    const options = { clusterFile: join(temporaryDirectory(), "cluster.json") };
+    const options = { clusterFile: join(testDirectory(), "cluster.json") };
     for (const text of ["", '{"members":["=="]}']) {
       writeFileSync(options.clusterFile, text);
       expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([true, null]);
@@ -38,7 +38,7 @@ describe("ClusterFile", () => {
   });
 
   it("is not written again while nothing changes", () => {
-    const options = { clusterFile: join(temporaryDirectory(), "cluster.json") };
+    const options = { clusterFile: join(testDirectory(), "cluster.json") };
     const file = new ClusterFile(options as never, (warning) => expect.fail(warning));
     file.keep(RECORD, true, 1);
     rmSync(options.clusterFile);

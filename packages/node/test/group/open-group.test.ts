@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { LOG_FORMAT, NewerFormatError } from "@raftkv/fsm";
-import { closeWithTest, codeOf, failure, temporaryDirectory, until } from "@raftkv/kit";
+import { closeWithTest, codeOf, temporaryDirectory, until } from "@raftkv/kit";
 import { parseNodeOptions } from "@raftkv/node";
 import { Store } from "@raftkv/store";
 import { LogWriter } from "raft-ts";
@@ -144,7 +144,7 @@ describe("openGroup", () => {
       await open();
       await close({ isClean: true });
       closeWithTest(await Store.open(directory, {}));
-      expect((await failure(open())).code).not.to.equal("STORE_CORRUPT");
+      expect(await codeOf(open())).to.equal("STORE_OPEN_FAILED");
     });
   });
 });

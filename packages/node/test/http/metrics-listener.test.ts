@@ -1,19 +1,11 @@
-import { createServer } from "node:http";
 import { closeWithTest } from "@raftkv/kit";
 import { expect } from "chai";
 import { MetricsListener } from "../../dist/http/metrics-listener.js";
-import { listen } from "../../dist/net/listen.js";
+import { freePorts } from "../../dist/testing/free-ports.js";
 import { ask } from "../support/http.js";
 import { standIn } from "../support/stand-in.js";
 
 // `MetricsListener` serves the metrics and the probes at an address that checks no login.
-
-async function freeAddress() {
-  const server = createServer();
-  const address = await listen(server, { host: "127.0.0.1", port: 0 });
-  await new Promise((resolve) => server.close(resolve));
-  return address;
-}
 
 /** Starts a listener whose node answers every page with 200, and returns a function that requests a path. */
 async function setUp({ areMetricsOpen }: { areMetricsOpen: boolean }) {
@@ -23,9 +15,9 @@ async function setUp({ areMetricsOpen }: { areMetricsOpen: boolean }) {
       { areMetricsOpen, lines: standIn({}), onTurnedAway() {}, onRequest: (_, response) => response.end() },
     ),
   );
-  const address = await freeAddress();
-  await listener.listen(address);
-  return (path: string) => ask(`${address.host}:${address.port}`, path);
+  const [port = 0] = await freePorts(1);
+  await listener.listen({ host: "127.0.0.1", port });
+  return (path: string) => ask(`127.0.0.1:${port}`, path);
 }
 
 describe("MetricsListener (C9)", () => {

@@ -1,6 +1,5 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
 import { pino } from "pino";
 import { hashWith } from "../../dist/auth/passwords/scrypt.js";
@@ -8,13 +7,14 @@ import { RootReset, prepareRootReset } from "../../dist/service/root-reset.js";
 import type { WriteCall } from "../../dist/service/forward/call.js";
 import { checkedJson } from "../../dist/data-dir/checked-json.js";
 import { standIn } from "../support/stand-in.js";
+import { testDirectory } from "../support/test-directory.js";
 
 const OLD_SETTING = `$scrypt$ln=2,r=8,p=1$${"A".repeat(22)}$`;
 
 describe("resetting root's password (A8)", () => {
   // Starts a `RootReset` on a data directory in which 0.2.0 has prepared a reset to this password.
   function startWith(password: string): { proposed: number; logged: string } {
-    const dataDir = temporaryDirectory();
+    const dataDir = testDirectory();
     const hash = hashWith(OLD_SETTING, Buffer.from(password));
     writeFileSync(join(dataDir, "root-reset.json"), checkedJson({ hash }));
     const seen = { proposed: 0, logged: "" };
@@ -24,7 +24,7 @@ describe("resetting root's password (A8)", () => {
   }
 
   it("prepareRootReset rejects an empty password", async () => {
-    const dataDir = temporaryDirectory();
+    const dataDir = testDirectory();
     mkdirSync(join(dataDir, "wal"));
     for (const password of ["", "\0"]) {
       const failure = await prepareRootReset(dataDir, Buffer.from(password), 2).catch(
@@ -49,7 +49,7 @@ describe("RootReset (A8)", () => {
 
   /** Starts on a data directory whose reset file has these fields, or that has no such file. */
   function setUp(fields: object | null) {
-    const dataDir = temporaryDirectory();
+    const dataDir = testDirectory();
     const file = join(dataDir, "root-reset.json");
     if (fields !== null) writeFileSync(file, checkedJson({ ...fields }));
     const attempts: WriteCall[] = [];

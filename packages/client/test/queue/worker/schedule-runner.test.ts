@@ -48,7 +48,7 @@ function setUp() {
   async function runBatch(nowMs = NOW_MS): Promise<void> {
     const endedBefore = batchesEnded;
     runner.addDueJobs(nowMs);
-    await until("the batch has ended", () => batchesEnded > endedBefore, { limitMs: 10_000 });
+    await until("the batch has ended", () => batchesEnded > endedBefore);
   }
 
   return { added, cluster, declare, reports, runBatch, runner, stop, batchesEnded: () => batchesEnded };
@@ -69,6 +69,7 @@ describe("ScheduleRunner (C19)", () => {
     const { batchesEnded, declare, runner } = setUp();
     declare("a");
     runner.addDueJobs(NOW_MS - 1);
+    expect(runner.nextDueMs).to.equal(NOW_MS);
     await settle();
     expect(batchesEnded()).to.equal(0);
   });

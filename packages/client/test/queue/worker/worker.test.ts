@@ -1,6 +1,7 @@
 // `Worker` runs a handler for a queue's jobs under one lease after another, until it is closed. It also warns of the
 // mistakes that it may not refuse.
 import { mock } from "node:test";
+import { stoppedClock } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import type { WorkerOptions } from "../../../dist/queue/queue-options.js";
@@ -50,6 +51,8 @@ async function setUpWithConfig() {
 }
 
 describe("Worker", () => {
+  stoppedClock();
+
   describe("leases", () => {
     it("revokes its lease when it closes, without any warning", async () => {
       const { queue, warnings, work } = await setUp();
@@ -80,6 +83,7 @@ describe("Worker", () => {
       refusals[0]?.();
       await settle();
       await timers.fire();
+      expect(refusals).to.have.length(2);
       // The second request fails while the worker is closing.
       const closing = worker.close();
       refusals[1]?.();
@@ -103,6 +107,7 @@ describe("Worker", () => {
       queue.addJob();
       queue.addJob();
       const worker = await work({ concurrency: 2 });
+      expect(queue.started).to.have.length(2);
       queue.leases[0]?.lose();
       const closing = track(worker.close());
       for (const { end } of queue.started) {

@@ -2,7 +2,7 @@
 // starts with the list "ab" from log index 5. `events` records each list that the roster reports.
 import { expect } from "chai";
 import { rmSync } from "node:fs";
-import { temporaryDirectory } from "@raftkv/kit";
+import { stoppedClock, temporaryDirectory } from "@raftkv/kit";
 import { term } from "raft-ts";
 import { Roster } from "../../../dist/peer/formation/roster.js";
 import { entriesOf } from "../../../dist/peer/formation/member-records.js";
@@ -18,6 +18,8 @@ class MeetingRoster extends Roster {
 }
 
 describe("Roster (R21)", () => {
+  // A refusal expires after 3 seconds, and a sync to disk may take longer.
+  stoppedClock();
   let dataDir: string;
   let roster: MeetingRoster;
   let events: string[];
