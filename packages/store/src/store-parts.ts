@@ -14,14 +14,18 @@ import { WriteQueue } from "./disk/write-queue.js";
 /** The components that the store's read and write paths share. */
 export interface StoreParts {
   readonly database: Database;
+  /** The queue holds the changes on their way to LevelDB, which stores the history. */
   readonly queue: WriteQueue;
+  /** The memtables hold the latest versions that have not been flushed to the sorted tables. */
   readonly memtables: Memtables;
   readonly latest: LatestVersions;
   readonly history: History;
+  /** Reads pin their revisions here, so that the garbage collector keeps what they need. */
   readonly pins: RevisionPins;
+  /** These revisions have no change, so a gap there in the history is not a loss (S13). */
   readonly emptyRevisions: EmptyRevisions;
   readonly scanValueBytesMax: number;
-  /** The current position, which each batch advances. */
+  /** Each batch advances the position: the applied index and term, the revision, the floor and the key count. */
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 

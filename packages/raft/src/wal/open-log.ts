@@ -39,6 +39,7 @@ export async function openLog(options: Required<LogWriterOptions>): Promise<Open
   });
   try {
     await writeFirstBatch(appender);
+    // An empty segment may have been the only record of the last epoch, so it is deleted only now (W6).
     const nonEmptySegments = await removeEmpty(fileSystem, dir, recovery.segments);
     appender.segments.unshift(...nonEmptySegments.map(segmentUse));
   } catch (error) {
@@ -54,6 +55,10 @@ function writeFirstBatch(appender: WalAppender): Promise<void> {
   });
 }
 
+/**
+ * Describes a recovered segment to the appender. The segment is "followed", because the new segment's first batch comes
+ * after it. It cannot be recycled, because `repair` has truncated its file to the bytes in use (W13).
+ */
 function segmentUse(segment: FoundSegment): SegmentUse {
   return {
     number: segment.number,

@@ -1,6 +1,11 @@
 import type { LogClock } from "./clock.js";
 
-/** Calls `onIdle` after `idleMs` without a write. To keep writes cheap, the timer is re-armed only when it fires. */
+/**
+ * Calls `onIdle` after `idleMs` without a write. The log writer then adds a *seal*, an empty batch, so that recovery
+ * cannot mistake later damage to the last write for a torn tail (W3).
+ *
+ * A write only notes its time if the timer is running, which keeps writes cheap. The timer is re-armed when it fires.
+ */
 export class SealTimer {
   readonly #clock: LogClock;
   readonly #idleMs: number;

@@ -11,7 +11,10 @@ interface Part {
 
 /**
  * An approximate set of (number, key) pairs that uses 5 to 11 bytes per pair. With ten million pairs, the false
- * positive rate is about 1 in 100,000.
+ * positive rate is about 1 in 100,000. The audit of a store uses it to remember which records it has seen.
+ *
+ * The set stores only a pair's hash, its `print`, in one of PARTS hash tables with linear probing. The caller gets the
+ * two arguments of `add` and `has` from `fingerprint` and `partOf`.
  */
 export class Fingerprints {
   readonly #parts = Array.from({ length: PARTS }, (): Part | null => null);

@@ -3,7 +3,7 @@ import { changesIn } from "../record/record-keys.js";
 
 const CHANGES_PER_READ = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
-/** The sample size, which is about a thirtieth of a `Block` (see garbage.ts). */
+/** The sample size, which is about a thirtieth of the range that one sample stands for (a `Block` in garbage.ts). */
 const SAMPLE_BYTES = 256 * 1024;
 
 export interface HistorySample {
@@ -14,7 +14,10 @@ export interface HistorySample {
   readonly diskBytes: number;
 }
 
-/** Samples the changes at the start of the revisions [from, to). */
+/**
+ * Samples the changes at the start of the revisions [from, to). Removed changes are not returned by an iterator, but
+ * stay on disk until LevelDB compacts them. The collector compares `bytes` with `diskBytes` to estimate their share.
+ */
 export async function sampleHistory(database: Database, from: number, to: number): Promise<HistorySample> {
   const { gte, lt } = changesIn(from, to);
   let [changes, bytes, end] = [0, 0, lt];
@@ -22,6 +25,7 @@ export async function sampleHistory(database: Database, from: number, to: number
     changes += found.length;
     for (const [key, record] of found) bytes += key.length + record.length;
     if (bytes < SAMPLE_BYTES) continue;
+    // The sampled range ends just after the last key read. Appending a zero byte gives the next possible key.
     end = Buffer.concat([found.at(-1)?.[0] ?? lt, Buffer.alloc(1)]);
     break;
   }

@@ -6,8 +6,8 @@ import type { KeySpan, Runs } from "../leveldb/level-tables.js";
 export const TABLES_MIN = 16;
 const MERGE_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * A merge takes about TABLES_MAX tables at most, because LevelDB blocks its readers while it deletes them. It also
- * lists all tables at that time, so a very long run may merge the fraction SHARE_MAX of its tables at once.
+ * A merge takes about TABLES_MAX tables at most, because LevelDB blocks its readers while it deletes them. LevelDB also
+ * lists all its tables after each merge, so a very long run gets fewer merges, each of up to SHARE_MAX of it.
  */
 const TABLES_MAX = 512;
 const SHARE_MAX = 1 / 32;
@@ -18,8 +18,10 @@ export interface TableMerge extends KeySpan {
 }
 
 /**
- * Finds stretches of adjacent small tables in LevelDB, each of which is worth one merge (S20). A run is a sequence of
- * tables that do not overlap: one table of level 0, or a whole deeper level.
+ * Finds stretches of adjacent small tables in LevelDB, each of which is worth one merge (S20). Every flush leaves a
+ * table. LevelDB never merges it unless another overlaps it, which is rare, because changes arrive in key order.
+ *
+ * A run is a sequence of tables that do not overlap: one table of level 0, or a whole deeper level.
  */
 export function planTableMerges(runs: Runs): TableMerge[] {
   const merges: TableMerge[] = [];
@@ -44,7 +46,7 @@ export function planTableMerges(runs: Runs): TableMerge[] {
   return merges;
 }
 
-/** A table that reaches beyond the span is merged with all that it overlaps in the next level. */
+/** Estimates a merge's input. A table that reaches beyond the span pulls in all that it overlaps in the next level. */
 function rewrittenBytes(runs: Runs, span: KeySpan): number {
   const inputs = runs.flatMap((run, depth) => {
     const own = overlapping(run, span);

@@ -11,8 +11,11 @@ import type { Runs } from "./level-tables.js";
 import { uncompressed } from "./snappy.js";
 
 /**
- * Reads single records from LevelDB's table files, without LevelDB. A "run" is a series of tables that do not overlap.
- * Newer runs come first, so the first entry found for a key decides.
+ * Reads single records from LevelDB's table files, without LevelDB. `LevelUpkeep` needs this to answer reads while it
+ * reopens LevelDB. `UnmappedReads` uses it for a large history, where a page fault in LevelDB's mapped files would read
+ * far more than the one block that is needed.
+ *
+ * A "run" is a series of tables that do not overlap. Newer runs come first, so the first entry found for a key decides.
  */
 export class TableReads {
   readonly #location: string;
@@ -20,10 +23,10 @@ export class TableReads {
   readonly #entry = new BlockEntry();
   readonly #reader = new VarintReader();
   readonly #scratch = new Scratch();
-  /** The index blocks by the number of their table, oldest first. */
+  /** The cached index blocks, by table number. The one that was read first is evicted first. */
   readonly #indexes = new Map<number, Buffer>();
   #indexBytes = 0;
-  /** The block read last. A change is looked up under its pack's key and its own, which are usually in one block. */
+  /** The block read last is kept, because `getChange` may try two nearby keys, which are usually in one block. */
   #lastBlock: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
 
   constructor(location: string, indexBytesMax: number) {
@@ -60,6 +63,7 @@ export class TableReads {
     if (footer === null) throw new RangeError("a table without a footer");
     const { from, to } = footer.index;
     const scratchBlock = this.#readBlock(table, from, to - from);
+    // The cache needs a copy, because the next read overwrites the scratch buffer.
     const index = Buffer.allocUnsafeSlow(scratchBlock.length).fill(scratchBlock);
     this.#indexes.set(table.number, index);
     this.#indexBytes += index.length;

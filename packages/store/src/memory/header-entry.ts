@@ -1,11 +1,13 @@
-// The layout of an entry in a `HeaderCache`.
+// The layout of an entry in a `HeaderCache`, which finds a key's latest version without reading the disk. An entry has
+// the key and the version's *header*, which is its record without the value. The value is cached apart, in a numbered
+// buffer called a *slab*. The key's *slot* is its place in the memtable, which has the version until it is flushed.
 
 /** Longer keys are not cached: they are rare, and each would evict many others. */
 export const KEY_BYTES_MAX = 1_024;
 export const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 /**
  * An entry begins with six words, followed by the key and the header. The slab number needs two words, because a busy
- * store can use 2^32 slabs within weeks.
+ * store can use 2^32 slabs within weeks. The constants that end in `_AT` are the numbers of these words.
  *
  *     0     length of the key (lower half) and of the header (upper half)
  *     1     room for key and header (lower half), offset of the value in its slab (upper half)
@@ -38,6 +40,7 @@ export class Entry {
   slot = 0;
 }
 
+/** Returns the size of a new entry in the cache, rounded up to whole words. */
 export function bytesOf({ keyFrom, headerTo }: Entry): number {
   return PREFIX_BYTES + Math.ceil((headerTo - keyFrom + SPARE_BYTES) / WORD_BYTES) * WORD_BYTES;
 }

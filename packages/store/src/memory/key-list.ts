@@ -7,7 +7,10 @@ const KEYS_MIN = 1_024;
 /** `clear` keeps up to 4 MiB, which is enough for 250,000 keys of 16 bytes. */
 const SLABS_KEPT_MAX = 64;
 
-/** The location of a key, which is bytes[keyFrom, headerFrom). Instances are reused to avoid allocations. */
+/**
+ * The location of a key, which is bytes[keyFrom, headerFrom). No header follows here. The name matches `ChangeRef`,
+ * where one does, so that the same functions compare both. Instances are reused to avoid allocations.
+ */
 export class MutableKeyRef implements KeyRef {
   bytes: Buffer = Buffer.alloc(0);
   keyFrom = 0;

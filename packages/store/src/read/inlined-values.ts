@@ -18,6 +18,10 @@ export class InlinedValues implements EntryFiller {
     this.#source = source;
   }
 
+  /**
+   * Copies a table entry into `bytes`, with its value appended to the record's header. Returns false if the record is
+   * malformed or has its value already, or if the value is missing or too large.
+   */
   fill(source: Buffer, { keyFrom, keyTo, to }: EntryOffsets): boolean {
     const header = this.#header;
     if (header.read(source, keyTo, to) !== null || header.valueFrom >= 0) return false;
@@ -28,6 +32,7 @@ export class InlinedValues implements EntryFiller {
     const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + to - keyFrom + valueBytes);
     this.bytes = bytes;
     const { offsets } = this;
+    // An entry begins with the lengths of its key and its record. The second is stored plus one, as 0 marks a removal.
     offsets.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyTo - keyFrom), to - keyTo + valueBytes + 1);
     offsets.keyTo = offsets.keyFrom + keyTo - keyFrom;
     offsets.to = offsets.keyTo + to - keyTo + valueBytes;

@@ -18,21 +18,23 @@ export function readKey(source: KeySource, key: Uint8Array, revision: number): K
   const bytes = asBuffer(key);
   const { latest, history } = source;
   const newest = latest.get(bytes);
-  const found = aliveBy(history, newest, bytes, revision);
+  const found = liveAt(history, newest, bytes, revision);
   if (found === null) return null;
-  const version = history.withValue(found, bytes);
-  if (version !== found && found === newest) latest.keep(version);
-  return valued(source, version, bytes);
+  const withValue = history.withValue(found, bytes);
+  // A different object means that the value had to be fetched. It is cached for the next read, unless it is an old one.
+  if (withValue !== found && found === newest) latest.keep(withValue);
+  return valued(source, withValue, bytes);
 }
 
-/** Like `readKey`, but returns an empty value. */
+/** Like `readKey`, but returns an empty value, which may save a read of the history. */
 export function peekKey({ latest, history }: KeySource, key: Uint8Array, revision: number): KeyValue | null {
   const bytes = asBuffer(key);
-  const found = aliveBy(history, latest.get(bytes), bytes, revision);
+  const found = liveAt(history, latest.get(bytes), bytes, revision);
   return found === null ? null : keyValueOf(found, bytes, NO_VALUE);
 }
 
-function aliveBy(history: History, newest: Version | null, key: Buffer, revision: number): Version | null {
+/** Steps back from the key's `newest` version to the one at `revision`. Returns null if the key did not exist then. */
+function liveAt(history: History, newest: Version | null, key: Buffer, revision: number): Version | null {
   const found = newest === null ? null : history.at(newest, key, revision);
   return found === null || isDeletion(found) ? null : found;
 }

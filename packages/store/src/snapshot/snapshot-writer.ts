@@ -50,7 +50,10 @@ interface Target {
 export class SnapshotWriter {
   readonly #target: Target;
   readonly #check = new SnapshotCheck();
-  /** It holds one change back until its revision is complete. `pause` keeps that change for the next chunk. */
+  /**
+   * The history's changes are written through this object, which restores a flag that snapshots omit: whether another
+   * change of the same revision follows (S13). It holds one change back for that, and `pause` saves it between chunks.
+   */
   #copiedChanges: CopiedChanges | null = null;
   #closed = false;
 
@@ -108,8 +111,9 @@ export class SnapshotWriter {
     const { database, directory, disk, generation } = this.#target;
     invariant(this.complete && this.#check.head !== null, "a snapshot is finished only after its last chunk");
     const adjustedHead = change(this.#check.head);
-    const empty = this.#changes().emptyUpTo(adjustedHead.revision);
-    const head = { ...adjustedHead, generation, ...empty.ofCheckpoint(adjustedHead.floor) };
+    // The checkpoint lists the revisions without a change, so that readers do not take them for lost records (S13).
+    const emptyRevisions = this.#changes().emptyUpTo(adjustedHead.revision);
+    const head = { ...adjustedHead, generation, ...emptyRevisions.ofCheckpoint(adjustedHead.floor) };
     await makeAllDurable(database, disk.fileSystem);
     await this.#close();
     await writeIncoming(disk.fileSystem, directory, head);

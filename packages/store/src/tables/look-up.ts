@@ -8,10 +8,13 @@ import { performance } from "../bytes/timers.js";
 /** The time that `findMany` may use per event-loop turn (C5). It limits time, not keys, as lookup costs vary widely. */
 const LOOKUP_MS = 1;
 
-/** Returns a copy of the key's value, or undefined if the key is absent. */
+/**
+ * Returns a copy of the key's value, or undefined if the key is absent. The write buffers (`memory`) and the tables are
+ * searched newest first. A result of null is a removal (a tombstone), which ends the search and counts as absent.
+ */
 export function find({ memory, tables }: TablesView, key: Buffer): Buffer | undefined {
-  const written = findInMemory(memory, key);
-  if (written !== undefined) return written ?? undefined;
+  const buffered = findInMemory(memory, key);
+  if (buffered !== undefined) return buffered ?? undefined;
   if (tables.length === 0) return undefined;
   const hash = hashKey(key, 0, key.length);
   for (const table of tables) {
@@ -29,20 +32,20 @@ export async function findMany(
   const found = keys.map((key) => findInMemory(memory, key));
   const hashes = keys.map((key) => hashKey(key, 0, key.length));
   const scratch = new BlockScratch();
-  let left = found.flatMap((value, at) => (value === undefined ? [at] : []));
-  let until = 0;
+  let unresolved = found.flatMap((value, at) => (value === undefined ? [at] : []));
+  let turnEndMs = 0;
   for (const table of tables) {
     scratch.forget();
     const missing: number[] = [];
-    for (const at of left) {
-      if (performance.now() >= until) {
+    for (const at of unresolved) {
+      if (performance.now() >= turnEndMs) {
         await nextTurn();
-        until = performance.now() + LOOKUP_MS;
+        turnEndMs = performance.now() + LOOKUP_MS;
       }
       found[at] = table.get(keys[at] as Buffer, hashes[at] ?? 0, scratch);
       if (found[at] === undefined) missing.push(at);
     }
-    left = missing;
+    unresolved = missing;
   }
   return found.map((value) => value ?? undefined);
 }

@@ -27,11 +27,13 @@ export interface MergePlan {
 export function planMerge(tables: readonly TableSize[]): MergePlan | null {
   const tiers = tables.map(({ bytes }) => tierOf(bytes));
   for (let tier = 0; tiers.some((found) => found >= tier); tier++) {
+    // The tables before `end` are newer than every table of a higher tier, so new tables can still join them.
     const firstLarger = tiers.findIndex((found) => found > tier);
     const end = firstLarger < 0 ? tiers.length : firstLarger;
     const newest = tiers.slice(0, end);
     if (newest.filter((found) => found === tier).length >= FAN_IN)
       return { from: newest.indexOf(tier), to: newest.lastIndexOf(tier) + 1 };
+    // The tables after `end` are cut off. Each [from, to) is a stretch of them, up to the next table of a higher tier.
     for (let from = end, to = end; to < tiers.length; from = to + 1) {
       to = from;
       while (to < tiers.length && (tiers[to] ?? 0) <= tier) to += 1;
