@@ -19,7 +19,10 @@ export function nameOf(bytes: Uint8Array): string {
   return name;
 }
 
-/** Decodes the bytes behind a result of `nameOf` as UTF-8, if they are valid. */
+/**
+ * Turns a result of `nameOf` into readable text, by decoding its bytes as UTF-8. Invalid UTF-8 is returned unchanged.
+ * `decodeURIComponent` serves as the decoder, so each byte above 127, and "%" itself, is first percent-encoded.
+ */
 export function textOf(name: string): string {
   try {
     return decodeURIComponent(

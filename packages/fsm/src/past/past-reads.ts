@@ -216,6 +216,7 @@ class UndoSearch implements Search {
     this.#isWanted = isWanted;
   }
 
+  /** The writes of undos are selected too, unless a revert asks to keep them. With `#undoer`, only they are. */
   readonly isSelected = (change: Version): boolean => {
     const query = this.#query;
     if (change.modRevision > this.toRevision) return false;

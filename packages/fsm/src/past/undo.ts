@@ -38,6 +38,7 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
   };
   const withoutWrite = (verdict: UndoVerdict): Judged => ({ key, verdict, bytes, wanted: null });
   if (revision <= past.floor) return withoutWrite("compacted");
+  // `last` is the key's newest change now. Its revision is `expectedRevision` unless the key has changed again.
   const last = past.lastChange(key, past.revision);
   if (last === null || last.modRevision < revision) return withoutWrite("changed");
 
@@ -50,11 +51,13 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
       : currentVersion.lease === wanted?.lease && compareBytes(valueOf(currentVersion), wanted.value) === 0;
   if (isDone) return withoutWrite("done");
 
-  // A later change normally blocks the undo. An expiry right after the run does not, even after the dry run (F17).
+  // A later change blocks the undo, unless it is an expiry that directly follows a run. Such a key may have expired
+  // since the dry run that chose the run (F17).
   const hasExpired = last.previous === change.last && isOfExpiry(past.stampOf(last));
   if (last.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return withoutWrite("stream");
   if (isLeased(currentVersion) || isLeased(priorVersion)) return withoutWrite("lease");
+  // Keys expire by log time plus `skippedMs`, the time for which log time stood still (F11).
   const dueMs = dueTimeOf(priorVersion?.lease ?? 0);
   const isPriorExpired = dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs;
   if (isPriorExpired) {

@@ -122,8 +122,8 @@ export class MachineState {
   }
 
   /**
-   * Records that log time may have stood still after `revision`. Then adopts the origin, which is the agreed wall-clock
-   * time minus log time, unless it is 0 (F11).
+   * Sets the *origin*, which is the wall-clock time agreed by the voters minus log time, or 0 if it is unknown (F11).
+   * Log time may have stood still after `revision`, so the old origin first "lapses": it no longer counts as current.
    */
   setOrigin(originMs: number, revision: number): void {
     this.calendar.lapse(this.logTimeMs, revision);
@@ -131,7 +131,7 @@ export class MachineState {
     this.noteOrigin(revision);
   }
 
-  /** Records the calendar's origin for the stamps of the revisions after this one. */
+  /** Copies the calendar's origin to `origins`, so that the changes after `revision` can later be given a date. */
   noteOrigin(revision: number): void {
     if (!this.hasStamps) return;
     this.origins.lapse(revision);
@@ -142,7 +142,7 @@ export class MachineState {
     return this.settings.logFormat >= CALENDAR_FORMAT;
   }
 
-  /** The log time at which the next lease or session expires. */
+  /** The log time at which the next lease or session expires. No lease does while a restore has put expiry on hold. */
   get nextDueMs(): number | null {
     const lease = this.calendar.isHeld ? null : this.leases.nextDueMs;
     const session = this.sessions.nextDueMs;

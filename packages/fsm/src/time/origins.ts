@@ -29,7 +29,10 @@ export class Origins {
     if (this.#eras.at(-1)?.originMs !== 0) this.#begin(revision);
   }
 
-  /** Notes a new term. The changes that still wait for an origin will be dated too late by the time without a leader. */
+  /**
+   * Notes a new term. The next origin will include the time without a leader, so the changes that still wait for one
+   * will get too late a date. Their era is therefore marked as approximate, and later changes get an era of their own.
+   */
   interrupt(revision: number): void {
     const last = this.#eras.at(-1);
     if (last?.originMs !== 0) return;

@@ -36,6 +36,8 @@ export function authorizeRead(
   if (request.op === Op.get || request.op === Op.keyTimeToLive)
     return toDenial(rights.toReadKey(request.key));
   if (request.op === Op.range) return toDenial(rights.toRead(request.range));
+  // A listing of expiry times at a past revision needs the right to read its whole range. So do the history, and the
+  // dry run of an undo over a span (`revision` 0). Other such listings and dry runs only omit the unreadable keys.
   if (request.op === Op.expiryList && request.past !== undefined)
     return toDenial(rights.toRead(request.past.range));
   if (request.op === Op.history || (request.op === Op.undoCheck && request.query.revision === 0))
@@ -55,6 +57,7 @@ export function authorizeLeaseKeys(
   return { code: "PERMISSION_DENIED", message: "the user may not read all keys of the lease" };
 }
 
+/** Each `rights.to…` check returns null if the user has that right, and otherwise the refusal that is worded here. */
 function toDenial(refused: Refused | null): RequestRefusal | null {
   return refused === null ? null : denialOf(refused);
 }

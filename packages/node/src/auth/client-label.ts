@@ -17,7 +17,8 @@ export function clientLabel(name: string, address: string): string {
 }
 
 /**
- * Returns the reference to the client that a write records as its author, or 0 if the command records none.
+ * Returns how a log entry names the client, so that the history can show it as the author. That is the client's number
+ * if the cluster knows the label already, and otherwise the label itself. It is 0 if the entry names no author.
  * @param withoutData is returned on a node that cannot look the client up, such as a witness.
  */
 export function clientOf(

@@ -12,6 +12,7 @@ export function answerQuery(
   users: UsersView,
 ): AuthView | RequestRefusal {
   const name = "name" in query ? storedName(query.name) : "";
+  // Only root may ask, except that users may view their own account and the roles that they have.
   const self = users.numbered(login?.numberIn(users) ?? 0);
   const isOwn =
     query.kind === "user"
@@ -43,7 +44,10 @@ export function answerQuery(
   }
 }
 
-/** Leaves out the permissions that older clients cannot decode. Showing them as `write` would let a copy grant too much. */
+/**
+ * Leaves out `append` permissions, which older clients cannot decode. They are not shown as `write`, because a client
+ * that copies the role would then grant more than the original has.
+ */
 export function withoutAppendAccess(view: AuthView): AuthView {
   const known = ({ access }: Permission): boolean => access !== "append";
   return {

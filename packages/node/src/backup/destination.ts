@@ -13,15 +13,14 @@ import type { ClusterBackup } from "./replay/catalog.js";
 /** A backup location (a bucket or a directory), together with the keys that encrypt its objects. */
 export class Destination {
   readonly location: Location;
-  /** The same location as `location`, but without retries. */
-  readonly #direct: Location;
+  readonly #withoutRetries: Location;
   readonly #keys: BackupKeys;
 
   /** @throws {ConfigurationError} if the key file is unusable. */
   constructor(url: string, keyFile: string, environment: Environment) {
     this.#keys = readBackupKeys(keyFile);
-    this.#direct = openLocation(url, environment);
-    this.location = new RetryingLocation(this.#direct);
+    this.#withoutRetries = openLocation(url, environment);
+    this.location = new RetryingLocation(this.#withoutRetries);
   }
 
   folder(clusterId: string): Folder {
@@ -31,10 +30,12 @@ export class Destination {
   /**
    * Returns two handles on this member's cluster folder. `retrying` repeats failed reads and listings. `folder` does
    * not, because the code that ships the log retries by itself and reports each failure.
+   * @param keptKeyId returns the id of the key that the cluster has recorded for its backup. A folder needs it to tell
+   * a damaged object from a key that this member lacks (B12).
    */
   ownFolders(clusterId: string, keptKeyId: () => string | undefined): Record<"folder" | "retrying", Folder> {
     const folderAt = (location: Location): Folder => new Folder(location, this.#keys, clusterId, keptKeyId);
-    return { folder: folderAt(this.#direct), retrying: folderAt(this.location) };
+    return { folder: folderAt(this.#withoutRetries), retrying: folderAt(this.location) };
   }
 
   /**

@@ -23,8 +23,9 @@ export function parseCheckedJson(text: string): { readonly fields: object; reado
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
   // A file without a checksum is accepted, because older versions wrote none. Damage to the field name `checksum` would
   // make a file look like one of those. To catch such damage, look for a checksum in the other fields too.
-  const hasOne = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
-  if (hasOne && text !== `${JSON.stringify(parsed, null, 2)}\n`)
+  const hasChecksum = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
+  // Plain `JSON.stringify` layout means that an older version rewrote the file, and left the checksum outdated.
+  if (hasChecksum && text !== `${JSON.stringify(parsed, null, 2)}\n`)
     throw new Error("its checksum does not match: it is damaged, or was edited");
   return { fields, isChecked: false };
 }

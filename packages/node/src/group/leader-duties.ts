@@ -243,7 +243,10 @@ export class LeaderDuties {
     return nextDueMs !== null && this.#clock.untilMs(nextDueMs, nowMs()) === 0 ? { kind: "clock" } : null;
   }
 
-  /** Compacts by age, as etcd's periodic compaction does. */
+  /**
+   * Compacts by age, as etcd's periodic compaction does. Age is counted in log time plus `skippedMs`, the time for
+   * which log time stood still (F11). `isHeld` means that a restore has suspended all expiry, including the history's.
+   */
   #dueCompaction(machine: StateMachine): Command | null {
     const historyKeepMs = this.#options.historyKeepMs();
     const { isHeld, skippedMs } = machine.calendar;

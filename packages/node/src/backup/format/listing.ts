@@ -39,7 +39,11 @@ export async function listStored(place: Place, kind: Kind, fromIndex = 0): Promi
   );
 }
 
-/** Returns the names of the snapshots whose parts do not add up to their size (B13). */
+/**
+ * Returns the names of the snapshots whose parts do not add up to their size (B13). A snapshot's data is stored in
+ * parts named `parts/STEM-NUMBER`, numbered from 1. Encryption adds `SEAL_BYTES` to each. A snapshot with a part of
+ * unknown size cannot be judged, and passes.
+ */
 export async function lackingParts(
   { clusterId, location }: Place,
   snapshots: readonly Stored[],

@@ -1,4 +1,5 @@
 // Computes the periods that a backup can restore, from the names of its snapshots and log objects alone.
+// A log object holds the entries from `first` to `index`. A `Mark` is a log index with its revision and time.
 import type { Mark, Stored } from "./names.js";
 
 /** Every moment from a snapshot up to `to` can be restored. */
@@ -17,8 +18,8 @@ export function reach(from: Mark, logs: readonly Stored[]): Mark {
   let to: Mark = { index: from.index, revision: from.revision, timeMs: from.timeMs };
   for (const { first, index, revision, timeMs } of inReplayOrder(logs, from.index)) {
     if (first > to.index + 1) break;
-    // The leader may upload several objects in a row with the same time, and only the last has a revision. An object
-    // without one advances only the index, because the rest of its upload may be missing.
+    // One upload may consist of several objects. All carry the time of its end, and all but the last have revision 0.
+    // Such an object advances only the index, because its time is not reached if the rest of the upload is missing.
     if (index > to.index) to = revision < to.revision ? { ...to, index } : { index, revision, timeMs };
   }
   return to;

@@ -45,11 +45,14 @@ export async function stage(
       reader.release(number + 1);
       goOn();
     }
+    // The "head" is the snapshot's checkpoint. The new cluster's has no sessions, and no history below `revision`.
     const head = writer.head as Checkpoint;
     const changed = await changedHead(head, { bumpRevision: revision - head.revision, markCompacted: true });
     await writer.finish(() => changed);
     await installSnapshot(directory);
+    // The founders compare this fingerprint, to check that all have restored the same state. Expiry is not suspended.
     const source = sourceOf(replayedDigest(clusterId, head), changed, false);
+    // Standbys are the members that had no vote in the old cluster (B15).
     return { index: head.index, term: head.term, source, ...standbysIn(head, clusterId) };
   } catch (error) {
     await writer.abort();

@@ -11,6 +11,7 @@ import type { Stored } from "../format/names.js";
 
 /** This many entries are applied between two event-loop turns, so that a node goes on answering its probes (C5). */
 const BATCH_ENTRIES = 2_000;
+/** A batch also ends once its commands' results reach this size. Nobody reads them, but they take memory. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 /** Compacted history is only removed after a checkpoint (S4), so a long replay needs some to stay small. */
 const CHECKPOINT_BYTES = 256 * 1024 * 1024;
@@ -84,7 +85,8 @@ export class Replay {
 
   /**
    * Returns the time of the store's state after a log object was applied. Objects that were uploaded together share one
-   * time, which is right only for the last of them, the one with a revision. For the others, the entries' time is used.
+   * time, which is right only for the last of them, the one with a revision. For the others, the last entry's date is
+   * used. That is its log time plus `originMs`, which is 0 if the cluster has not related log time to a date yet.
    */
   timeAfter({ revision, timeMs }: Stored): number {
     const { calendar, logTimeMs } = this.machine;
@@ -93,7 +95,10 @@ export class Replay {
       : Math.min(timeMs, calendar.originMs + logTimeMs);
   }
 
-  /** Returns how long a key with this lease number had left to live, or null if it has no TTL of its own (F9). */
+  /**
+   * Returns how long a key had left to live, or null if it has no TTL of its own (F9). Such a key stores its expiry
+   * time in its `lease` field. That time counts log time plus `skippedMs`, for which log time stood still.
+   */
   remainingMs(lease: number): number | null {
     const dueMs = dueTimeOf(lease);
     return dueMs === null ? null : dueMs - this.machine.logTimeMs - this.machine.calendar.skippedMs;

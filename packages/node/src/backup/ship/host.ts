@@ -17,6 +17,7 @@ export interface BackupHost {
   readonly folder: Folder;
   /** The same folder with retries of reads, for work that is too long to restart after each failed request. */
   readonly retrying: Folder;
+  /** The cluster's replicated description of what the backup can restore. */
   readonly record: ReplicatedRecord;
   readonly serving: Serving;
   /** The interval of listings, and of uploading entries that hold no user's change: a minute by default. */
@@ -24,7 +25,8 @@ export interface BackupHost {
   /** The period of complete listings and of pruning: an hour by default. */
   readonly rareMs: number;
   /**
-   * Resolves once the requests that `EmptyFounder` made before the node had a cluster have settled. It never rejects.
+   * A node without a cluster looks for a backup to restore (`EmptyFounder`). This resolves once those requests have
+   * settled, because they count towards a member's limit of two requests at a time (B5). It never rejects.
    */
   readonly founded: Promise<void>;
   readonly onFailed: (error: unknown) => void;

@@ -5,8 +5,11 @@ import type { Stored } from "../format/names.js";
 
 /**
  * Returns the newest snapshot from before the retention period, which is needed to restore that period's beginning. It
- * is never the newest of all (B7). A snapshot that a wrong clock has dated too early does not cause the snapshots
- * before it to be pruned.
+ * is never the newest of all (B7).
+ *
+ * The snapshots are in log order, and a wrong clock may have misdated some. The search stops at the first one within
+ * the period, so that a later one with too early a date cannot cause it to be pruned. A snapshot that is dated more
+ * than `keepMs` ahead is passed over, since it would otherwise block the pruning.
  */
 export function oldestNeeded(snapshots: readonly Stored[], nowMs: number, keepMs: number): Stored | null {
   let found: Stored | null = null;

@@ -5,7 +5,7 @@ import type { BackupRecord } from "../promise/record.js";
 import type { BackupHost } from "./host.js";
 import type { View } from "./view.js";
 
-/** The pause between repairs doubles up to this many times `rareMs`. */
+/** The pause between repairs doubles from `slowMs` (by default a minute) to this many times `rareMs` (an hour). */
 const REPAIR_PERIODS_MAX = 24;
 
 /** A snapshot that is needed because the backup's newest snapshot, or an object after it, is damaged. */
@@ -14,7 +14,7 @@ export interface Repair {
   readonly isPaused: boolean;
   /** The pause that follows this repair. */
   readonly pauseMs: number;
-  /** When the backup was last verified or its record renewed, before this repair. */
+  /** When the backup was last verified or its record renewed. A change of this value starts the pauses anew. */
   readonly soundMs: number;
 }
 
@@ -27,7 +27,10 @@ export class RepairBackoff {
     this.#periods = periods;
   }
 
-  /** Returns the repair that the recorded damage calls for, or null. */
+  /**
+   * Returns the repair that the recorded damage calls for, or null. `record` is the cluster's replicated description of
+   * the backup, which names the damaged objects. `view` is the last listing, and `view.snapshot` its newest snapshot.
+   */
   needed(record: BackupRecord | null, view: View, nowMs: number): Repair | null {
     const isDamaged = damageIn(record).some((name) => indexOf(name) >= (view.snapshot?.index ?? 0));
     if (!isDamaged) return null;

@@ -18,7 +18,10 @@ export interface View {
   readonly highestIndex: number;
 }
 
-/** Lists the backup. While the objects that `previousView` relies on are still there, only newer ones are listed. */
+/**
+ * Lists the backup. While the objects that `previousView` relies on are still there, only newer ones are listed.
+ * @param damaged names the objects that are known to be damaged. No restorable point is derived from them.
+ */
 export async function look(
   folder: Folder,
   previousView: View | null,
@@ -36,7 +39,8 @@ export async function look(
     // The previous view still holds if it ends at the snapshot, or if the log object at its end still exists.
     if (index === newestSnapshot?.index || logs[0]?.index === index) return withLogs(previousView, logs);
   }
-  // Reading the manifest also proves that this member has the key.
+  // The manifest gives the version that took the snapshot, and reading it proves that this member has the encryption
+  // key. `manifest` is undefined if there is no snapshot, if it is among the `damaged`, or if this read finds damage.
   const manifest = await (
     newestSnapshot === null || !isSound(newestSnapshot) ? null : folder.manifest(newestSnapshot)
   )?.catch((error: unknown) => {

@@ -13,13 +13,14 @@ export interface OpenReplicaOptions {
   readonly logFormat: number;
   /** Whether healing is enabled and another member has data. */
   readonly mayHeal: boolean;
+  /** A file that a crash leaves behind. If `begin` finds it, LevelDB's tables are verified before the store opens. */
   readonly runMark: RunMark;
   readonly logger: Logger;
 }
 
 /**
- * Opens a group's store. A store that is damaged, or was marked as damaged before the restart, stays closed until a
- * snapshot from another member replaces it (S12). If `mayHeal` is false, the mark is ignored.
+ * Opens a group's store. A store that is damaged, or has a damage note from before the restart, stays closed until a
+ * snapshot from another member replaces it (S12). If `mayHeal` is false, the note is ignored.
  * @throws {StoreCorruptError} if the store is damaged and cannot be healed.
  */
 export async function openReplica(options: OpenReplicaOptions): Promise<Replica> {
@@ -41,6 +42,7 @@ async function openIntact(options: OpenReplicaOptions): Promise<Replica> {
   // This may finish installing a leader's snapshot, so it must come before the check for recorded damage.
   await settleSnapshot(directory, logBase);
   const generation = (await peekCheckpoint(directory))?.generation ?? null;
+  // A note applies to one generation of the store. The note of a store that was replaced reads as null, and is removed.
   const noted = readDamageNote(directory, generation);
   if (noted === null) removeDamageNote(directory);
   else if (mayHeal) throw noted;
