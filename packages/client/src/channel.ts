@@ -10,7 +10,12 @@ import type { Settings } from "./options/options.js";
 import { unavailable } from "./requests/outcome.js";
 import { WatchSet } from "./watch/watch-set.js";
 
-/** The connections, requests, watches and leases of one `connect` call, shared by a client and its namespaces. */
+/**
+ * The parts that one `connect` call creates, and that a client shares with its namespaces. `finder` owns the
+ * connections and picks a node for each request. `dispatcher` sends and retries the requests, also those by which
+ * `watches` opens watches and `leases` renews leases. The parts need each other, so the constructor joins them through
+ * callbacks, which run only after all of them exist.
+ */
 export class Channel {
   readonly settings: Settings;
   readonly finder: LeaderFinder;
@@ -21,7 +26,7 @@ export class Channel {
   readonly logins: Logins | null;
   #closing: Promise<void> | null = null;
 
-  /** @param onChange called whenever a node may have become available. */
+  /** @param onChange is called whenever a node may have become available. */
   constructor(settings: Settings, onChange: () => void) {
     const { credentials, timeoutMs } = settings;
     const logins: Logins | null =
@@ -32,6 +37,7 @@ export class Channel {
             nextRequestId: () => dispatcher.nextRead(),
             anyConnection: () => finder.connectionFor("serializable"),
           });
+    // Each connection reports here what its node sends.
     const requester: Requester = {
       replied: (connection, replies) => dispatcher.replied(connection, replies),
       watched: (connection, events) => watches.watched(connection, events),
@@ -41,6 +47,7 @@ export class Channel {
       roomAgain: () => dispatcher.schedule(),
     };
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester);
+    // The finder reports here when nodes come and go, so that requests and watches move to another node.
     const owner: LeaderFinderOwner = {
       tryAgain: () => {
         onChange();

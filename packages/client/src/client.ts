@@ -74,6 +74,7 @@ import type { Watch, WatchOptions } from "./watch/watch.js";
 
 /** State that a client shares with its namespaces, in addition to the channel. */
 interface SharedState {
+  /** Lets the `stm` transactions that conflict on a key take turns. */
   readonly turns: KeyTurns;
   readonly closing: AbortController;
 }
@@ -93,7 +94,9 @@ export class Client extends KeyValueClient {
   readonly #shared: SharedState;
   readonly #requests: Requests;
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
+  /** What streams need of this client. Queues, `stm` and `json` use it too. */
   readonly #streams: StreamContext;
+  /** What `history` and the undo methods need. They add the namespace's prefix themselves, so they skip `#requests`. */
   readonly #past: PastContext;
   /** Lists and changes the cluster's members, and transfers leadership. */
   readonly members: Members;

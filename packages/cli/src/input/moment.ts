@@ -18,7 +18,7 @@ export function parseMoment(option: string, escaped: string, nowMs: number): num
   throw usageError(`${option} is "${text}", but must be ${allowed}`);
 }
 
-/** Like `parseMoment`, but refuses the future, which usually comes from a mistaken date or zone. */
+/** Like `parseMoment`, but refuses a time over `AHEAD_MS_MAX` ahead, which usually has a mistaken date or zone. */
 export function parsePastMoment(option: string, escaped: string, nowMs = Date.now()): Date {
   const moment = new Date(parseMoment(option, escaped, nowMs));
   if (moment.getTime() <= nowMs + AHEAD_MS_MAX) return moment;
@@ -26,7 +26,7 @@ export function parsePastMoment(option: string, escaped: string, nowMs = Date.no
   throw usageError(`${option} means ${shownMoment(moment)}, but it is only ${shownMoment(new Date(nowMs))}`);
 }
 
-/** Like `parsePastMoment`, for an upper bound. */
+/** Like `parsePastMoment`, for an upper bound: `09:41:07` then includes that whole second, up to 09:41:07.999. */
 export function parseLastMoment(option: string, escaped: string): Date {
   return new Date(parsePastMoment(option, escaped).getTime() + lastMsOf(escaped));
 }
@@ -37,6 +37,7 @@ export function isTimeAgo(escaped: string): boolean {
 
 /** Formats a moment in local time with its zone, in a form that `parseMoment` accepts. */
 export function shownMoment(moment: Date): string {
+  // `toISOString` prints only UTC, so the moment is shifted by the zone's offset. The offset is printed that way too.
   const eastMs = -60_000 * moment.getTimezoneOffset();
   const local = new Date(moment.getTime() + eastMs).toISOString().slice(0, 19).replace("T", " ");
   return `${local} ${eastMs < 0 ? "-" : "+"}${new Date(Math.abs(eastMs)).toISOString().slice(11, 16)}`;

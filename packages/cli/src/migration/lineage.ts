@@ -35,6 +35,7 @@ export async function checkLineage(
   // A restore begins a new log even if it raises the revision. Only a drop below half counts, because a proxy may have
   // asked a member that merely lags.
   if (raftIndex < index / 2) throw stop(`from the log index ${index} to ${raftIndex}`);
+  // etcd must still have the anchor. Revision 0 means that there is none yet, and the check then passes.
   try {
     const request = { key: Buffer.from(anchor.keyBase64, "base64"), revision: anchor.revision };
     const [kv] = anchor.revision === 0 ? [] : (await etcd.call(KV.Range, request, options)).kvs;
@@ -42,8 +43,9 @@ export async function checkLineage(
       throw stop(`and has written revision ${anchor.revision} anew`);
   } catch (error) {
     if (!isCompacted(error)) throw error;
-    const [now] = (await etcd.call(KV.Range, { key: Buffer.from(anchor.keyBase64, "base64") }, options)).kvs;
-    if (now !== undefined && now.mod_revision < anchor.revision)
+    // The anchor's revision is compacted. Its key may have changed or gone since, but cannot have become older.
+    const [kv] = (await etcd.call(KV.Range, { key: Buffer.from(anchor.keyBase64, "base64") }, options)).kvs;
+    if (kv !== undefined && kv.mod_revision < anchor.revision)
       throw stop(`and has lost revision ${anchor.revision}`);
   }
   state.seen = {

@@ -7,7 +7,11 @@ import { wholeNumber } from "../input/numbers.js";
 /** How far above etcd's revision the target starts. The gap is so large that etcd cannot catch up during an import. */
 export const BUMP_REVISION = 1_000_000_000;
 
-/** A client that has seen `latest` resumes its watch at `latest` + 1, which fails only below the compaction floor. */
+/**
+ * Returns the revision to which the target is raised and compacted. A client that has seen etcd's revision `latest`
+ * resumes its watch at `latest` + 1, and must get a "compacted" error so that it rereads its keys. Only a revision
+ * below the floor causes that error, so the floor is at least `latest` + 2.
+ */
 export const floorBeyond = (latest: number, bump: number): number => latest + 2 + bump;
 
 export const bumpOf = ({ bumpRevision }: FromEtcdArguments): number | null =>

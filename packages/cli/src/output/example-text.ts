@@ -5,17 +5,18 @@ interface Example {
   readonly about: string;
 }
 
-/** A placeholder that marks the position of an example in the help text. */
+/** A private-use character, which stands in for one example while yargs lays out the help text. */
 const PLACE = "\u{e000}";
 
 /** Prints each example of a help text on one line, ready to paste. yargs itself would wrap long commands. */
 export class Examples {
   readonly #examples: Example[] = [];
 
+  /** Replaces `parser.example`, so that this object keeps each example and yargs gets only a placeholder. */
   takeFrom(parser: Argv): void {
-    const show = (parser.example as (command: string, about: string) => Argv).bind(parser);
+    const addToYargs = (parser.example as (command: string, about: string) => Argv).bind(parser);
     const take = (command: string, about: string): Argv => {
-      show(PLACE, "");
+      addToYargs(PLACE, "");
       this.#examples.push({ command: command.replaceAll("$0", "raftkv"), about });
       return parser;
     };
@@ -24,7 +25,8 @@ export class Examples {
 
   /** Replaces the placeholders in `help` with the examples, laid out for a width of `columns`. */
   putInto(help: string, columns: number): string {
-    // yargs drops a command's examples when it enters a subcommand, so only the last ones have placeholders.
+    // yargs drops a command's examples when it enters a subcommand, so n placeholders stand for the last n examples.
+    // The split has n + 1 parts, which makes this `slice(-n)`.
     const shown = this.#examples.slice(1 - help.split(PLACE).length);
     return help.replace(new RegExp(` *${PLACE}(?:\\s*${PLACE})* *`), () => exampleText(shown, columns));
   }

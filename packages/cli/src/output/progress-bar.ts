@@ -8,6 +8,7 @@ const require = createRequire(import.meta.url);
 const SHOWN_FROM_MS = 3_000;
 
 export interface ProgressBarOptions {
+  /** The total from which the bar appears at once. Smaller work usually ends before a bar would be of use. */
   readonly shownFrom: number;
   /** Returns the bar's template, in which {bar}, {percentage}, {value} and {left} are substituted. */
   readonly format: (total: number) => string;
@@ -26,11 +27,13 @@ export class ProgressBar {
     this.#options = options;
   }
 
+  /** `left` is the text for {left}, such as ", about 40s left". */
   at(done: number, total: number, left = ""): void {
     const err = this.#err;
     if (this.#bar === null) {
       const isLong = total >= this.#options.shownFrom || performance.now() - this.#beganMs >= SHOWN_FROM_MS;
       if (!isLong || err?.isTTY !== true) return;
+      // The library is loaded only when a bar is shown, and with `require` because this method is synchronous.
       const { Presets, SingleBar } = require("cli-progress") as typeof CliProgress;
       this.#bar = new SingleBar(
         { format: this.#options.format(total), stream: err, clearOnComplete: true },

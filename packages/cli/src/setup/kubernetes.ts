@@ -1,11 +1,15 @@
-// The commands that bring a setup directory to the manifests in contrib/kubernetes.
+// Builds the shell commands that `raftkv setup` prints for a cluster in Kubernetes. They store the setup directory's
+// certificates and backup settings in the secrets and the config map that the manifests in contrib/kubernetes expect.
 import { join } from "node:path";
 import { shellWord } from "../output/shell-word.js";
 import { BACKUP_VARIABLES, needsVariables } from "./backup.js";
 import { BACKUP_KEY } from "./folders.js";
 import type { Machine } from "./machines.js";
 
-/** Returns the namespace if a member is `members=SERVICE.NAMESPACE.svc`, the pods' shared certificate. */
+/**
+ * Returns the Kubernetes namespace, or null for a setup of ordinary machines. All pods share one certificate, so the
+ * user lists them as a single machine with the name "members": `raftkv setup members=SERVICE.NAMESPACE.svc`.
+ */
 export function kubernetesNamespace(members: readonly Machine[]): string | null {
   const pods = members.find(({ name }) => name === "members");
   return /\.([\w-]+)\.svc(?:\.|$)/.exec(pods?.host ?? "")?.[1] ?? null;
@@ -33,6 +37,7 @@ export function kubernetesInstall(directory: string, namespace: string, location
   ];
 }
 
+/** `kubectl create` refuses a secret that exists, so it only prints the new one, for `kubectl replace`. */
 export function kubernetesRenewal(directory: string): string {
   return `${createCertificateSecret(directory)} --dry-run=client --output yaml | kubectl replace --filename -`;
 }

@@ -6,7 +6,7 @@ import type { BackupArguments } from "../input/backup-source.js";
 import { shownMoment } from "../input/moment.js";
 import { shellWord } from "../output/shell-word.js";
 
-/** A sound backup has everything that is older than this. */
+/** A working backup lags by less than this. If the backup cannot be read, a copy takes the moment this long ago. */
 const LAG_MS_MAX = 120_000;
 /** Writes that were under way at some moment reach the location within this time, by default. */
 const SETTLE_MS = 6_000;
@@ -14,8 +14,10 @@ const SETTLE_MS = 6_000;
 const OUT_OF_REACH = ["BACKUP_MISSING", "BACKUP_DENIED", "BACKUP_UNAVAILABLE"];
 
 /**
- * Tries the key, and returns the arguments with which every member is restored. A copy gets a fixed moment, because its
- * source goes on writing.
+ * Implements `setup --restore-from`: checks that the key opens the backup, and returns the arguments with which every
+ * member is restored. A wrong key or an ambiguous cluster is an error. Any other backup error is only a warning.
+ * @param isCopy is true if the new cluster does not back up to `url`. The original may then go on writing there, so
+ * `--at` fixes one moment for all members.
  */
 export async function restoreArguments(
   context: Context,
@@ -24,7 +26,7 @@ export async function restoreArguments(
   isCopy: boolean,
 ): Promise<string> {
   let { cluster } = argv;
-  const timeMs = await withBackup(context, argv, { doing: "reading", point: null }, async (opened) => {
+  const momentMs = await withBackup(context, argv, { doing: "reading", point: null }, async (opened) => {
     requireLatest(opened);
     const { backup, clusters, isGuess, work } = opened;
     if (isGuess && clusters.length > 1) {
@@ -35,8 +37,10 @@ export async function restoreArguments(
       work.onWarning(`${text}. The last is copied, unless you give --cluster`);
       cluster = backup.clusterId;
     }
+    // Reading the newest snapshot's manifest decrypts it, which tests the key.
     for (const snapshot of opened.backup.snapshots.slice(-1)) await opened.folder.manifest(snapshot);
-    // A snapshot may be dated after the last log object, and the one before it may have another key.
+    // The newest snapshot may be dated after the log's end, `toMs`. Restoring that end would then start from an older
+    // snapshot, which may have another key than the one just tested.
     return Math.max(backup.toMs, backup.snapshots.at(-1)?.timeMs ?? 0);
   }).catch((error: NodeJS.ErrnoException) => {
     if (!error.code?.startsWith("BACKUP_") || ["BACKUP_KEY", "BACKUP_AMBIGUOUS"].includes(error.code))
@@ -47,7 +51,8 @@ export async function restoreArguments(
     context.err.write(`warning: ${what}: ${error.message}\n`);
     return Date.now() - LAG_MS_MAX;
   });
-  if (isCopy) await pause(Math.max(0, Math.min(SETTLE_MS, timeMs + SETTLE_MS - Date.now())));
+  // The writes up to that moment must have reached the location, or the members could restore different data.
+  if (isCopy) await pause(Math.max(0, Math.min(SETTLE_MS, momentMs + SETTLE_MS - Date.now())));
   const chosen = cluster === undefined ? "" : ` --cluster ${shellWord(cluster)}`;
-  return `${shellWord(url)}${isCopy ? ` --at ${new Date(timeMs).toISOString()}` : ""}${chosen}`;
+  return `${shellWord(url)}${isCopy ? ` --at ${new Date(momentMs).toISOString()}` : ""}${chosen}`;
 }

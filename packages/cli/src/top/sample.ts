@@ -32,8 +32,8 @@ async function sampleNode(
 }
 
 /**
- * Samples all nodes. It remembers the membership, so that a node stays listed while it is down. A removed node
- * disappears, unless the user gave its address.
+ * Takes the samples for `raftkv top`. It remembers the members' addresses, so that it still finds the cluster when the
+ * nodes that the user named are down. A removed node disappears, unless the user gave its address.
  */
 export class Sampler {
   readonly #givenEndpoints: readonly Endpoint[];
@@ -55,6 +55,7 @@ export class Sampler {
     this.#tls = tls;
   }
 
+  /** Takes the latest certificates and login, because `top` may run for longer than they are valid. */
   renew(tls: Tls | null, login: Login | null): void {
     this.#tls = tls;
     this.#login = login;
@@ -82,9 +83,10 @@ export class Sampler {
     const found = new Map(this.#givenEndpoints.map((endpoint) => [endpoint.address, endpoint]));
     for (const row of rows) {
       const { endpoint, name } = row;
+      // `isWanted` marks an address that the user gave.
       const isWanted = found.get(endpoint)?.isWanted ?? false;
-      // A relayed member is not remembered, because endpoints are only asked directly. Nor is one that is down, which
-      // may need a relay later. Each sample finds both again through the member list.
+      // Remembered endpoints are only asked directly. So a member that answered through another node (`throughOf`) is
+      // left out, and so is one that is down and may need that detour later. The next member list shows both again.
       if (!found.has(endpoint) && (!row.reachable || throughOf(row) !== null)) continue;
       if (name !== null && members.includes(name)) found.set(endpoint, { address: endpoint, name, isWanted });
     }

@@ -3,6 +3,10 @@ import type { AuthChange, AuthQuery, KeyRange } from "@raftkv/protocol";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
+/**
+ * Creates the request that changes a user or role, or turns authentication on or off. Authentication needs version 3
+ * of the protocol, and the access "append" needs version 4.
+ */
 export function authChangeCall(change: AuthChange): Call {
   const range = rangeIn(change);
   return {
@@ -32,7 +36,7 @@ export function authQueryCall(query: AuthQuery): Call {
   };
 }
 
-/** The call resolves with the name of the connection's user, or null. */
+/** A login of the kind "connection" only asks who is logged in. The call resolves with that user's name, or null. */
 export const WHOAMI_CALL: Call = {
   op: Op.login,
   route: "linearizable",
@@ -44,6 +48,7 @@ export const WHOAMI_CALL: Call = {
   resultOf: (reply) => (reply.op === Op.login ? reply.user : undefined),
 };
 
+/** Returns the key range that a change names, whose bounds must be within the cluster's limit for keys. */
 function rangeIn(change: AuthChange): KeyRange | null {
   if (change.kind === "roleAllow") return change.permission.range;
   return change.kind === "roleDeny" ? change.range : null;

@@ -22,16 +22,18 @@ import { DeleteCall, GetCall, IncrementCall, PutCall } from "./point-calls.js";
 export function putCall(key: Bytes, value: Bytes, options: PutOptions): Call {
   if (options === NO_OPTIONS) return new PutCall(toBytes("key", key), toBytes("value", value), 0, null);
   PUT_OPTIONS.check("put", options, key);
-  const keyAsText = options.previous === true ? typeof key === "string" : null;
+  // Null asks for no previous entry. Otherwise the flag says whether that entry's key is returned as a string.
+  const previousAsText = options.previous === true ? typeof key === "string" : null;
   return new PutCall(
     toBytes("key", key),
     toBytes("value", value),
     toLeaseId(options.lease),
-    keyAsText,
+    previousAsText,
     toPutExtra(options),
   );
 }
 
+/** A touch is a put whose `extra` tells the node to keep the key's value, so the empty value is never stored. */
 export function touchCall(key: Bytes, options: TouchOptions): Call {
   const extra = toTouchExtra(options, TOUCH_OPTIONS);
   return new PutCall(toBytes("key", key), new Uint8Array(0), 0, null, extra);
@@ -43,6 +45,7 @@ export function getCall(key: Bytes, options: GetOptions): Call {
   return new GetCall(toBytes("key", key), key, isLinearizable(options.consistency), revision);
 }
 
+/** `surplus` has the caller's further arguments, so that options in the third place are refused and not ignored. */
 export function incrementCall(key: Bytes, by: number | IncrementOptions, surplus: readonly unknown[]): Call {
   return new IncrementCall(toIncrement(key, by, INCREMENT_OPTIONS, surplus));
 }

@@ -12,6 +12,10 @@ import type { Call } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 
+/**
+ * A request about the cluster's members or leadership, which by default is a write. The "write" route leads to the
+ * leader, so the reads that need the leader's view take it too.
+ */
 abstract class MemberCall implements Call {
   abstract readonly op: Op;
   abstract toWire(id: number, deadlineMs: number): WireRequest;
@@ -29,6 +33,7 @@ abstract class MemberCall implements Call {
     return true;
   }
 
+  /** These calls have no key or value that could exceed the cluster's limits. */
   fault(): RaftKvError | null {
     return null;
   }

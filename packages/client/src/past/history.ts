@@ -6,27 +6,31 @@ export const KEYS_SHOWN = 10;
 /**
  * Reads a range's history, and returns a summary of each of the newest `limit` revisions. Each page covers a part of
  * the key range, so the summaries of one revision from several pages are merged.
+ *
+ * In the result, `floor` is the revision up to which the history is compacted. `hasFolded` is set if the query's filter
+ * has left out a key of a queue or lock.
  */
 export async function readHistory(
   read: (query: HistoryQuery) => Promise<HistoryPage>,
-  first: HistoryQuery,
+  firstQuery: HistoryQuery,
 ): Promise<Pick<HistoryPage, "floor" | "hasFolded" | "revisions">> {
   let revisions: RevisionSummary[] = [];
   let hasFolded = false;
-  for (let query = first; ;) {
+  for (let query = firstQuery; ;) {
     const page = await read(query);
     const merged = new Map(revisions.map((summary) => [summary.revision, summary]));
     for (const summary of page.revisions)
       merged.set(summary.revision, joined(merged.get(summary.revision), summary));
-    revisions = [...merged.values()].sort((a, b) => b.revision - a.revision).slice(0, first.limit);
+    revisions = [...merged.values()].sort((a, b) => b.revision - a.revision).slice(0, firstQuery.limit);
     hasFolded ||= page.hasFolded === true;
     if (page.next === null) return { floor: page.floor, revisions, ...(hasFolded && { hasFolded }) };
     // Once `limit` revisions are known, later pages need not report older ones.
-    const fromRevision = revisions[first.limit - 1]?.revision ?? first.fromRevision;
+    const fromRevision = revisions[firstQuery.limit - 1]?.revision ?? firstQuery.fromRevision;
     query = {
-      ...first,
-      range: { ...first.range, start: page.next },
+      ...firstQuery,
+      range: { ...firstQuery.range, start: page.next },
       fromRevision,
+      // All pages end at the same revision, so that a write between two of them is not reported in part.
       toRevision: page.revision,
     };
   }

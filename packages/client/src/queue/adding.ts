@@ -15,22 +15,23 @@ export interface NewJob extends StoredJob {
   readonly delayMs: number;
 }
 
-type Placing = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
+type AddingContext = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
 
 /** Returns whether the job's data is small enough to be stored in its entry. */
-export function fitsEntry({ limits }: Placing, { data, extras }: StoredJob): boolean {
+export function fitsEntry({ limits }: AddingContext, { data, extras }: StoredJob): boolean {
   if (extras === undefined) return isInline(data, limits());
   return isInline(data, { valueBytes: limits().valueBytes - Buffer.byteLength(JSON.stringify(extras)) });
 }
 
 /** Returns the job's id, and the writes that add it if that id is free. */
-export function jobWrites(context: Placing, job: NewJob): { id: string; writes: Operation[] } {
+export function jobWrites(context: AddingContext, job: NewJob): { id: string; writes: Operation[] } {
   const { clock, layout } = context;
   const { data, delayMs, extras } = job;
-  const plain = nameAfter(clock, delayMs, extras);
-  const [id, name] = [job.id ?? plain, nameInLine(plain, extras)];
+  // The plain name is also the default id. The entry's name adds a mark for a priority or newer option (lines.ts).
+  const plainName = nameAfter(clock, delayMs, extras);
+  const [id, name] = [job.id ?? plainName, nameInLine(plainName, extras)];
   // Only a job whose id is the name of its entry can be found without a key under `job`.
-  const stored = name === plain ? job : { ...job, id };
+  const stored = name === plainName ? job : { ...job, id };
   const isLarge = !fitsEntry(context, job);
   const writes = [put(layout.due + name, encodeJob(isLarge ? { ...stored, data: NO_DATA } : stored))];
   if (isLarge) writes.push(put(layout.payload + id, data));
@@ -46,8 +47,9 @@ export function jobOperation(context: QueueContext, job: NewJob): JobOperation {
   const { layout, stm } = context;
   const { id, writes } = jobWrites(context, job);
   // Even a generated id may be taken, if the operation is committed twice or the program reuses the id.
-  const holders = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
-  const isNew = holders.map((prefix) => compare(prefix + id).version.equals(0));
+  // An id that has the form of an entry's name may belong to a job that has no key under `job`.
+  const prefixesToCheck = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
+  const isNew = prefixesToCheck.map((prefix) => compare(prefix + id).version.equals(0));
   const { op, nested } = toOperation(
     txn()
       .if(...isNew)

@@ -2,6 +2,7 @@ import { setImmediate } from "@raftkv/protocol/timers";
 import type { CronTimes } from "./cron.js";
 import { Declarations } from "./declarations.js";
 
+/** Computations with an expression that is already parsed yield to the event loop once in this many. */
 const USES_PER_TURN = 16;
 const ANSWERS_MAX = 16_384;
 
@@ -10,7 +11,7 @@ export interface Expression {
   readonly timeZone: string;
 }
 
-/** The first time of an expression after `afterMs`, or null if it has none. It holds for all times in between too. */
+/** `nextMs` is an expression's first time after `afterMs`, and so after any moment between the two. Null means none. */
 type Answer = readonly [afterMs: number, nextMs: number | null];
 
 /**
@@ -18,8 +19,10 @@ type Answer = readonly [afterMs: number, nextMs: number | null];
  * computations run one at a time, yield to the event loop regularly, and keep only one parsed expression.
  */
 export class Calendar {
-  /** The expressions about which the program has been warned. */
+  // `queue.schedule` keeps the next two fields here, because all queues of a client share one calendar.
+  /** The expressions that look like those of AWS or Quartz, and have already caused their one warning. */
   readonly doubted = new Set<string>();
+  /** Limits how many calls of `queue.schedule` run at once. */
   readonly declarations = new Declarations();
   /** The last parsed expression. Each takes 100 KiB, and long-lived objects are garbage-collected late. */
   #parsed: { readonly key: string; readonly times: CronTimes } | null = null;

@@ -44,16 +44,20 @@ export interface QueueContext extends QueueReader {
   readonly client: QueueClient;
   readonly calendar: Calendar;
   readonly clock: ClusterClock;
-  /** One member for each running worker of this queue and client. They share a process, so they crash together. */
+  /**
+   * This client's running workers on the queue, each represented by its `Isolation`. They share a process, so a job
+   * that crashes one of them crashes all, and they must agree before such a job runs alone.
+   */
   readonly epochs: Set<Isolation>;
   readonly stm: StmContext;
   readonly limits: () => Limits;
 }
 
+/** A client forgets its queues' shared state beyond this many, because a program may use any number of names. */
 const QUEUES_MAX = 1_000;
 /**
- * The state that a client's handles of one queue share, so that a program may call `client.queue` for every job. Both
- * maps identify a client by its `closed` signal, which its namespaces share.
+ * A client's handles of one queue share their clock and workers, so a program may call `client.queue` for every job
+ * without reading the cluster's time anew. Both maps identify a client by `stm.closed`, which its namespaces share.
  */
 const sharedByClient = new WeakMap<AbortSignal, Map<string, Pick<QueueContext, "clock" | "epochs">>>();
 const calendars = new WeakMap<AbortSignal, Calendar>();
