@@ -33,8 +33,10 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     process.on("uncaughtException", reject);
     process.on("unhandledRejection", reject);
   });
-  // Recovery can take minutes, and a node that has served nothing may exit at any point of it.
+  // The parent's stop also interrupts the startup, whose recovery can take minutes. The node has served nothing by
+  // then, so the process may simply exit.
   const parentStop = parent === undefined ? [] : [parent.stop];
+  // `raftkv cluster start` sets this variable for a new cluster, whose nodes need not listen for an old one (R33).
   const mayHaveCluster = process.env[NEW_CLUSTER_VARIABLE] !== "1";
   const node = await Promise.race([
     startNode(options, { ...parts, isEmbedded: parent !== undefined }, mayHaveCluster),

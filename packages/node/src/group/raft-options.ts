@@ -77,6 +77,7 @@ function quietTicksOf(
   pace: Pace,
   quiet: Quiet,
 ): number {
+  // `ms` ends up as the longest pause that every member accepts.
   let ms = (configuration.lease ?? null) === null ? quiet.msOf(id) : 0;
   for (const member of progress) {
     const isSilent = member.heardTicksAgo * pace.tickMs > ms + pace.heartbeatMs;
@@ -94,7 +95,8 @@ export function idleTicksOf(status: RaftStatus, pace: Pace, quiet: Quiet): numbe
   const pauseMs = Math.max(heartbeatMs, quiet.msOf(id));
   // When heartbeats are overdue, wake for every tick. Longer sleeps could make followers time out together.
   if (leader === null || electionElapsedTicks * tickMs > pauseMs + heartbeatMs) return 1;
-  // A follower with regular heartbeats can sleep longer, because each heartbeat wakes it anyway.
+  // Each heartbeat wakes a follower anyway, so its own timer is set beyond the leader's sleep: to three naps, or to two
+  // ticks after the longest quiet pause. It never sleeps past its election timeout.
   return Math.min(
     Math.max(3 * napTicks, Math.floor(quiet.msOf(id) / tickMs) + 2),
     electionTimeoutTicks - electionElapsedTicks,

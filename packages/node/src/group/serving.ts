@@ -6,7 +6,10 @@ import type { Group } from "./group.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import { unavailable } from "../base/refusals.js";
 
-/** The parts that a node serves from, once its group is open. */
+// Three types describe what a node serves from. The node owns a `Serving`, request handlers see the narrower
+// `ServingGroup`, and a read that is about to run gets a `ServingData`, in which nothing is null.
+
+/** The parts that a node has once its group is open. */
 export interface Serving extends OpenedGroup {
   readonly log: LogWriter;
   /** Null on a witness, and while a snapshot is replacing the store (S10). */
@@ -35,7 +38,7 @@ export function readableData(serving: ServingGroup | null): ServingData | null {
   return { group: serving.group, store: serving.store, machine: serving.data.replica.machine };
 }
 
-/** Returns the error for a read that this node cannot serve. */
+/** Returns the error for a read that this node cannot serve. `whyNot` explains a `serving` that is null. */
 export function readRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal {
   if (serving === null) return unavailable(whyNot());
   const { group, store } = serving;
@@ -48,6 +51,7 @@ export function whyReceiving(group: ServingGroup["group"]): string | null {
   const { data, missedIndex } = group;
   const progress = data?.snapshots.progress ?? null;
   if (progress !== null) return `this node is ${progress}`;
+  // `missedIndex` is the leader's commit index if this node dropped the latest append for lack of space, or else 0.
   const isLeftBehind =
     data?.snapshots.lacksRoom === true || (missedIndex > 0 && missedIndex > group.status.lastIndex);
   return isLeftBehind ? "this node has no disk space to catch up with the leader" : null;

@@ -6,6 +6,7 @@ export interface SpaceForEntries {
   readonly admits: boolean;
   /** An estimate of how many bytes of entries still fit. */
   readonly entryBytesMax: number;
+  /** Whether there is space to go on receiving a snapshot. */
   readonly takesSnapshot: boolean;
   /** Whether there is enough space to keep optional data, such as spare log segments. */
   readonly hasSpare: boolean;
@@ -13,7 +14,10 @@ export interface SpaceForEntries {
   spend(bytes: number): void;
 }
 
-/** Returns the first entries, up to the one that reaches `bytesMax`. The leader sends the others again (R12). */
+/**
+ * Returns the first entries, up to the one that reaches `bytesMax`. The leader sends the others again (R12). With no
+ * space left it returns all entries, because the caller has then already dropped every append that `needsRoom`.
+ */
 export function entriesWithin(entries: Buffer, bytesMax: number): Buffer {
   if (entries.length <= bytesMax || bytesMax <= 0) return entries;
   let bytes = 0;

@@ -4,6 +4,7 @@ import type { Service } from "../service/service.js";
 
 export interface ReachedSource {
   readonly formation: Formation;
+  /** Returns "both" if this node and a member are connected both ways, "one" if only in part, and otherwise "none". */
   readonly linkTo: PeerTransport["linkTo"];
   readonly service: () => Service;
   readonly isStopping: () => boolean;
@@ -37,12 +38,14 @@ export class Reached {
     const { formation, linkTo, service } = this.#source;
     const isApart = (name: string): boolean => name !== formation.record.name && linkTo(name) !== "both";
     if (!formation.members.some(({ name }) => isApart(name))) return null;
-    // Only the leader can tell a voter that is down from one that has no connection to this member.
+    // Only the leader can tell a voter that is down from one that has no connection to this member. It says so in
+    // the `members` of its vitals, the report that each member gives of itself. No samples of activity are needed.
     const reports = (await service().vitals(0)).flatMap((one) =>
       one.state === "answered" ? [one.vitals] : [],
     );
     const members = reports.find(({ status }) => status.role === "leader")?.members;
     if (members === undefined) return "the leader has not said which voters are alive";
+    // A voter that is connected in part is running, even if the leader does not count it as alive.
     const apart = members
       .filter(
         ({ alive, name, role }) =>

@@ -4,6 +4,7 @@ import type { Registry } from "prom-client";
 import { counters } from "./read-metric.js";
 
 const OPERATIONS = Object.entries(Op) as [keyof typeof Op, number][];
+/** The errors that have a number on the wire. Replies are counted in arrays indexed by such numbers. */
 const NUMBERED = Object.entries(ERRORS).flatMap(([code, { wire }]) =>
   wire === null ? [] : [{ code, wire }],
 );
@@ -30,13 +31,14 @@ export class ClientTraffic {
   }
 
   replied(reply: WireReply): void {
+    // An error reply begins with the request's id, `REPLY_ERROR` and the wire code. A marker is its last field.
     const [, op, code] = reply;
     if (op !== REPLY_ERROR) this.#answers[op] = (this.#answers[op] ?? 0) + 1;
     else if (typeof code === "number") {
       const denial =
         code === ERRORS.INVALID_ARGUMENT.wire ? DENIALS.find(({ mark }) => mark === reply.at(-1)) : undefined;
-      const place = denial?.wire ?? code;
-      this.#refusals[place] = (this.#refusals[place] ?? 0) + 1;
+      const slot = denial?.wire ?? code;
+      this.#refusals[slot] = (this.#refusals[slot] ?? 0) + 1;
     }
   }
 

@@ -6,47 +6,55 @@ import { gauge } from "./read-metric.js";
 
 /** These gauges are all 0 on a witness, which has no store. */
 export function registerStoreMetrics(registry: Registry, store: () => Store | null): void {
-  const revisions = (name: string, help: string, read: (store: Store) => number): void => {
+  const revisionGauge = (name: string, help: string, read: (store: Store) => number): void => {
     gauge(registry, name, help, () => {
-      const now = store();
-      return now === null ? 0 : read(now);
+      const current = store();
+      return current === null ? 0 : read(current);
     });
   };
-  revisions("raftkv_store_revision", "Latest revision", ({ revision }) => revision);
-  revisions(
+  revisionGauge("raftkv_store_revision", "Latest revision", ({ revision }) => revision);
+  revisionGauge(
     "raftkv_store_compaction_floor",
     "Oldest revision that can be read",
-    (now) => now.compactionFloor,
+    (current) => current.compactionFloor,
   );
-  revisions(
+  revisionGauge(
     "raftkv_store_collected_revision",
     "History is removed up to this revision",
-    (now) => now.collected,
+    (current) => current.collected,
   );
   // The gauges of one scrape share a single query, so the sizes are consistent with each other.
-  let asked: Promise<StoreSizes | null> | null = null;
-  const sizes = (name: string, help: string, read: (sizes: StoreSizes) => number): void => {
+  let runningQuery: Promise<StoreSizes | null> | null = null;
+  const sizeGauge = (name: string, help: string, read: (sizes: StoreSizes) => number): void => {
     gauge(registry, name, help, async () => {
-      asked ??= sizesOf(store()).finally(() => {
-        asked = null;
+      runningQuery ??= sizesOf(store()).finally(() => {
+        runningQuery = null;
       });
-      const found = await asked;
+      const found = await runningQuery;
       return found === null ? 0 : read(found);
     });
   };
-  sizes("raftkv_store_keys", "Keys at the latest revision", ({ keys }) => keys);
-  sizes(
+  sizeGauge("raftkv_store_keys", "Keys at the latest revision", ({ keys }) => keys);
+  sizeGauge(
     "raftkv_store_latest_bytes",
     "Approximate size of the latest versions on disk",
-    (all) => all.latestBytes,
+    (sizes) => sizes.latestBytes,
   );
-  sizes("raftkv_store_history_bytes", "Approximate size of the history on disk", (all) => all.historyBytes);
-  sizes("raftkv_store_unwritten_bytes", "Bytes of changes not in LevelDB yet", (all) => all.unwrittenBytes);
-  sizes("raftkv_store_cached_bytes", "Bytes of latest versions in memory", (all) => all.cachedBytes);
-  sizes(
+  sizeGauge(
+    "raftkv_store_history_bytes",
+    "Approximate size of the history on disk",
+    (sizes) => sizes.historyBytes,
+  );
+  sizeGauge(
+    "raftkv_store_unwritten_bytes",
+    "Bytes of changes not in LevelDB yet",
+    (sizes) => sizes.unwrittenBytes,
+  );
+  sizeGauge("raftkv_store_cached_bytes", "Bytes of latest versions in memory", (sizes) => sizes.cachedBytes);
+  sizeGauge(
     "raftkv_store_header_bytes",
     "Bytes of latest versions without their values in memory",
-    (all) => all.headerBytes,
+    (sizes) => sizes.headerBytes,
   );
 }
 

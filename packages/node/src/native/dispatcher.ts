@@ -156,6 +156,7 @@ export class NativeDispatcher {
     const servingGroup = serving();
     const users = servingGroup?.data?.replica.users ?? null;
     const user = login?.numberIn(users) ?? 0;
+    // Refusing an unknown user here keeps the write out of the log. A follower does not, as its users may be outdated.
     if (servingGroup === null || (isUnauthenticated(user, users) && servingGroup.group.leads)) {
       origin.refused(requestId, servingGroup === null ? unavailable(whyNot()) : NO_LOGIN);
       return;

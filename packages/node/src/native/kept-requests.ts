@@ -32,7 +32,8 @@ export class KeptRequests {
     if (why !== null) return overloaded(why);
     this.#account.take(bytes);
     const sizes = this.#byId.get(request.requestId);
-    // The smallest size goes last, where `answered` takes it. A reply does not say which request of its id it ends.
+    // If several requests share an id, a reply does not show which of them has ended. `answered` releases the last size
+    // in the list, so the smallest goes there: a small request's reply must not release a large request's bytes.
     if (sizes === undefined) this.#byId.set(request.requestId, [bytes]);
     else if (bytes < (sizes.at(-1) ?? 0)) sizes.push(bytes);
     else sizes.unshift(bytes);

@@ -7,6 +7,7 @@ import { NEEDS } from "../auth/needs.js";
 import type { ClientAddress } from "../net/client-address.js";
 import { createHttpServer } from "../net/http-server.js";
 
+/** The upgrade only opens the tunnel. Plain HTTP follows, not WebSocket frames. */
 const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n";
 
 /**
@@ -20,7 +21,7 @@ export class RelayedPages {
   /** This server only parses, and never listens. */
   readonly #http: Server;
   /** Maps each connection that has not sent its request yet to a function that cancels its deadline. */
-  readonly #awaited = new WeakMap<Socket, () => void>();
+  readonly #deadlineCancels = new WeakMap<Socket, () => void>();
 
   constructor(address: ClientAddress, authority: Authority) {
     this.#address = address;
@@ -35,17 +36,19 @@ export class RelayedPages {
     this.#authority.vouch(socket, origin);
     const timer = setTimeout(() => socket.destroy(), this.#address.limits.handshakeMs);
     const cancel = (): void => clearTimeout(timer);
-    this.#awaited.set(socket.once("close", cancel), cancel);
+    this.#deadlineCancels.set(socket.once("close", cancel), cancel);
     this.#http.emit("connection", socket);
     socket.write(UPGRADED);
   }
 
   #request(request: IncomingMessage, response: ServerResponse): void {
     const { socket, url = "" } = request;
-    this.#awaited.get(socket)?.();
-    if (!this.#awaited.delete(socket)) return void socket.destroy();
+    this.#deadlineCancels.get(socket)?.();
+    // A tunnel carries one request, so a second one closes it.
+    if (!this.#deadlineCancels.delete(socket)) return void socket.destroy();
     response.setHeader("connection", "close");
-    // The console is left out, because a node chooses its mode by the address on which it listens.
+    // Only the node's own endpoints, which `NEEDS.http` lists, are served. The web console is left out, because its
+    // mode depends on the address on which the node listens, and a tunnel would bypass that.
     if (Object.hasOwn(NEEDS.http, url.split("?")[0] ?? "")) this.#address.page(request, response);
     else response.writeHead(404).end();
   }

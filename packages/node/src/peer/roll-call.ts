@@ -11,8 +11,11 @@ import { LaneConnection } from "./lane.js";
 const ROLL_CALL_MS = 5_000;
 
 /**
- * Asks the other members, on behalf of a server that cannot start, whether a majority of the voters has intact logs. A
- * node answers even while it is still opening its data, so an answer counts only if it has the field `voters`.
+ * Returns whether the cluster can do without this server's damaged log, so that the server may move its data aside.
+ * That is so if a majority of the voters runs without this server, or if the cluster has removed it.
+ *
+ * The function only shakes hands with each member. A node does that even while it is still opening its data, but it
+ * reports the number of `voters` only once its log is open and it is a voter itself. `whole` has the names of those.
  */
 export async function othersHaveMajority(
   options: NodeOptions,

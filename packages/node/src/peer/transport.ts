@@ -206,6 +206,7 @@ export class PeerTransport {
     for (const { lanes } of this.#links.values()) lanes.control.ping(this.#roomPing);
   }
 
+  /** The figures of the peer address, for the metrics. */
   get accepted(): AcceptedPeers {
     return this.#acceptor;
   }
@@ -351,6 +352,7 @@ export class PeerTransport {
     this.#options.onConnectionLost(serverId(peer.serverId));
   }
 
+  /** The options that all outgoing connections share, including the probes of non-members. */
   get #greeting() {
     const { options } = this.#options;
     return {
@@ -361,6 +363,7 @@ export class PeerTransport {
     };
   }
 
+  /** Returns the options that all lanes to one member share. */
   #dialling(member: MemberRecord): Dialling {
     const { formation, logger, onRemoved } = this.#options;
     return {
@@ -398,6 +401,7 @@ export class PeerTransport {
     if (this.#roomPing !== null) this.#links.get(name)?.lanes.control.ping(this.#roomPing);
   }
 
+  /** A member that drops the control lane may be dead, and lanes that skip their pings would notice that late (R34). */
   #laneDown(name: string, lane: Lane): void {
     const { formation, logger, onUnreachable } = this.#options;
     logger.info({ peer: name, lane }, `lost the connection to ${name}`);

@@ -1,4 +1,5 @@
-// Turns a snapshot's checkpoint into the first one of a restored cluster (R23).
+// Turns a snapshot's checkpoint, its "head", into the first one of a restored cluster (R23). A checkpoint's `floor` is
+// the oldest readable revision, and its `state` is everything other than keys, such as leases and sessions.
 import { createHash } from "node:crypto";
 import { withExpiryHeld } from "@raftkv/fsm";
 import type { Checkpoint } from "@raftkv/store";
@@ -14,9 +15,9 @@ const REVISION_MAX = 2 ** 52;
  */
 export async function changedHead(
   head: Checkpoint,
-  way: { readonly bumpRevision: number; readonly markCompacted: boolean; readonly holdExpiry?: boolean },
+  options: { readonly bumpRevision: number; readonly markCompacted: boolean; readonly holdExpiry?: boolean },
 ): Promise<Checkpoint> {
-  const { bumpRevision, holdExpiry, markCompacted } = way;
+  const { bumpRevision, holdExpiry, markCompacted } = options;
   const revision = head.revision + bumpRevision;
   if (revision > REVISION_MAX)
     throw new ConfigurationError(
@@ -43,6 +44,6 @@ export function replayedDigest(clusterId: string, { index, term }: Checkpoint): 
  * restore options, because different options produce different replicas. `isHeld` means that expiry is suspended.
  */
 export function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
-  const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
-  return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);
+  const optionsText = `${revision} ${floor}${isHeld ? " held" : ""}`;
+  return createHash("sha256").update(digest).update(optionsText).digest("hex").slice(0, 32);
 }

@@ -17,6 +17,7 @@ export class StreamUpkeep {
   #roundEndMs: number | null = null;
   /** The streams that this round has not examined yet. */
   #unexaminedNames: Uint8Array[] = [];
+  /** The commands that the scan has prepared, all of the kind "streamUpkeep". */
   readonly #readyCommands: Command[] = [];
   /** The streams in this round that may have more chunks to delete than fit in one entry. */
   #unfinishedTrims: Uint8Array[] = [];
@@ -37,9 +38,9 @@ export class StreamUpkeep {
     if (this.#unexaminedNames.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceStartMs = nowMs - this.#roundStartMs;
-      // A large trim takes many entries. A round proposes only the first entry, and `#continueTrim` proposes the rest
-      // in the gap before the next round. A round over many streams can outlast `ROUND_MS` and leave no gap. So while
-      // trims are unfinished, the gap may last as long as the round did.
+      // A large trim takes many entries. A round proposes only the first, and the gap before the next round is used for
+      // the rest, which are called sweeps. A round over many streams can outlast `ROUND_MS` and would leave no gap, so
+      // sweeps may delay the next round for as long as this one took.
       const roundAndGapMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundStartMs));
       const sweep = sinceStartMs < roundAndGapMs ? this.#continueTrim() : null;
       if (sweep !== null || sinceStartMs < ROUND_MS) return sweep;

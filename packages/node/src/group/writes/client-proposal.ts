@@ -7,11 +7,13 @@ import type { DurationHistogram } from "../../base/duration-histogram.js";
 import type { LogProposal } from "./log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 
+/** Receives the outcome of a write, and passes it on to the client. */
 export interface WriteOrigin {
   applied(requestId: number, result: CommandResult): void;
   refused(requestId: number, refusal: RequestRefusal): void;
 }
 
+/** The part of `WriteAdmission` that a write calls back. `give` returns the write's bytes to the budget. */
 interface Admitting {
   readonly budget: { give(proposal: ClientProposal): void };
   propose(proposal: ClientProposal): void;
@@ -35,13 +37,16 @@ export interface ClientProposalOptions {
 
 /** A client's write from admission to reply. Its bytes are returned to the write budget before the reply (C2, C3). */
 export class ClientProposal implements LogProposal, Permitted {
+  /** `bytes` and `command` change if `CalendarGate` adds a timestamp to the command. */
   bytes: number;
   command: Command;
   readonly envelope: Envelope;
   readonly requestId: number;
   readonly origin: WriteOrigin;
   readonly expiresAtMs: number;
+  /** The write budget sets this while the write's bytes count against it. */
   permitted = false;
+  /** The entry's term and index. Both are 0 until it is appended. */
   term: Term = term(0);
   index: LogIndex = logIndex(0);
   readonly #admission: Admitting;

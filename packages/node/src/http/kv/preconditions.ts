@@ -26,6 +26,8 @@ function tagsOf(headers: IncomingHttpHeaders, name: "if-match" | "if-none-match"
     if (whole === undefined)
       throw invalid(`${name} is ${JSON.stringify(text)}, but must be * or a key's ETag, as in "42"`);
     const digits = quoted ?? bare ?? "";
+    // A tag that is no revision can match no key, so it is left out. So is a weak tag (W/) in If-Match, because that
+    // header requires a strong comparison (RFC 9110, 13.1.1).
     const isRevision = /^[1-9]\d*$/.test(digits) && Number.isSafeInteger(Number(digits));
     return isRevision && (weak === undefined || name === "if-none-match") ? [Number(digits)] : [];
   });
@@ -43,7 +45,7 @@ export function guarded({ match, noneMatch }: Preconditions, key: Buffer, op: Tx
     const allowed = match.filter((revision) => !includes(noneMatch, revision));
     return { compares: allowed.map(isNot), then: [], else: [op] };
   }
-  // A key that does not exist has the revision 0.
+  // A key that does not exist has the revision 0, so `*` demands 0 in If-None-Match, and anything but 0 in If-Match.
   const others = noneMatch === "*" ? [{ ...isNot(0), relation: "=" } as const] : (noneMatch ?? []).map(isNot);
   return { compares: match === "*" ? [isNot(0), ...others] : others, then: [op], else: [] };
 }

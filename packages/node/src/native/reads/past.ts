@@ -18,6 +18,8 @@ export async function pastReply(
 ): Promise<WireReply | RequestRefusal> {
   const { past, users } = machine;
   const { requestId } = request;
+  // The user's permissions limit what `past` shows. Changes are stamped with log time, which is not a date. `originMs`
+  // turns it into one by this node's own clock, for the changes made while the voters had not agreed on the time.
   const viewer = { user: login?.numberIn(users) ?? 0, originMs: Date.now() - group.logTimeMs };
   switch (request.op) {
     case Op.history:

@@ -11,8 +11,9 @@ const HEARD_MS = 5_000;
 export const STILL_HELD = "founds no cluster before it has settled what its backup holds";
 
 /**
- * Keeps an empty node from founding a cluster while a backup may exist, and records which peers have no cluster either
- * (B10). `EmptyFounder`, which checks the backup location, sets `reason`.
+ * Keeps an empty node from founding a cluster while a backup may exist (B10). `EmptyFounder`, which checks the backup
+ * location, sets `reason`. The hold also records which peers have a cluster, because the backup may be restored only
+ * if none has: a cluster that still runs must be joined instead.
  */
 export class FoundingHold {
   /** Why the node neither forms a cluster nor confirms a founder, or null if it is free to. */
@@ -20,6 +21,7 @@ export class FoundingHold {
   /** When each peer last said that it has no cluster, by name. It is null for a peer that has one. */
   readonly #emptyMs = new Map<string, number | null>();
 
+  /** Whether some peer had a cluster at its last handshake. */
   get seesCluster(): boolean {
     return [...this.#emptyMs.values()].includes(null);
   }
@@ -29,7 +31,7 @@ export class FoundingHold {
     if (this.reason !== null) this.#emptyMs.set(name, clusterId === null ? performance.now() : null);
   }
 
-  /** Returns the other listed members that have not said lately that they have no cluster (B11). */
+  /** Returns the other members that may still have data, as they have not lately said that they are empty (B11). */
   unheard({ members, name: own }: NodeRecord): string[] {
     const isHeard = (name: string): boolean =>
       performance.now() - (this.#emptyMs.get(name) ?? -Infinity) < HEARD_MS;

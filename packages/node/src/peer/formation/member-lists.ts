@@ -1,3 +1,5 @@
+// Compares, merges and converts member lists: this node's own, from node.json (`NodeRecord`), and the one in a
+// handshake (`PeerIdentity`). A list's `membersIndex` is the log index at which it was set, so a higher one is newer.
 import type { MemberAddress, PeerIdentity } from "@raftkv/protocol";
 import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { quietMsOf } from "../../settings/quiet.js";
@@ -64,6 +66,7 @@ export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: 
   };
 }
 
+/** Returns the addresses that clients are told of: those of the members that have started and hold data. */
 export function memberAddresses({ members }: Pick<NodeRecord, "members">): MemberAddress[] {
   return members.flatMap(({ client, name, serverId: id, witness }) =>
     client === null || id === null || witness ? [] : [{ name, client }],

@@ -57,8 +57,8 @@ export class ForwardHandler {
   write(id: number, command: Command, sentEnvelope: Envelope, expiresAtMs: number): void {
     const { admission, serving, whyNot } = this.#options;
     const servingGroup = serving();
-    // A member without data sends its client's label, without knowing whether the log's format allows labels yet. If it
-    // does not, the label is dropped here (F10).
+    // A string in `client` is a label, the client's name and address for the history. A member without data sends it
+    // without knowing whether the log's format allows labels yet. If it does not, the label is dropped here (F10).
     const isLabelUnsupported =
       typeof sentEnvelope.client === "string" && servingGroup?.data?.replica.machine.past.hasStamps !== true;
     const envelope = isLabelUnsupported ? { ...sentEnvelope, client: 0 } : sentEnvelope;
@@ -73,6 +73,7 @@ export class ForwardHandler {
   }
 }
 
+/** Only the leader refuses an unknown user, because a follower's users may be outdated. */
 function refusalOf(
   command: Command,
   { user = 0 }: Envelope,
@@ -84,6 +85,7 @@ function refusalOf(
     : null;
 }
 
+/** A forwarded write on its way through the log. Its outcome goes back to the member under the call's id. */
 class ForwardedProposal implements LogProposal {
   bytes: number;
   command: Command;
