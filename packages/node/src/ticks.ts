@@ -23,6 +23,7 @@ export function startTicks(group: Group, parts: Ticked): Ticker {
   const handOver = new HandOver(group);
   return new Ticker({
     ...group.pace,
+    // A peer's message runs the due ticks once this many have passed. An idle leader sleeps for `napTicks`.
     heardTicks: Math.max(1, group.pace.napTicks - 1),
     onTicks: (nowMs, ticks) => {
       group.tick(nowMs, ticks);
@@ -30,12 +31,14 @@ export function startTicks(group: Group, parts: Ticked): Ticker {
       backup?.tick(nowMs);
       recovery.tick(nowMs, group);
       clusterSpace.tick(nowMs, group, recovery.storeBytes);
-      const roomier = clusterSpace.betterLeader(group);
-      // A leader hands over if another member has more disk space for writes, or if its own disk is stalled. A node
-      // that has space and no reason to hand over resets the backoff between transfers.
-      if (roomier !== null || space.admits || group.isStalled)
-        handOver.tick(nowMs, roomier === null && !group.isStalled, roomier);
+      const roomierMember = clusterSpace.betterLeader(group);
+      // A leader hands over if another member has more room for writes, or if its own disk is stalled. Otherwise the
+      // second argument, `shouldStay`, resets the backoff between transfers. A node whose disk admits no writes skips
+      // that reset, so that two full nodes do not keep trading leadership.
+      if (roomierMember !== null || space.admits || group.isStalled)
+        handOver.tick(nowMs, roomierMember === null && !group.isStalled, roomierMember);
       frontend.tick(nowMs, space.hasSpare);
+      // The result is the number of ticks for which the ticker may sleep.
       return frontend.needsTicks ? 1 : group.idleTicks;
     },
   });

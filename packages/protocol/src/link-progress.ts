@@ -21,8 +21,9 @@ function leftOf(handle: Handle | null | undefined): number | undefined {
  */
 export class LinkProgress {
   /** The bytes of completed writes at the last poll, or null if no write was pending then. */
-  #sent: number | null = null;
-  #left = 0;
+  #lastCompletedBytes: number | null = null;
+  /** The bytes of the current write that the OS had not accepted at the last poll. */
+  #lastLeftBytes = 0;
 
   /**
    * Returns whether data that was waiting at the last call has since been sent, at least in part. A write that never
@@ -30,12 +31,14 @@ export class LinkProgress {
    */
   hasMoved(stream: ByteCounts): boolean {
     const { bytesWritten = 0, writableLength = 0 } = stream;
-    const sent = writableLength === 0 ? null : bytesWritten - writableLength;
+    const completed = writableLength === 0 ? null : bytesWritten - writableLength;
     const left = leftOf((stream as { readonly _handle?: Handle | null })._handle);
-    const isThrough = sent !== null && this.#sent !== null && sent > this.#sent;
-    const hasMoved = isThrough || (left !== undefined && left > 0 && left < this.#left);
-    this.#sent = sent;
-    this.#left = left ?? 0;
+    // The public counters show only whole writes. Progress within one large write shows only in the handle's queue.
+    const hasCompletedWrite =
+      completed !== null && this.#lastCompletedBytes !== null && completed > this.#lastCompletedBytes;
+    const hasMoved = hasCompletedWrite || (left !== undefined && left > 0 && left < this.#lastLeftBytes);
+    this.#lastCompletedBytes = completed;
+    this.#lastLeftBytes = left ?? 0;
     return hasMoved;
   }
 }

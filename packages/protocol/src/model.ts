@@ -230,14 +230,18 @@ export interface RevisionSummary {
   readonly author: Author | null;
   readonly puts: number;
   readonly deletes: number;
-  /** The first of the changed keys. */
+  /** The first few of the changed keys. */
   readonly keys: readonly Uint8Array[];
 }
 
-/** The newest revisions that changed the keys from the start of a range up to `next`, newest first. */
+/**
+ * One page of a range's history. Pages divide the keys, not the revisions: this one lists, newest first, the latest
+ * revisions that changed the keys below `next`. The next page starts at that key, and `next` is null on the last one.
+ */
 export interface HistoryPage {
-  /** The `toRevision` for the next page. */
+  /** The `toRevision` for the next page, so that all pages describe the same moment. */
   readonly revision: number;
+  /** The compaction floor, below which the history is gone. */
   readonly floor: number;
   readonly revisions: readonly RevisionSummary[];
   /** It is set if the filter has left out a key of a queue or lock. */
@@ -265,8 +269,9 @@ export interface UndoQuery {
   /** A user, client name or address, or null for every author. */
   readonly by: string | null;
   /**
-   * Lets the check select several changes of a key (F17), and needs protocol version 6. Without a `revision`, puts are
-   * then selected as well as deletions, and so are the writes of undos unless `keepsUndos` is set.
+   * Allows *runs*, which are series of changes to one key that are reverted together (F17). Without a `revision`, the
+   * query then selects puts as well as deletions, and also what earlier undos wrote, unless `keepsUndos` is set. It
+   * needs protocol version 6.
    */
   readonly runs?: { readonly keepsUndos: boolean };
 }

@@ -23,18 +23,22 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
       issuer: certificate === own ? null : subject.replaceAll("\n", ", "),
     };
     if (isSigned(certificate, certificate)) return end;
-    // OpenSSL prefers a trusted issuer to one that was sent along.
-    const all = pool.filter((other) => isSigned(certificate, other));
-    const known = all.filter((other) => trusted.includes(other));
-    const rest = pool.filter((other) => !all.includes(other));
-    return earlier(end, latest((known.length > 0 ? known : all).map((issuer) => endOf(issuer, rest))));
+    // OpenSSL prefers a trusted issuer (`known`) to one that the node sends along with its own certificate.
+    const signers = pool.filter((other) => isSigned(certificate, other));
+    const known = signers.filter((other) => trusted.includes(other));
+    // The signers leave the pool, so that CAs that have signed each other cannot cause an endless recursion.
+    const rest = pool.filter((other) => !signers.includes(other));
+    return earlier(end, latest((known.length > 0 ? known : signers).map((issuer) => endOf(issuer, rest))));
   };
-  const ends = trusted.map((one) => endOf(one, trusted));
-  // Take the earliest of: each trusted subject's last expiry, the node's chain, and the last expiry of any CA.
+  const caEnds = trusted.map((ca) => endOf(ca, trusted));
+  // Every trusted CA counts, because it may have signed the other side's certificate. The result is the earliest of:
+  // - the last expiry of each CA's subject, since a renewed CA replaces the old one of that subject;
+  // - the expiry of the node's own chain;
+  // - the last expiry of any CA, which matters only if the filter has dropped them all as long expired.
   return trusted
-    .map(({ subject }) => latest(ends.filter((_, at) => trusted[at]?.subject === subject)))
+    .map(({ subject }) => latest(caEnds.filter((_, at) => trusted[at]?.subject === subject)))
     .filter((end) => end !== null && end.atMs > Date.parse(own.validFrom))
-    .reduce<CertificateEnd>(earlier, earlier(endOf(own, [...sent, ...trusted]), latest([...ends])));
+    .reduce<CertificateEnd>(earlier, earlier(endOf(own, [...sent, ...trusted]), latest([...caEnds])));
 }
 
 export function earlier<First extends CertificateEnd | null>(

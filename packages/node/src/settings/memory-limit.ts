@@ -9,13 +9,17 @@ const SHARES: Partial<Record<KnobName, number>> = {
   storeCacheBytes: 1 / 16,
   walMemtableBytes: 1 / 64,
 };
-/** At or above this limit of a container, `SHARES` applies only if `--memory-bytes` is given. */
+/** In a container of at least this size, the caches keep their usual defaults unless `--memory-bytes` is given. */
 const USUAL_FROM_BYTES = 2048 * MIB;
 const MEMTABLE_SHARE = 1 / 16;
 const ANSWERS_SHARE = 1 / 16;
 const BLOCK_CACHE_SHARE = 1 / 64;
-/** The kernel's cache counts against a container's limit, and can be trusted with a history of this share. */
+/**
+ * LevelDB memory-maps its files, which is fast only while they stay in the kernel's cache. That cache counts against a
+ * container's limit. Once the history exceeds this share of the limit, the store reads single changes without mapping.
+ */
 const MAPPED_SHARE = 1 / 4;
+/** At this limit, `MAPPED_SHARE` reaches the store's own default of 1 GiB, which applies from there on. */
 const MAPPED_UNTIL_BYTES = 4096 * MIB;
 /** At or above this memory limit, the store's memtable and block cache get their default sizes, not these shares. */
 const ROOMY_BYTES = 1024 * MIB;
@@ -52,7 +56,7 @@ export function defaultOf(name: KnobName, memoryBytes: number): number {
   return Math.min(usual, Math.floor(bytes));
 }
 
-/** Returns reduced sizes for the store's memtable and block cache, or no sizes if there is memory for the defaults. */
+/** Returns the store's sizes that the memory limit reduces. A size that is left out keeps the store's default. */
 export function storeBufferSizes(memoryBytes = 0): {
   readonly memtableBytesMax?: number;
   readonly blockCacheBytes?: number;

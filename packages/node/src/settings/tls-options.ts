@@ -35,13 +35,14 @@ function clientFiles(settings: Settings): CertificateFiles | null {
   const key = fileOf(settings, "keyFile");
   const ca = fileOf(settings, "trustedCaFile");
   const isAuthOn = settings.isOn("clientCertAuth");
-  const wanting = isAuthOn ? settings.nameOf("clientCertAuth") : ca?.setting;
+  // This names the setting, if any, that asks for client certificates, so that the errors below can cite it.
+  const authSetting = isAuthOn ? settings.nameOf("clientCertAuth") : ca?.setting;
   if (cert === null && key === null) {
-    if (wanting === undefined) return null;
-    throw missing("certFile", `without TLS there is nothing that ${wanting} could do`);
+    if (authSetting === undefined) return null;
+    throw missing("certFile", `without TLS there is nothing that ${authSetting} could do`);
   }
   if (isAuthOn && ca === null)
-    throw missing("trustedCaFile", `the CA of which ${wanting} wants clients to show a certificate`);
+    throw missing("trustedCaFile", `the CA of which ${authSetting} wants clients to show a certificate`);
   // An operator who gives a CA probably wants clients to be verified. Require an explicit --client-cert-auth, true or
   // false, so that forgetting the flag does not silently admit every client.
   if (ca !== null && settings.given("clientCertAuth") === null)

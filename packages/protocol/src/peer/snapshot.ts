@@ -23,9 +23,10 @@ import type { VitalsMessage } from "./vitals.js";
  * - `ack`: the follower has received all chunks before `next`.
  * - `done`: the follower has installed the snapshot.
  *
- * With id 0, two of the kinds have other meanings:
- * - `ack` from the leader says that no clients were active when the next chunk was sent.
- * - `ack` from the follower asks any member to keep the log after the index `next` (R35).
+ * Earlier releases close the connection on an unknown code, so later notices reuse these kinds with the id 0:
+ * - `ack` with a `next` of 0 says that the sender has no active clients, so the next chunk may be stored at full speed.
+ * - `ack` with any other `next` asks a member to keep the log after that index, for use after the snapshot (R35).
+ * - `chunk` has no bytes, and its `number` is the sender's estimate of the snapshot's size.
  * - `done` from the follower says that the installed snapshot came from an earlier leader.
  *
  * A member with a damaged store may fetch from any other member, using term 0 (R26). In its first `fetch`, the id is 0

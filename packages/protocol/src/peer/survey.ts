@@ -3,7 +3,11 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { count, tuple } from "../wire/values.js";
 
-/** A member asks the others how far they have applied the log. Each response echoes the request's `round` (R29). */
+/**
+ * A member asks the others how far they have applied the log. If none is ahead of its own store, it can answer a
+ * linearizable read before it has applied the read index, because no client can know of the entries in between (R29).
+ * Each response echoes the request's `round`.
+ */
 export type SurveyMessage = SurveyRequest | SurveyResponse;
 
 export interface SurveyRequest {

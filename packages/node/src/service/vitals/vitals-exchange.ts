@@ -173,7 +173,8 @@ export class VitalsExchange {
   /** Builds a member's entry from its report, with the times of its activity converted to this node's clock. */
   #toMemberVitals(name: string, { nowMs, wallMs, ...vitals }: Report, askedMs: number): MemberVitals {
     const { authority } = this.#options;
-    // The member read its clocks at some time between the request and now, so only an offset beyond that is certain.
+    // The member read its clocks at some time between the request and now, which gives a range of possible offsets.
+    // `errorOf` returns the offset in that range that is nearest to 0, so only a certain difference is corrected.
     const aheadMs = (readMs: number): number =>
       errorOf({ lowMs: readMs - Date.now(), highMs: readMs - askedMs }, 0);
     const shiftSeconds = Math.round(aheadMs(nowMs) / 1000);
@@ -196,6 +197,7 @@ export class VitalsExchange {
 
   async #ownReport(seconds: number): Promise<Report> {
     const { activity, clientCertificateEndMs, group, peers, serving, space, status, whyNot } = this.#options;
+    // Somebody is watching, so the next measurement of the history's size is brought forward.
     group()?.history.hurry();
     return {
       status: await status(false),

@@ -13,7 +13,7 @@ import { PolledRooms, UNLIMITED } from "./polled-rooms.js";
 
 /** A voter that lacks what was committed this long ago cannot help to commit the next write. */
 const LAG_MS = 500;
-/** A member reports again when its headroom has changed by this part. */
+/** A member reports again when its headroom has changed by this fraction. */
 const REPORTED_PART = 1 / 16;
 
 export interface ClusterSpaceOptions {
@@ -54,7 +54,8 @@ export class ClusterSpace implements WriteSpace {
   get room(): Room {
     const { disk, inflightBytes } = this.#options;
     const { headroomBytes, room } = this.#limitingReport;
-    // The followers' reports cannot count the writes that are still on their way to them.
+    // The followers' reports cannot count the writes that are still on their way to them. Each byte of those may take
+    // `COPIES` bytes of disk: in the Raft log, in LevelDB's log and in a table.
     const isOverdrawn = COPIES * inflightBytes() > Math.max(0, headroomBytes);
     return Math.min(disk.room, room, isOverdrawn ? ROOM.deletes : ROOM.writes) as Room;
   }
@@ -68,8 +69,10 @@ export class ClusterSpace implements WriteSpace {
     return `no majority has room, because the disk is full on ${names.sort().join(" and ")}`;
   }
 
+  /** The space that deletions may take, here and on the majority, without touching the last reserve (`upkeep`). */
   get bytesForDeletes(): number {
     const { headroomBytes, thresholds } = this.#options.disk;
+    // A threshold is the free space that a kind of write requires. Reports carry none, so this node's stand in.
     const freeBytes = thresholds.writes + Math.min(headroomBytes, this.#limitingReport.headroomBytes);
     return Math.max(freeBytes, thresholds.deletes) - thresholds.upkeep;
   }

@@ -7,7 +7,7 @@ import { detachFromFrame } from "../../group/writes/log-proposal.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
 import { WAITING_BYTES_MAX, isRenewal } from "./calendar-gate.js";
 
-/** No range is measured while the space for deletions is at least `inAll`, or `perKey` for each key in the store. */
+/** No delete is scanned while deletions have `inAll` bytes of space, or `perKey` bytes for each key in the store. */
 const AMPLE_BYTES = { inAll: 256 * 1024 * 1024, perKey: 8 * 1024 };
 /** A deletion stores a change and a tombstone, each with the key and about this much more. */
 const RECORD_BYTES = 16;
@@ -61,7 +61,7 @@ export class DeleteGate {
     detachFromFrame(proposal);
     this.#waitingBytes += bytes;
     this.#queueTail = this.#queueTail.then(async () => {
-      // A store that cannot be read reports that itself.
+      // A failed scan lets the write pass, because a store that cannot be read reports that itself.
       const fits = await this.#tryCharge(rangesOf(proposal.command)).catch(() => true);
       this.#waitingBytes -= bytes;
       return fits ? this.#admit(proposal) : proposal.refused(TOO_MANY);
@@ -88,6 +88,7 @@ export class DeleteGate {
         range,
         limit: PAGE_KEYS,
         keysOnly: true,
+        // This gives the scan priority over other reads, since writes are waiting for it.
         isForEntry: true,
       });
       for (const { key } of entries) bytes += 2 * (key.length + RECORD_BYTES);
@@ -115,6 +116,7 @@ function keyAfter(key: Uint8Array): Buffer {
 
 function rangesOf(op: Command | Op): KeyRange[] {
   if (op.kind === "txn") return [...op.then, ...op.else].flatMap(rangesOf);
-  // A large delete repeats one that has just been charged, and was over the usual limit of keys.
+  // A delete that exceeded the usual limit of keys is repeated with `isLarge`, which raises that limit. The repeat
+  // needs no scan, because the first attempt has just been charged.
   return op.kind === "delete" && !("isLarge" in op) && !isOneKey(op.range) ? [op.range] : [];
 }

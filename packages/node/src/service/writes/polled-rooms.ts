@@ -6,7 +6,7 @@ import type { Group } from "../../group/group.js";
 import type { PeerTransport } from "../../peer/transport.js";
 import type { Vitals } from "../vitals/vitals.js";
 
-/** A member is asked at this interval, and when writes have taken this part of its headroom. */
+/** A member is polled every `everyMs`, and sooner once writes have taken the fraction `part` of its headroom. */
 const POLL = { everyMs: 1_000, part: 1 / 16 };
 /** Stands in for a report that is missing. It restricts no write, and NaN says that the store's size is unknown. */
 export const UNLIMITED: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
@@ -86,14 +86,20 @@ export class PolledRooms {
     void vitalsOf(id).then(onVitals);
   }
 
-  /** An earlier release drops all entries soon after its disk counts as full, so writes stop a segment before that. */
+  /**
+   * Derives a report from a member's free bytes. Its thresholds, the free bytes that each kind of write requires, are
+   * unknown, so this node's stand in for them. They are subtracted only once the member says that its disk is low.
+   *
+   * An earlier release stops taking entries soon after its disk counts as full, so writes stop a segment before that.
+   */
   #reportFrom({ isDiskLow, status }: Vitals): RoomReport {
     const { disk, segmentBytes } = this.#options;
     const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
-    const { deletes: dropsAt, writes } = disk.thresholds;
+    const { deletes: stopsTakingEntriesAt, writes } = disk.thresholds;
     let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
-    // The member's reserve may be smaller than this node's, so a compaction is always tried.
-    if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2) room = ROOM.upkeep;
+    // Deletions stop halfway between "full" and the point at which the member stops taking entries. The room never
+    // falls to `none`, because the member's reserve may be smaller than this node's, and a compaction may still fit.
+    if (status.diskFull && status.diskFreeBytes < (writes + stopsTakingEntriesAt) / 2) room = ROOM.upkeep;
     return { ...UNLIMITED, headroomBytes, room };
   }
 }

@@ -3,9 +3,12 @@ import { ROOM } from "../../base/room.js";
 import type { Room } from "../../base/room.js";
 
 /**
- * Returns the level of free disk space that a write needs (W12). Only a compaction frees space, so deletions must leave
- * room for it, and for the session that sends it. Keep-alives share that reserve, so that a live client does not lose
- * its lease (F5).
+ * Returns the level of free disk space that a write needs (W12). As a disk fills, `writes` are refused first, then
+ * `deletes`, and `upkeep` last.
+ *
+ * A deletion is stored as history, so it takes space too, and only a compaction frees any. The last reserve, `upkeep`,
+ * is therefore kept for compactions and the sessions that send them. Keep-alives may use it as well, so that a live
+ * client does not lose its lease (F5).
  */
 export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => boolean): Room {
   switch (command.kind) {
@@ -18,7 +21,7 @@ export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => 
     case "settingsChange":
       return ROOM.writes;
     case "txn":
-      return [...command.then, ...command.else].some(puts) ? ROOM.writes : ROOM.deletes;
+      return [...command.then, ...command.else].some(addsData) ? ROOM.writes : ROOM.deletes;
     case "streamChange":
       // `create` on an existing stream only changes its settings. That needs no space, and lower limits free some.
       if (command.change.kind === "create") return hasStream(command.name) ? ROOM.deletes : ROOM.writes;
@@ -48,7 +51,7 @@ export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => 
   }
 }
 
-function puts(op: Op): boolean {
-  if (op.kind === "txn") return [...op.then, ...op.else].some(puts);
+function addsData(op: Op): boolean {
+  if (op.kind === "txn") return [...op.then, ...op.else].some(addsData);
   return op.kind !== "get" && op.kind !== "delete";
 }

@@ -16,8 +16,11 @@ export interface BudgetedWrite extends Permitted {
 }
 
 /**
- * Limits the bytes of the writes in flight. A write holds its permit until it is answered, at the node that received it
- * from the client. A forwarded write takes none on the leader, or two members could wait for each other's (C2).
+ * Limits the bytes of the writes in flight. A write needs a *permit*, a reservation of its size, and queues for one
+ * while the limit is used up. The node that received the write from the client holds the permit until it answers.
+ *
+ * A forwarded write takes no second permit on the leader. Otherwise two members could each hold permits while they wait
+ * for those of the other (C2).
  */
 export class WriteBudget extends ByteBudget<BudgetedWrite> {
   #isClosed = false;
@@ -31,6 +34,7 @@ export class WriteBudget extends ByteBudget<BudgetedWrite> {
     });
   }
 
+  /** Starts, queues or refuses a write. A queued write is copied, so that it does not pin its whole network frame. */
   reserve(write: BudgetedWrite): void {
     const answer = this.#isClosed ? "closed" : this.take(write);
     if (answer === "granted") write.proceed();
