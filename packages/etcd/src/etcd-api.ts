@@ -17,14 +17,17 @@ import { LocalMember } from "./api/local-member.js";
 
 const DISABLED = { leaderChanged() {}, tick() {}, flush() {} };
 
-/** Serves etcd's v3 API. Pass it to a node in `protocols` (programs written for 0.2.0 pass it as `lendTo`). */
+/**
+ * Serves etcd's v3 API. Pass it to a node in `protocols`. Programs written for 0.2.0 pass it as `lendTo`, so the result
+ * is also a `Borrower`, the old form of a `Protocol`, in which `handler` is called `guest`.
+ */
 export function etcdApi(node: Service): Protocol & Borrower {
   if (node.options.etcdApi === "off") return DISABLED;
   const member = new LocalMember(node);
   const gate = new Gate(member);
   const watches = new WatchService(member);
-  const probe = new HealthProbe(member);
-  const probes = new Probes(member, probe);
+  const healthProbe = new HealthProbe(member);
+  const kubernetesProbes = new Probes(member, healthProbe);
   const routes = [
     ...kvRoutes(member),
     ...watches.routes,
@@ -37,10 +40,11 @@ export function etcdApi(node: Service): Protocol & Borrower {
   const early = new EarlyConnections(node.options);
   const server = new EtcdServer({
     early,
+    // A call passes the gate's leader and learner checks, and then the login check. gRPC health calls skip both.
     routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
     versions: () => VERSIONS,
-    health: (query) => probe.whyUnhealthy(query),
-    probe: (path, query) => probes.answer(path, query),
+    health: (query) => healthProbe.whyUnhealthy(query),
+    probe: (path, query) => kubernetesProbes.answer(path, query),
     options: node.options,
     logger: node.logger,
   });
@@ -50,10 +54,11 @@ export function etcdApi(node: Service): Protocol & Borrower {
     leaderChanged: () => gate.leaderChanged(),
     tick(nowMs) {
       gate.tick(nowMs);
-      probe.tick(nowMs);
+      healthProbe.tick(nowMs);
       watches.tick(nowMs);
       early.tick(nowMs, node);
     },
+    // The node calls this after each batch of applied entries, so that their responses and events are sent together.
     flush() {
       watches.applied();
       server.flush();

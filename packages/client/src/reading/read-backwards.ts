@@ -3,11 +3,15 @@ import type { ChunkSource } from "./chunk-source.js";
 import { recordsOf } from "../model/records.js";
 import type { StreamRecord } from "../model/records.js";
 
-/** Yields non-empty pages of records, from the newest requested record down to the oldest retained one. */
+/**
+ * Yields non-empty pages of records, from the newest requested record down to the oldest retained one. Records are
+ * stored in chunks, one key per append. A "view" is the stream's current state, with the start of a sought chunk.
+ */
 export async function* backwardPages(
   source: ChunkSource,
 ): AsyncGenerator<readonly StreamRecord[], void, undefined> {
   const span = await spanOf(source);
+  // The read also stops at the caller's `end`, which is exclusive, and after `limit` records.
   const lowest = Math.max(0, span.from, source.plan.endSeq + 1, span.to - source.plan.limit);
   /** All records from this sequence number on have been yielded. */
   let to = span.to;
@@ -27,6 +31,7 @@ export async function* backwardPages(
       if (page.length > 0) yield page;
     }
     if (to <= from) return;
+    // The pages ended early, as when a node lags or records were trimmed meanwhile, so a new view is fetched.
     await source.pause();
   }
 }
@@ -44,6 +49,7 @@ async function spanOf(source: ChunkSource): Promise<{ readonly from: number; rea
     case "seq":
       return { from: 0, to: Math.min(stream.next, start.at + 1) };
     case "timestampMs":
+      // `chunk` is the first record after that time, because the view was sought one millisecond later.
       return { from: 0, to: chunk };
     case "last":
       return { from: stream.next - start.at, to: stream.next };

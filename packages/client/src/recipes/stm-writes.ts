@@ -1,4 +1,5 @@
-// A transaction may write each key once, so `stm` combines the writes that its body makes to one key.
+// A transaction may write each key once, so `stm` combines the writes that its body makes to one key. A write is a put,
+// an increment or a delete. A put with the option `keepTtl` has `extra.keepLease`, and keeps the key's lease or TTL.
 import { PLAIN_PUT, RaftKvError } from "@raftkv/protocol";
 import type { TxnIncrement, TxnOp, TxnPut } from "@raftkv/protocol";
 import { KeyValue } from "../model/key-value.js";
@@ -19,11 +20,13 @@ export function entryAfter(op: TxnOp, before: KeyValue | null): KeyValue | null 
 /** Returns one write with the effect of both. @throws {RaftKvError} NOT_A_NUMBER, COUNTER_OVERFLOW, KEY_NOT_FOUND. */
 export function combine(first: TxnOp, second: TxnOp): TxnOp {
   if (second.kind === "increment") {
-    if (first.kind === "increment") return { ...first, by: safe(first.by + second.by) };
+    if (first.kind === "increment") return { ...first, by: checkedSum(first.by + second.by) };
     if (first.kind === "put") return { ...first, value: sumOf(first.value, second.by) };
-    return creation(second, sumOf(null, second.by));
+    // The first write is a delete, so the counter starts again from 0.
+    return putOfNewCounter(second, sumOf(null, second.by));
   }
   if (second.kind !== "put" || !dependsOnKey(second)) return second;
+  // The second write is a put with `keepTtl`. It replaces the value, and needs the first write to have left the key.
   if (first.kind === "put") return { ...first, value: second.value };
   if (first.kind === "increment") return second;
   throw new RaftKvError(
@@ -32,7 +35,8 @@ export function combine(first: TxnOp, second: TxnOp): TxnOp {
   );
 }
 
-function creation({ key, ttlMs }: TxnIncrement, value: Uint8Array): TxnPut {
+/** Returns the put that an increment amounts to if its key does not exist. */
+function putOfNewCounter({ key, ttlMs }: TxnIncrement, value: Uint8Array): TxnPut {
   return { kind: "put", key, value, lease: 0, wantPrevious: false, extra: { ...PLAIN_PUT, ttlMs } };
 }
 
@@ -40,10 +44,10 @@ function sumOf(value: Uint8Array | null, by: number): Uint8Array {
   const text = value === null ? "0" : Buffer.from(value).toString("latin1");
   if (!Number.isSafeInteger(Number(text)) || String(Number(text)) !== text)
     throw new RaftKvError("NOT_A_NUMBER", "the key's value is not a counter");
-  return Buffer.from(String(safe(Number(text) + by)));
+  return Buffer.from(String(checkedSum(Number(text) + by)));
 }
 
-function safe(sum: number): number {
+function checkedSum(sum: number): number {
   if (Number.isSafeInteger(sum)) return sum;
   throw new RaftKvError("COUNTER_OVERFLOW", "the sum is not a safe integer");
 }

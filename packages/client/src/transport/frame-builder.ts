@@ -1,7 +1,10 @@
 import type { Limits, WireRequest } from "@raftkv/protocol";
 import type { FrameSession, Outgoing } from "./connection-listeners.js";
 
-/** Collects the requests that will share a connection's next frame. */
+/**
+ * Collects the requests that will share a connection's next frame. A frame has one session header for all its requests,
+ * so requests of different sessions cannot share a frame.
+ */
 export class FrameBuilder {
   requests: WireRequest[] = [];
   bytes = 0;
@@ -9,7 +12,7 @@ export class FrameBuilder {
   session: FrameSession | null = null;
   /** Whether some request has determined `session`. Plain reads do not, because they fit in any frame. */
   #isSessionFixed = false;
-  /** What the requests count against the node's limit `frameRequests`. */
+  /** The sum of the requests' weights (see `requestWeight`), which the node limits to `frameRequests`. */
   #weight = 0;
 
   fits(request: Outgoing, weight: number, bytes: number, limits: Limits): boolean {
@@ -35,6 +38,7 @@ export class FrameBuilder {
   }
 }
 
+/** Returns whether the frame's session must be exactly the request's own, even if the request has none. */
 function fixesSession({ call, session }: Outgoing): boolean {
   return call.isWrite || call.isOutsideSessions === true || session !== null;
 }

@@ -53,8 +53,10 @@ const deletions = defineCall({
  * because the user has already seen them in the dry run.
  */
 async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
+  // An undo names its revision, whereas a revert has 0 there and names a span.
   const isRevert = query.revision === 0;
   const needs = isRevert ? query.range : "login";
+  // `checkUndo` gives a verdict for each key of one page, and the client's own `runUndo` then writes what it allows.
   const page = await user.read(needs, ({ isWanted, machine, viewer }) =>
     machine.past.checkUndo(query, viewer, isWanted),
   );
@@ -138,6 +140,7 @@ const period = defineCall({
     const start = await momentAt(sinceMs - 1);
     const end = await momentAt(untilMs ?? Infinity);
     if (lacksChanges(start)) throw new Refusal("COMPACTED", tooEarly(start, 1).message);
+    // A time ago, such as `15m`, never selects the writes of undos, or a repeated revert would take back the first one.
     const keepsUndos = Number(agoMsOf(since) !== null);
     const span = { fromRevision: start.revision + 1, toRevision: end.revision, keepsUndos };
     return { sinceMs, untilMs: untilMs ?? Date.now(), span };

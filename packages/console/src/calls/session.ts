@@ -3,7 +3,10 @@ import { defineCall } from "../call.js";
 import { modeOf } from "../guard.js";
 import { Refusal } from "../replies.js";
 
-/** Returns the user, and the other nodes that serve a console. Without a login, it only says that one is needed. */
+/**
+ * Tells the page where it stands. The state is "noData" if this node has no store and so knows no users, "stranger" if
+ * a login is needed, and otherwise "admitted". `others` lists the other nodes that may serve a console.
+ */
 const session = defineCall({
   kind: "open",
   takes: {},
@@ -11,20 +14,20 @@ const session = defineCall({
     const { name, statusAccess = "anybody" } = service.options;
     const users = service.data()?.machine.users;
     if (users === undefined) {
-      // This much is in `/v1/status` too, which such a node serves to anybody unless `--status-access` forbids it.
+      // No login can be checked, so the reason and the other nodes are shown only if `/v1/status` is public anyway.
       const isPublic = statusAccess === "anybody";
       const reason = isPublic ? await whyNoData(service) : "it cannot check logins";
       return { state: "noData" as const, reason, others: isPublic ? await othersOf(service) : [] };
     }
-    const number = login.numberIn(users);
-    const rights = users.rightsOf(number);
+    const userNumber = login.numberIn(users);
+    const rights = users.rightsOf(userNumber);
     if (rights === null) return { state: "stranger" as const };
     return {
       state: "admitted" as const,
       node: name,
       others: await othersOf(service),
       /** The name is a byte string, or null while users are off. */
-      user: users.enabled ? (users.numbered(number)?.name ?? null) : null,
+      user: users.enabled ? (users.numbered(userNumber)?.name ?? null) : null,
       isRoot: rights.isRoot,
       isReadOnly: modeOf(service) !== "on",
     };

@@ -34,7 +34,8 @@ const streams = defineCall({
   takes: { prefix: "place", after: "place" },
   run: (user, { after, prefix }) =>
     user.read("login", ({ machine, rights }) => {
-      // The empty records of a work queue's time stream only tell its clients the time.
+      // `toReadStream` returns a denial, or null if the user may read the stream. A work queue's time stream is hidden,
+      // because its empty records only tell the queue's clients the time.
       const isShown = (name: Uint8Array): boolean =>
         rights.toReadStream(name) === null && queueOfTimeStream(byteString(name)) === null;
       const page = machine.streams.list({
@@ -113,6 +114,7 @@ const lag = defineCall({
       if (position === null || stream === null) return null;
       const from = resumeOf(position, stream);
       let next: number;
+      // A consumer that starts at a time has no record number yet, so the first chunk from that time on supplies it.
       if ("seq" in from) next = from.seq;
       else {
         const { first } = stream;

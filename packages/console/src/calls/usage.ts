@@ -9,7 +9,7 @@ import { defineCall } from "../call.js";
 /** A person is waiting, so the sample is smaller than that of `raftkv kv usage`. */
 const SAMPLE_BYTES = 8 * 1024 * 1024;
 const ROWS_MAX = 100;
-/** All open pages share a sample for `min`. Rates are computed between two samples that are at most `max` apart. */
+/** A sample of the clients' counters is reused for `min`. Two samples give a rate only if at most `max` apart. */
 const SPAN_MS = { min: 1_000, max: 30_000 };
 
 const folderSizes = defineCall({
@@ -24,23 +24,27 @@ interface Sample {
   readonly loads: Promise<ClientLoads>;
 }
 
-const samples = new WeakMap<Service, { readonly before: Sample | null; readonly now: Sample }>();
+const lastTwoSamples = new WeakMap<Service, { readonly before: Sample | null; readonly now: Sample }>();
 
-/** Lists the most active authors of all members. The call needs no leader. */
+/**
+ * Lists the most active clients of all members, and needs no leader. Members keep only running totals for each client,
+ * so the `recent` load is the difference between the last two samples, which were taken `seconds` apart.
+ */
 const clients = defineCall({
   kind: "read",
   takes: {},
   async run(user) {
     user.admit("root");
     const [{ service }, atMs] = [user, performance.now()];
-    let pair = samples.get(service);
+    let pair = lastTwoSamples.get(service);
     if (pair === undefined || atMs - pair.now.atMs >= SPAN_MS.min) {
       const before = pair !== undefined && atMs - pair.now.atMs <= SPAN_MS.max ? pair.now : null;
       pair = { before, now: { atMs, loads: clientsOf(service) } };
-      samples.set(service, pair);
+      lastTwoSamples.set(service, pair);
     }
     const [before, now] = await Promise.all([pair.before?.loads, pair.now.loads]);
     const seconds = pair.before === null ? null : (pair.now.atMs - pair.before.atMs) / 1_000;
+    // A member that is missing from the earlier sample is left out, or its whole totals would count as recent.
     const comparable = now.clients.filter(({ member }) => before?.missing.includes(member) === false);
     const recent = loadBetween(before?.clients ?? [], comparable).filter(
       (one) => one.reads + one.writes + one.bytesOut > 0,

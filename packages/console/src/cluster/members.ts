@@ -26,65 +26,71 @@ export interface Member {
 }
 
 /**
- * Joins the members' own reports with the leader's view of them. `all` has the outcome of this node's request (`probe`)
- * for each member's report, its vitals, and begins with this node. Every report has a list of all members. The leader's
- * list is used if this node has it, and otherwise that of the first report.
+ * Joins what each member says about itself with what the leader says about it.
+ *
+ * This node has asked every member for a report, its vitals. `probes` has the outcomes, with this node's own first.
+ * Each report also lists all members. The leader's list is preferred, because only the leader knows who is alive.
  */
-export function membersOf(all: readonly MemberVitals[]): Member[] {
-  const answers = all.filter((probe) => probe.state === "answered");
-  const reports = answers.map(({ vitals }) => vitals);
-  const { leader, isLeaderUnreachable } = leaderOf(all, reports);
+export function membersOf(probes: readonly MemberVitals[]): Member[] {
+  const answeredProbes = probes.filter((probe) => probe.state === "answered");
+  const reports = answeredProbes.map(({ vitals }) => vitals);
+  const { leader, isLeaderUnreachable } = leaderOf(probes, reports);
   const leaderReport = reports.find(({ status }) => status.name === leader);
-  const roster = (leaderReport ?? reports[0])?.members ?? [];
+  const memberList = (leaderReport ?? reports[0])?.members ?? [];
   const isThisNodeCutOff = leader !== undefined && isLeaderUnreachable;
   const newestIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
-  const medianMs = median(answers.map(({ clockAheadMs }) => clockAheadMs));
-  const members = all.map((probe): Member => {
+  const medianMs = median(answeredProbes.map(({ clockAheadMs }) => clockAheadMs));
+  const members = probes.map((probe): Member => {
     const { name } = probe;
-    const info = roster.find((member) => member.name === name);
-    const vitals = probe.state === "answered" ? probe.vitals : null;
+    const listEntry = memberList.find((member) => member.name === name);
+    const ownReport = probe.state === "answered" ? probe.vitals : null;
     // A new leader counts the whole log as missing until a member has answered it, so such a lag is not trusted.
-    const lagsByWholeLog = info?.lag === leaderReport?.status.lastIndex;
-    const listedLag = lagsByWholeLog ? null : info?.lag;
-    const lagByOwnReport = vitals === null ? null : newestIndex - vitals.status.lastIndex;
-    let isHeard = info?.alive ?? null;
+    const lagsByWholeLog = listEntry?.lag === leaderReport?.status.lastIndex;
+    const listedLag = lagsByWholeLog ? null : listEntry?.lag;
+    const lagByOwnReport = ownReport === null ? null : newestIndex - ownReport.status.lastIndex;
+    let isHeard = listEntry?.alive ?? null;
     if (name === leader) isHeard = true;
-    else if (probe === all[0] && isThisNodeCutOff) isHeard = false;
+    else if (probe === probes[0] && isThisNodeCutOff) isHeard = false;
     return {
       name,
-      peer: info?.peer ?? "",
-      client: info?.client ?? null,
-      role: name === leader ? "leader" : roleOfNonLeader(info, vitals),
-      isWitness: info?.witness ?? false,
-      isVoter: info?.role === "voter",
+      peer: listEntry?.peer ?? "",
+      client: listEntry?.client ?? null,
+      role: name === leader ? "leader" : roleOfNonLeader(listEntry, ownReport),
+      isWitness: listEntry?.witness ?? false,
+      isVoter: listEntry?.role === "voter",
       state: stateOf(probe, isHeard),
       isHeard,
       error: probe.state === "unreachable" ? probe.reason : null,
       lag: listedLag ?? lagByOwnReport,
       clockAheadMs: probe.state === "answered" ? probe.clockAheadMs - medianMs : null,
-      vitals,
+      vitals: ownReport,
     };
   });
   return members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
 /** Returns the leader's name, if there is one, and whether this node fails to reach the reported leader. */
-function leaderOf(all: readonly MemberVitals[], reports: readonly Vitals[]) {
+function leaderOf(probes: readonly MemberVitals[], reports: readonly Vitals[]) {
   // A deposed leader may not know of its successor yet, so only the newest term counts.
   const term = Math.max(...reports.map(({ status }) => status.term));
   const reportsWithLeader = reports.filter(({ status }) => status.term === term && status.leader !== null);
   const namedLeader = reportsWithLeader[0]?.status.leader;
-  const isLeaderUnreachable = all.some(({ name, state }) => name === namedLeader && state === "unreachable");
+  const isLeaderUnreachable = probes.some(
+    ({ name, state }) => name === namedLeader && state === "unreachable",
+  );
   // A node still names its leader for a while after losing the connection. So a leader that this node cannot reach
   // counts only if another member reports a leader too.
   const isConfirmed = !isLeaderUnreachable || reportsWithLeader.some((report) => report !== reports[0]);
   return { leader: isConfirmed ? namedLeader : undefined, isLeaderUnreachable };
 }
 
-function roleOfNonLeader(info: Vitals["members"][number] | undefined, vitals: Vitals | null): Member["role"] {
-  const role = info?.role ?? "unstarted";
+function roleOfNonLeader(
+  listEntry: Vitals["members"][number] | undefined,
+  ownReport: Vitals | null,
+): Member["role"] {
+  const role = listEntry?.role ?? "unstarted";
   if (role !== "voter") return role;
-  const isCandidate = vitals?.status.role === "candidate" || vitals?.status.role === "preCandidate";
+  const isCandidate = ownReport?.status.role === "candidate" || ownReport?.status.role === "preCandidate";
   return isCandidate ? "candidate" : "follower";
 }
 

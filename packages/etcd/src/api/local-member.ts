@@ -15,6 +15,7 @@ const READ_RETRY_MS = 50;
 
 export type ClientCall = Pick<Call<unknown>, "connection" | "context" | "isOver" | "metadata">;
 
+/** With the header `hasleader`, an etcd client asks for an error instead of a wait while there is no leader. */
 export const requiresLeader = (call: ClientCall): boolean => call.metadata("hasleader") === "true";
 
 /** This node as etcd's clients see it. It also holds the state that all the etcd services share. */
@@ -75,9 +76,11 @@ export class LocalMember {
    * etcd's clients do not retry. Returns false if the read must fail.
    */
   retryReadLater<Result>(call: ClientCall, refusal: RequestRefusal, read: Read<Result>): boolean {
-    // A read that cleans up after a finished call must be answered, and a retry would not run it.
+    // `again` runs no read for a call that has ended, so such a read fails at once instead of waiting in vain.
     if (call.isOver) return false;
     const again = (): void => (call.isOver ? read.refused(refusal) : this.linkOf(call).query(read));
+    // OVERLOADED with unsent data may pass as the client reads on, so it is retried after a pause. Any other refusal is
+    // retried only if `willRetry` finds that the read lacked just a leader, and still has time.
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0)
       return !requiresLeader(call) && this.#election.willRetry(read, refusal, again);
     setTimeout(again, READ_RETRY_MS);

@@ -15,7 +15,10 @@ const TEXT_BYTES_MAX = 64 * 1024;
 
 const CONNECTION_WINDOW_BYTES_MIN = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES_MAX = 16 * 1024 * 1024;
-/** The fraction of `maxPartialBytes` that covers the extra data which connections with a `WideWindow` may send. */
+/**
+ * A distant client may get larger stream windows (see `WideWindow`), and can then send up to one connection window in
+ * excess. This fraction of `maxPartialBytes`, the memory for unfinished requests, is set aside for that excess.
+ */
 const WIDE_SHARE = 1 / 4;
 
 export interface FieldLimits {
@@ -31,12 +34,13 @@ export interface ServerLimits {
   readonly decode: DecodeLimits;
   /** The maximum protobuf size of one request. */
   readonly messageBytes: number;
-  /** The total size of the long messages that a connection may receive at once. See `LongMessages`. */
+  /** A message is "long" if it exceeds a stream's window. A connection receives this many bytes of them at once. */
   readonly longMessagesBytes: number;
   /** The number of connections that may have a `WideWindow` at once. */
   readonly wideConnections: number;
   /** A connection's requests are not dispatched while this many bytes of finished responses are unread. */
   readonly backlogBytes: number;
+  /** The number of open HTTP/2 calls over all connections, beyond which a busy connection's calls are refused. */
   readonly allCalls: number;
   readonly silenceMs: number;
   readonly requestTimeoutMs: number;
@@ -44,6 +48,7 @@ export interface ServerLimits {
 
 export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
   const longMessagesBytes = Math.floor(options.maxInflightBytes / 2);
+  // The window is sized for the long messages, two largest requests and eight stream windows, within fixed bounds.
   const connectionWindowBytes = Math.min(
     Math.max(
       CONNECTION_WINDOW_BYTES_MIN,

@@ -34,29 +34,32 @@ const TREE = ((): Int16Array => {
   return tree;
 })();
 
-const SHORT = Buffer.allocUnsafeSlow(1024);
+/** Short strings are decoded into this one buffer, so that a usual header allocates none. */
+const SCRATCH = Buffer.allocUnsafeSlow(1024);
 
 /** Decodes to a Latin-1 string. @throws {CompressionError} */
 export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
+  // The shortest code has five bits.
   const lengthMax = Math.ceil(((to - from) * 8) / 5);
-  const text = lengthMax <= SHORT.length ? SHORT : Buffer.allocUnsafe(lengthMax);
+  const text = lengthMax <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(lengthMax);
   let length = 0;
   let node = 0;
-  let openBits = 0;
+  let bitsSinceSymbol = 0;
   for (let at = from; at < to; at++) {
     const byte = bytes[at] as number;
     for (let bit = 7; bit >= 0; bit--) {
       node = TREE[2 * node + ((byte >> bit) & 1)] as number;
-      openBits += 1;
+      bitsSinceSymbol += 1;
       if (node > 0) continue;
       if (~node === EOS) throw new CompressionError("a string holds the end mark");
       text[length++] = ~node;
       node = 0;
-      openBits = 0;
+      bitsSinceSymbol = 0;
     }
   }
-  const padding = (1 << openBits) - 1;
-  if (openBits > 7 || ((bytes[to - 1] as number) & padding) !== padding)
+  // The bits after the last symbol are padding, which must be the first bits of EOS: all ones (RFC 7541, 5.2).
+  const padding = (1 << bitsSinceSymbol) - 1;
+  if (bitsSinceSymbol > 7 || ((bytes[to - 1] as number) & padding) !== padding)
     throw new CompressionError("a string is not padded with up to seven ones");
   return text.toString("latin1", 0, length);
 }

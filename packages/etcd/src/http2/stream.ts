@@ -20,6 +20,7 @@ export class Stream {
   bodyBytesLeft: number | null;
   hasRequestEnded = false;
   isClosed = false;
+  /** The stream's position in the connection's `Roster` of open streams, which lets it be removed without a search. */
   rosterIndex = -1;
   /** Window updates received minus bytes sent. The send window is this value plus the client's initial window size. */
   sendCredit = 0;
@@ -27,7 +28,9 @@ export class Stream {
   queue: Uint8Array[] | null = null;
   queueAt = 0;
   queuedBytes = 0;
+  /** Whether `write` has returned false, so that the listener is owed an `onWritable` once the queue is empty. */
   wantsDrain = false;
+  /** The header block that ends the response, and is sent after the queue. It is null until the response has ended. */
   trailers: Buffer | null = null;
 
   constructor(id: number, { contentLength }: RequestHead, receiveWindow: number) {

@@ -32,6 +32,7 @@ export function txnResponseOf(
       const prev_kvs = one.previous.map((entry) => toKeyValue(entry, ids));
       return { response_delete_range: { header, deleted: one.deleted, prev_kvs } };
     }
+    // A delete of an empty range was run as a placeholder get (see commands.ts), and reports no deleted keys.
     if (one.kind !== "get" || op.request_range === null) return { response_delete_range: { header } };
     return { response_range: { header, ...ofRange(op.request_range, one, ids) } };
   }
@@ -44,8 +45,10 @@ function ofRange(
   found: Extract<OpResult, { kind: "get" }>,
   ids: LeaseIds,
 ): Init<RangeResponse> {
+  // A get of an empty range was run as a placeholder too, whose result is ignored.
   if (request.range_end.length > 0 && rangeOf(request) === null) return {};
   let { entries, more } = found;
+  // Given a sort target but no order, etcd sorts only the first `limit + 1` keys. Those were fetched in key order.
   if (sortsFirstKeysOnly(request)) {
     more = entries.length > request.limit;
     entries = entries.toSorted(comparatorOf(request)).slice(0, request.limit);
@@ -56,11 +59,11 @@ function ofRange(
 
 /** Returns the revision at which the compares were evaluated. */
 export function revisionBefore(result: ResultOf<"txn">): number {
-  return changes(result) ? result.revision - 1 : result.revision;
+  return hasChanges(result) ? result.revision - 1 : result.revision;
 }
 
-function changes({ results }: TxnOutcome): boolean {
-  return results.some((one) => (one.kind === "txn" ? changes(one) : isChange(one)));
+function hasChanges({ results }: TxnOutcome): boolean {
+  return results.some((one) => (one.kind === "txn" ? hasChanges(one) : isChange(one)));
 }
 
 function isChange(one: OpResult): boolean {

@@ -9,12 +9,16 @@ const CHECKS_PER_TICK = 1_000;
 /** The approximate limit on the total size of the historical events that all streams buffer. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
+/**
+ * Serves etcd's Watch call, with one `WatchStream` for each. It also drives their progress responses, which tell a
+ * client the revision up to which it has all events. A client gets them on request, or periodically for an idle watch.
+ */
 export class WatchService {
   readonly routes: readonly Route[];
   /** The time of the next progress notification for each stream that uses `progress_notify`, earliest first. */
-  readonly #due = new Map<WatchStream, number>();
+  readonly #notifyAtMs = new Map<WatchStream, number>();
   /** The streams that have an unanswered progress request or buffered historical events. */
-  readonly #unanswered = new Set<WatchStream>();
+  readonly #waiting = new Set<WatchStream>();
   readonly #intervalMs: number;
   #nowMs = 0;
 
@@ -25,30 +29,31 @@ export class WatchService {
       member,
       held: { bytes: 0, bytesMax: Math.min(HELD_BYTES_MAX, maxUnreadBytes / 4, maxAllUnreadBytes / 4) },
       wantsNotify: (stream: WatchStream) => {
-        if (!this.#due.has(stream)) this.#due.set(stream, this.#nowMs + this.#intervalMs);
+        if (!this.#notifyAtMs.has(stream)) this.#notifyAtMs.set(stream, this.#nowMs + this.#intervalMs);
       },
-      wantsAnswer: (stream: WatchStream) => void this.#unanswered.add(stream),
+      wantsAnswer: (stream: WatchStream) => void this.#waiting.add(stream),
       closed: (stream: WatchStream) => {
-        this.#due.delete(stream);
-        this.#unanswered.delete(stream);
+        this.#notifyAtMs.delete(stream);
+        this.#waiting.delete(stream);
       },
     };
     this.routes = [duplexRoute(Watch.Watch, (call) => new WatchStream(host, call))];
   }
 
-  /** Retries the pending progress requests after entries have been applied. */
+  /** Lets the waiting streams try again, because newly applied entries may have let their watches catch up. */
   applied(): void {
-    for (const stream of this.#unanswered) if (stream.answerProgress()) this.#unanswered.delete(stream);
+    for (const stream of this.#waiting) if (stream.answerProgress()) this.#waiting.delete(stream);
   }
 
   tick(nowMs: number): void {
     this.#nowMs = nowMs;
     this.applied();
     let checks = 0;
-    for (const [stream, dueMs] of this.#due) {
+    for (const [stream, dueMs] of this.#notifyAtMs) {
       if (dueMs > nowMs || checks > CHECKS_PER_TICK) return;
-      this.#due.delete(stream);
-      this.#due.set(stream, nowMs + this.#intervalMs);
+      // A Map keeps insertion order, so the stream is deleted first to move it to the end.
+      this.#notifyAtMs.delete(stream);
+      this.#notifyAtMs.set(stream, nowMs + this.#intervalMs);
       checks += stream.notifyProgress();
     }
   }

@@ -12,6 +12,7 @@ export interface Method<Request = unknown, Response = unknown, Kind extends Meth
   readonly response: MessageType<Response>;
 }
 
+/** Returns a function that declares a method of this kind. The method's `path` stays empty until `service` sets it. */
 function methodOf<Kind extends MethodKind>(kind: Kind) {
   return <Request, Response>(
     request: MessageType<Request>,
@@ -24,6 +25,7 @@ export const unary = methodOf("unary");
 export const serverStream = methodOf("serverStream");
 export const duplex = methodOf("duplex");
 
+/** Declares a gRPC service, and gives each method its path, which consists of the service's name and the method's. */
 export function service<Methods extends Record<string, Method>>(name: string, methods: Methods): Methods {
   const entries = Object.entries(methods).map(([key, method]) => [
     key,

@@ -3,7 +3,10 @@ import { compareBytes } from "../bytes/bytes.js";
 import { isDueMark } from "../state/lease-numbers.js";
 import type { KeyValue } from "@raftkv/store";
 
-/** Evaluates a compare against one key of its range. `entry` is null if the range has no keys. */
+/**
+ * Evaluates a compare against one key of its range. `entry` is null if the range has no keys. As in etcd, a missing key
+ * fails every compare of its value, and its numbers count as 0.
+ */
 export function compareHolds(compare: Compare, entry: KeyValue | null): boolean {
   switch (compare.target) {
     case "value":
@@ -15,6 +18,7 @@ export function compareHolds(compare: Compare, entry: KeyValue | null): boolean 
     case "mod":
       return related((entry?.modRevision ?? 0) - compare.operand, compare.relation);
     case "lease":
+      // A key with its own TTL has no lease. Its `lease` field holds a "due mark", its expiry time, which counts as 0.
       return related(
         (entry === null || isDueMark(entry.lease) ? 0 : entry.lease) - compare.operand,
         compare.relation,

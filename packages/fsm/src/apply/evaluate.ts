@@ -97,13 +97,16 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       return { kind: "catalogChange", version: catalog.version };
     }
     case "clock":
+      // A clock entry that expires leases goes through `decide`, so this one can only close sessions.
       return expire([], 0, context);
     case "hashCheck":
     case "hashPart":
+      // These entries change nothing. They only mark the point in the log at which the replicas are compared.
       return { kind: "hashCheck" };
     case "settingsChange": {
       const { hasStamps } = state;
       state.changeSettings(command.settings);
+      // This change may turn on stamps, the times and authors of changes, which need a wall-clock origin (F16).
       if (!hasStamps) state.noteOrigin(batch.revision);
       return { kind: "settingsChange", settings: state.settings };
     }
@@ -117,6 +120,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     }
     case "backupNote": {
       const { text, version } = command;
+      // Only the next version is accepted, so that concurrent updates cannot overwrite each other.
       if (version === state.backupNote.version + 1) state.backupNote = { version, text };
       return { kind: "upkeep", deleted: 0 };
     }
@@ -219,6 +223,7 @@ function changeUsers(change: UsersChange, state: MachineState): CommandResult {
   const { leaseGuard, settings, users } = state;
   const deleted = change.kind === "userDelete" && state.hasStamps ? users.named(change.name) : null;
   leaseGuard.usersChanged();
+  // Newer log formats store "all keys" in one form. An older entry must be applied as it was at first (F1).
   const refusal = users.change(settings.logFormat < PERMISSIONS_FORMAT ? change : withOneAllKeys(change));
   if (refusal === null && deleted !== null) state.authors.userDeleted(deleted.id, deleted.name);
   return refusal ?? { kind: "authChange", authRevision: users.revision };

@@ -1,4 +1,5 @@
-// These calls find the work queues by their keys and time streams (docs/reference/queues.md).
+// These calls find the work queues (docs/reference/queues.md). A queue keeps its keys under `queues/NAME/v1/`, and has
+// a "time stream" there, from which its clients learn the cluster's time. A namespace is a prefix in front of both.
 import { queueOfTimeStream } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import { prefixRange } from "@raftkv/protocol";
@@ -8,6 +9,7 @@ import { Scan } from "../../scan.js";
 const PAGE = 25;
 const QUEUE_KEY = /^queues\/([^/]+)\/v1\//;
 
+/** Lists the queues of one namespace. Each batch finds one queue, and the scan then jumps over the rest of its keys. */
 const queues = defineCall({
   kind: "read",
   takes: { namespace: "place", from: "place" },
@@ -20,11 +22,12 @@ const queues = defineCall({
       });
       const names: string[] = [];
       for await (const entries of scan.batches()) {
-        const [found, name] = entries.flatMap(
+        // The matches are flattened, so these two are the whole match and the name of the batch's first queue key.
+        const [queuePrefix, name] = entries.flatMap(
           ({ key }) => QUEUE_KEY.exec(byteString(key).slice(namespace.length)) ?? [],
         );
-        if (found === undefined || name === undefined) continue;
-        const root = byteString(namespace) + found;
+        if (queuePrefix === undefined || name === undefined) continue;
+        const root = byteString(namespace) + queuePrefix;
         if (names.length === PAGE) return { names, next: root };
         names.push(name);
         scan.moveTo(prefixRange(Buffer.from(root, "latin1")).end);
@@ -33,7 +36,7 @@ const queues = defineCall({
     }),
 });
 
-/** Lists the queues of all namespaces but the empty one. It reads no key, because the names of streams are in memory. */
+/** Lists the queues in all non-empty namespaces. It goes by their time streams, whose names are in memory. */
 const namespacedQueues = defineCall({
   kind: "read",
   takes: { after: "place" },
@@ -44,6 +47,7 @@ const namespacedQueues = defineCall({
         prefix: Buffer.alloc(0),
         after: after.length === 0 ? null : after,
         limit: PAGE,
+        // `toReadStream` returns a denial, or null if the user may read the stream.
         isShown: (stream) =>
           (queueOf(stream)?.namespace ?? "") !== "" && rights.toReadStream(stream) === null,
       });

@@ -9,9 +9,13 @@ import type { StoredQueue } from "./reader.js";
 const PAGE = 25;
 const PREVIEW_BYTES = 200;
 const SCHEDULES_MAX = 100;
+/** A status is counted in key ranges. This maps a range's kind to its jobs' state. All other kinds are "delayed". */
 const STATE_OF_RANGE: Readonly<Record<string, JobState>> = { due: "waiting", dead: "dead" };
 
-/** `cut` lists the states whose count has stopped at its limit. The page passes `revision` on to `changeJobs`. */
+/**
+ * Counts the jobs in each state. A count stops at a limit, and `cut` lists the states for which it did. The page passes
+ * `revision` on to `changeJobs`, so that jobs which are newer than these counts are left alone.
+ */
 const queueStatus = defineCall({
   kind: "read",
   takes: QUEUE_NAME,
@@ -85,6 +89,7 @@ export async function someJobs(
 
 function shownJob(queue: StoredQueue, info: JobInfo, bytesMax: number) {
   const { data, id, progress, result, state } = info;
+  // Large data has a key of its own, the payload. The job was read without it, so that it is cut here and never parsed.
   const payload = data === undefined && state !== "done" ? queue.get(queue.layout.payload + id) : null;
   return {
     ...info,

@@ -20,9 +20,9 @@ export interface StoredQueue extends QueueReader {
   readonly loggedMs: number;
   readonly nowMs: number;
   readonly mayWrite: boolean;
-  /** The first keys of the ranges whose count has stopped at its limit. */
+  /** Each range that has more than `COUNT_MAX` keys is noted here by its start, once `client.count` has met it. */
   readonly cutCounts: ReadonlySet<string>;
-  /** This reader finds no payloads, so a list does not parse the large data of all its jobs. */
+  /** Large job data has its own key, the payload. This reader hides those keys, so that a list does not parse them. */
   readonly withoutPayloads: QueueReader;
   get(key: string): KeyValue<string> | null;
 }
@@ -34,6 +34,7 @@ export function readQueue<Result>(
   run: (queue: StoredQueue) => Promise<Result>,
 ): Promise<Result> {
   const layout = new Layout(name.toString(), namespace.toString());
+  // In key order, a queue's keys run from `claim/` to `result/`. The user must be allowed to read them all.
   const whole = rangeOf({ start: layout.claim, end: endOf(layout.result) });
   return user.read(whole, async ({ isWanted, machine, rights, store }) => {
     const pinned = store.hold(store.revision);
@@ -58,7 +59,8 @@ export function readQueue<Result>(
         return entries.length;
       },
     };
-    const getSmall = (key: string) => Promise.resolve(key.startsWith(layout.payload) ? null : get(key));
+    const getUnlessPayload = (key: string) =>
+      Promise.resolve(key.startsWith(layout.payload) ? null : get(key));
     try {
       return await run({
         client,
@@ -69,7 +71,7 @@ export function readQueue<Result>(
         loggedMs,
         mayWrite: rights.writable.covers(whole),
         cutCounts,
-        withoutPayloads: { layout, client: { ...client, get: getSmall } },
+        withoutPayloads: { layout, client: { ...client, get: getUnlessPayload } },
         get,
       });
     } finally {
