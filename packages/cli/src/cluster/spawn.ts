@@ -66,6 +66,7 @@ export function spawnNode(
   mkdirSync(raw.dataDir, { recursive: true });
   const logFd = openSync(nodeLogPath(directory, node.name), "a");
   const logFromByte = fstatSync(logFd).size;
+  // V8 and the allocator read their settings only when a process starts, so the parent must pass them.
   const tuned = tuning(env);
   // --data-dir must come first, because `nodeProcessState` recognizes the process by it.
   const args = [...tuned.options, BIN, "node", "start", "--data-dir", raw.dataDir, "--name", raw.name];
@@ -77,6 +78,7 @@ export function spawnNode(
   const child = spawn(process.execPath, args, {
     detached: true,
     stdio: ["ignore", logFd, logFd],
+    // Here --init always means a new cluster. The variable spares the node the wait for an existing one (R33).
     env: { ...tuned.env, [NEW_CLUSTER_VARIABLE]: "1" },
   });
   closeSync(logFd);

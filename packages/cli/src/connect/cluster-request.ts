@@ -34,6 +34,7 @@ export async function withClient<T>(
 ): Promise<T> {
   const timeoutMs = parseDuration("--timeout", options.timeout);
   const endpoints = findEndpoints(options.endpoints, context.env, context.cwd);
+  // The user may name the expected cluster. Otherwise it is the local cluster, if the endpoints come from there.
   const clusterId =
     namedCluster(options, context.env) ?? wantedCluster(options.endpoints, context.env, context.cwd);
   const tls = findTls(options, context);
@@ -61,6 +62,8 @@ export async function withClient<T>(
       ...passwords?.options,
       onMixedClusters: ({ message }) => context.err.write(`warning: ${inFlags(message)}\n`),
     });
+    // The password has worked, so a later refusal may mean that it was rotated. `passwords` tests for a refusal with
+    // this throwaway connection, because a failed login would cost `client` its watches and locks.
     passwords?.hasWorked(async (candidateLogin) =>
       (await connect({ ...connectOptions, ...candidateLogin })).close(),
     );

@@ -1,3 +1,5 @@
+// Decides which cluster a command talks to. The user may name its endpoints and its id. Otherwise the command uses the
+// "local cluster", which `raftkv cluster start` has created in the nearest `.raftkv` directory.
 import { dirname, resolve } from "node:path";
 import { parseEndpointList } from "@raftkv/client/endpoints";
 import { unescapeText } from "../input/arguments.js";
@@ -63,7 +65,10 @@ export function namedCluster(
   throw usageError("--cluster-id is empty, but must be the clusterId that `raftkv status --json` shows");
 }
 
-/** Returns the local cluster's id, or null if the command targets another cluster or there is no id yet. */
+/**
+ * Returns the id that the local cluster has stored, so that a command notices if another cluster has taken its ports.
+ * Returns null if the user gave endpoints or there is no id yet.
+ */
 export function wantedCluster(...from: Parameters<typeof localCluster>): string | null {
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
@@ -75,7 +80,8 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
   if (directory === null || state === null || runningNodes(directory, state).length > 0) return null;
-  // If the cluster is in a parent directory, the advice needs --dir. Without it, `cluster start` creates a new cluster.
+  // `from[2]` is the working directory. If the cluster lies above it, the advice needs --dir, or `cluster start` would
+  // create a new cluster.
   const dir = findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${shellWord(directory)}` : "";
   return `no node of the cluster in ${directory} is running: \`raftkv cluster start${dir}\` resumes it`;
 }

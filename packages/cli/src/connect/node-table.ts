@@ -66,10 +66,11 @@ async function otherMembers(rows: readonly NodeRow[], question: Question): Promi
 /** Returns the row for a member's answer, or none if it would only repeat one of `rows`. */
 function rowsToAdd(rows: readonly NodeRow[], member: ListedMember, answer: Found): NodeRow[] {
   const row = rowOf(member, answer);
-  // This happens when all members advertise the same address, for example.
+  // The member's address may lead to another node that has a row already, as when all members advertise one address.
   const leadsToKnownNode = row.name !== member.name && rows.some(({ name }) => name === row.name);
   if (!leadsToKnownNode) return [row];
-  // A node that is too old to relay, or one of another cluster, proves nothing about the member.
+  // The member is then reported as unreachable, since relaying has failed too. But nothing is known about it if a node
+  // is too old to relay, or if another cluster has answered. That answer is shown instead, once for each address.
   const isOtherCluster = row.status?.clusterId !== member.entrance.status.clusterId;
   if (answer.isOld === true || isOtherCluster)
     return rows.some(({ endpoint }) => endpoint === member.address) ? [] : [row];

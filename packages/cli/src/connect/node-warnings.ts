@@ -1,3 +1,5 @@
+// Derives the remarks that `status` and `health` print below their tables. Each row holds one node's status.
+// `visible` escapes control characters, because the texts come from the nodes.
 import { backupOf, findingLine, findingsOf } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import { shownMoment } from "../input/moment.js";
@@ -16,14 +18,16 @@ export function backupLines(rows: readonly NodeRow[]): string[] {
   const { lagMs, location, promise, revision } = backup;
   const reach =
     revision === null ? "nothing is known to be restorable yet" : `restorable up to revision ${revision}`;
-  const from = promise?.fromMs ? `, back to ${shownMoment(new Date(promise.fromMs))}` : "";
+  // `promise` is the cluster's record of the backup that it expects, and its `findings` are deviations from that. Any
+  // finding puts the earliest moment in doubt, and a verification says nothing about a location that has changed.
+  const backTo = promise?.fromMs ? `, back to ${shownMoment(new Date(promise.fromMs))}` : "";
   const verified =
     promise?.verifiedMs && !promise.findings.some(({ kind }) => kind === "location")
       ? `verified ${shownMoment(new Date(promise.verifiedMs))}`
       : "never verified";
   return [
     visible(
-      `backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}${promise?.findings.length ? "" : from}; ${verified}`,
+      `backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}${promise?.findings.length ? "" : backTo}; ${verified}`,
     ),
   ];
 }

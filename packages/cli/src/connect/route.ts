@@ -35,12 +35,14 @@ export async function requestAlong(
     const send = (request: ClientRequest) => request.on("error", reject).end();
     const dial = { ...parts, signal, agent: false };
     if (member === undefined) return void send(start({ ...dial, ...page }, resolve));
-    // A relay begins as an upgrade that names the member. The real request is then sent through that connection.
+    // A relay begins like a client's WebSocket upgrade, but names the member. The node then copies the connection's
+    // bytes to that member. An ordinary response in place of the upgrade is a refusal.
     const headers = { connection: "upgrade", upgrade: "websocket", "x-raftkv-member": member };
     const upgrade = start({ ...dial, path: "/v1/client", headers }, (response) => {
       response.destroy();
       reject(new RelayRefused(response));
     });
+    // The socket already has TLS if that is in use, so the real request must not add a second layer.
     send(upgrade).once("upgrade", (_response, socket) =>
       send(requestInClear({ ...parts, ...page, signal, createConnection: () => socket }, resolve)),
     );

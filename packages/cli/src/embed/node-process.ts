@@ -1,3 +1,5 @@
+// Spawns an embedded node as a child of the service, and forwards its log. The two share a socket, the "channel". The
+// node writes to it once it listens, and shuts down when it closes, which also happens if the service dies.
 import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
@@ -11,7 +13,7 @@ import type { EmbedLogger } from "./types.js";
 
 /** A node abandons its own shutdown after 20 s, so one that outlasts this limit is frozen. */
 const STOP_MS = 25_000;
-/** These variables carry the service's loaders, inspector, heap size and thread pool size (C14). */
+/** These variables set the service's loaders, inspector, heap and thread pool, which do not suit a node (C14). */
 const NOT_INHERITED = new Set(["NODE_OPTIONS", "UV_THREADPOOL_SIZE"]);
 
 export type Log = (level: keyof EmbedLogger, fields: object, message: string) => void;
@@ -40,6 +42,7 @@ export function startProcess({ env, lock, log, onListening, plan, program }: Lau
   const child = spawn(process.execPath, args, {
     // The node gets its own process group, so that Ctrl-C and Ctrl-Z in a terminal reach only the service.
     detached: true,
+    // The descriptors are standard input, the JSON log, standard error, the channel and the lock.
     stdio: ["ignore", "pipe", "pipe", "pipe", lock ?? "ignore"],
     env: tuned.env,
   });

@@ -13,7 +13,7 @@ export interface OwnNode {
 
 type Members = readonly { readonly name: string; readonly client: string | null }[];
 
-/** Returns null until a node has started in the directory, which it does only if its ports are free. */
+/** Reads the node's identity file. Returns null until a node has started there, which needs its ports to be free. */
 export function readOwnNode({ dataDir }: Plan): OwnNode | null {
   try {
     const text = readFileSync(join(dataDir, "node.json"), "utf8");
@@ -27,22 +27,23 @@ export function readOwnNode({ dataDir }: Plan): OwnNode | null {
 /**
  * Returns null if the node that answered a client's handshake belongs to this member's cluster, and otherwise the
  * reason to reject it (C14).
- * @param isUp whether this member's node is running, so that the address in the members' lists is its own.
+ * @param isOwnNodeUp whether this member's node is running. Only then is its address known to be this service's.
  */
 export function whyForeign(
   plan: Plan,
-  isUp: boolean,
-  greeter: { readonly clusterId: string; readonly nodeName: string; readonly members: Members },
+  isOwnNodeUp: boolean,
+  welcome: { readonly clusterId: string; readonly nodeName: string; readonly members: Members },
 ): string | null {
-  const { clusterId, members, nodeName } = greeter;
-  const found = readOwnNode(plan);
-  const own = found?.name === plan.name ? found : null;
+  const { clusterId, members, nodeName } = welcome;
+  const stored = readOwnNode(plan);
+  const own = stored?.name === plan.name ? stored : null;
   if (own?.clusterId === clusterId) return null;
-  if (own === null || !isUp)
+  if (own === null || !isOwnNodeUp)
     return `node ${nodeName} answers, but may be another service's: the embedded node ${plan.name} is not running`;
-  // A node without a cluster serves nothing, and there is a new handshake once it has one.
+  // An empty id means that the answering node has no cluster. It serves nothing until a new handshake, so it may pass.
   if (clusterId === "") return null;
-  // A member that has lost its disk has no cluster until it is replaced, and its service goes on meanwhile.
+  // A member that has lost its disk has no cluster id until it is replaced. Its service must go on meanwhile, so it
+  // accepts a cluster that lists this member's name and address.
   const isListed = members.some(({ client, name }) => name === own.name && client === own.client);
   return own.clusterId === null && isListed ? null : `node ${nodeName} is not of the cluster of ${plan.name}`;
 }

@@ -5,10 +5,11 @@ import { tryLock } from "fs-native-extensions";
 /**
  * Tracks the service's processes that could run the node. Each holds a shared lock on one file, so a process that
  * leaves can find out whether others remain, by trying to lock the file exclusively.
+ * If some do, it waits for one of them to take the node over, so that a deployment does not leave the member down.
  */
 export class Workers {
   readonly #path: string;
-  #lock: number | null = null;
+  #sharedLockFd: number | null = null;
 
   constructor(dataDir: string) {
     this.#path = join(dataDir, "embed.workers");
@@ -16,23 +17,23 @@ export class Workers {
 
   /** Takes the shared lock. After a failure, others do not wait for this process, and the call can be repeated. */
   join(): void {
-    this.#lock ??= this.#take({ shared: true }) ?? null;
+    this.#sharedLockFd ??= this.#openLocked({ shared: true }) ?? null;
   }
 
   leave(): void {
-    if (this.#lock !== null) closeSync(this.#lock);
-    this.#lock = null;
+    if (this.#sharedLockFd !== null) closeSync(this.#sharedLockFd);
+    this.#sharedLockFd = null;
   }
 
-  /** Whether another process has joined. This one must have left. */
+  /** Whether another process has joined. This process must call `leave` first, or its own lock would count. */
   get hasOthers(): boolean {
-    const lock = this.#take({ shared: false });
+    const lock = this.#openLocked({ shared: false });
     if (typeof lock === "number") closeSync(lock);
     return lock === null;
   }
 
-  /** Returns null if the lock is taken, and undefined if the file cannot be used. */
-  #take(how: { readonly shared: boolean }): number | null | undefined {
+  /** Returns the locked descriptor, null if locking fails, or undefined if the file cannot even be opened. */
+  #openLocked(how: { readonly shared: boolean }): number | null | undefined {
     let file: number | undefined;
     try {
       file = openSync(this.#path, "a+");

@@ -12,8 +12,8 @@ const INSTEAD = "`raftkv import --from-etcd HOST:PORT` copies the keys from a ru
 
 /**
  * Converts the output of `etcdctl get -w json` to the lines of an export. etcdctl writes keys and values in base64,
- * and omits every field that is empty or 0. The lines are in the order of creation. `revision` is etcd's, or 0 if the
- * file has none or gives no key to import. An import skips every key with a lease, so 1 can stand for any lease id.
+ * and omits every field that is empty or 0. The lines are sorted by creation, so that the imported keys keep that
+ * order. `revision` is etcd's, which --bump-revision must exceed. It is 0 if the file has none or no key to import.
  * @throws {CliError} BAD_INPUT, before any line is returned.
  */
 export async function exportOfEtcdJson(
@@ -34,6 +34,7 @@ export async function exportOfEtcdJson(
       created: Number(created),
       keyBase64: key,
       valueBase64: value,
+      // An import skips every key with a lease, so 1 can stand for any lease id.
       lease: Number(lease) === 0 ? 0 : 1,
     };
   });

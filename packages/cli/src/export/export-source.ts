@@ -29,6 +29,7 @@ export interface ExportSource {
   readonly streams: readonly SourceStream[];
   /** The number of keys in the span, without those streams' chunks. */
   readonly keys: number;
+  /** Whether any key may expire, in which case the export needs version 2 of its format. */
   readonly hasLifetimes: boolean;
   /** Returns the key's remaining lifetime, or 0 if it does not expire. */
   remainingMs(kv: SourceKey): number;
@@ -59,7 +60,10 @@ export async function clusterSource(
   };
 }
 
-/** Keys get the lifetimes that they had left when the snapshot was taken. */
+/**
+ * Exports from `replay`, a temporary store and state machine into which the snapshot has been loaded. Keys get the
+ * lifetimes that they had left when the snapshot was taken.
+ */
 export async function snapshotSource(replay: Replay, span: Span): Promise<ExportSource> {
   const { machine, store } = replay;
   const count = async (range: Span | null): Promise<number> =>
@@ -75,6 +79,7 @@ export async function snapshotSource(replay: Replay, span: Span): Promise<Export
     revision: store.revision,
     streams,
     keys,
+    // The index of expiring keys is asked for one key, due at any time, only to learn whether the store has any.
     hasLifetimes:
       (await machine.expiring.between({ key: Buffer.alloc(0), dueMs: 0 }, Infinity, 1)).keys.length > 0,
     remainingMs: (kv) => lifetimes.get(kv) ?? 0,

@@ -1,12 +1,16 @@
+// Lists the formats of `import --format`, and guesses a file's format so that a failed import can suggest it.
 import { encodingOf } from "../input/text.js";
 
 /** How a file of each format begins, after its comments, and what it is called. The first match counts. */
 const BEGINNINGS = {
+  // Consul's export is a list of objects with a "flags" field.
   consul: [/^\[\s*\{[^{}]*"flags"\s*:/i, "Consul's export"],
+  // The first line is an object with a key and a value, or the file is a list of such objects.
   lines: [
     /^\{(?=.*"key(?:Base64)?"\s*:)(?=.*"value(?:Base64)?"\s*:)|^\[\s*\{\s*"key"/,
     "lines of keys and values",
   ],
+  // A second object on the next line would mean JSON lines, so it must not match.
   json: [/^(?:\{(?!.*\}\s*[\r\n]\{)|\/\*)/, "a JSON object"],
   env: [/^(?:export\s+)?[\w.-]+\s*=/, "a .env file"],
   yaml: [/^(?:---|%YAML|[\w"'/][^:\r\n]*:\s)/, "YAML"],
@@ -15,9 +19,7 @@ const BEGINNINGS = {
 export type Format = keyof typeof BEGINNINGS;
 export const FORMATS: readonly Format[] = ["env", "json", "yaml", "consul", "lines"];
 
-/**
- * Returns a hint for an error message, which names the file's likely format. It is empty if that is `tried` or unknown.
- */
+/** Guesses the format from a file's first bytes. Returns a suffix for an error, or "" if it is `tried` or unknown. */
 export function formatHint(head: Buffer, tried?: Format): string {
   const encoding = encodingOf(head);
   if (encoding === "UTF-32") return "";

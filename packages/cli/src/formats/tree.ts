@@ -8,6 +8,7 @@ const VALUES_MAX = 5_000_000;
 /** This limits a file, and also the keys and values that it expands to. */
 export const BYTES_MAX = 128 * 1024 * 1024;
 
+/** A "literal" is a number, `true`, `false` or `null`. Unlike a string, it gets no quotes when written as JSON. */
 export type Tree = { readonly line: number } & (
   | { readonly kind: "string" | "literal"; readonly text: string }
   | { readonly kind: "list"; readonly items: Tree[] }
@@ -18,6 +19,7 @@ export type Tree = { readonly line: number } & (
 export const badLine = (line: number, what: string): CliError =>
   usageError(`line ${line} ${what}`, "BAD_INPUT");
 
+/** Words the warning for an unquoted value that was read as a comment or an anchor, as in `password: #x1`. */
 export const looksEmptied = (line: number): string =>
   `line ${line} has an empty value: if what follows the name is the value, put it in quotes`;
 
@@ -56,6 +58,7 @@ function jsonOf(tree: Tree): string {
   return `{${[...tree.members].map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value)}`).join()}}`;
 }
 
+/** A key and its value, as the reader of any format yields them. */
 export interface Pair {
   readonly line: number;
   readonly key: string | Buffer;

@@ -39,14 +39,18 @@ export async function changes(context: Context, argv: ChangesArguments): Promise
   const query = { range, sinceMs: since?.getTime() ?? 0, isDeleted: argv.deleted };
   let count = 0;
   await withBackup(context, argv, { doing: "replaying", point: null }, async (opened) => {
+    // A location has a backup for each of its `clusters`, because a restore creates a new one. `backup` is the chosen
+    // one, `node` is the lazily loaded node package, and `work` has the replay's temporary directory and callbacks.
     const { backup, clusters, folder, node, work } = opened;
+    // This call refuses to fall back silently to an older cluster.
     requireLatest(opened);
     const fromMs = Math.max(query.sinceMs, backup.periods[0]?.from.timeMs ?? 0);
     context.err.write(`cluster ${backup.clusterId}, since ${shownMoment(new Date(fromMs))}\n`);
-    const earlier = clusters.filter(
+    // Only one cluster is replayed, so the user is told of those that cover an earlier part of the requested time.
+    const earlierClusters = clusters.filter(
       (other) => other !== backup && other.toMs > query.sinceMs && other.fromMs < fromMs,
     );
-    for (const { clusterId } of earlier)
+    for (const { clusterId } of earlierClusters)
       context.err.write(`note: --cluster ${clusterId} has earlier changes\n`);
 
     // On a terminal, the progress bar would be drawn over the lines. It is shown only until the first one replaces it.

@@ -1,3 +1,4 @@
+// `raftkv backup fetch` replays a continuous backup up to one moment, and writes that state as a snapshot file.
 import type { Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
@@ -20,6 +21,7 @@ interface FetchArguments extends BackupArguments, ReadPointArguments {
 }
 
 export async function fetch(context: Context, argv: FetchArguments): Promise<ExitCode> {
+  // The point is a revision or a time. Null selects the latest moment.
   const point = readPointOf(argv) || null;
   const file = unescapeText(argv.file);
   const target = snapshotTarget(context, file, argv.force);
@@ -28,11 +30,15 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
     argv,
     { doing: "replaying", point },
     async (opened) => {
+      // `node` is the lazily loaded node package, and `work` has the replay's temporary directory and callbacks.
       const { clusters, node, work } = opened;
+      // This call refuses to fall back silently to an older cluster of the location.
       requireLatest(opened);
       const done = await target.fill((write) =>
         node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)),
       );
+      // A restore must begin above all revisions in the location, or fencing tokens would repeat (B9). The file does
+      // not know those revisions, so the suggested command carries the difference.
       return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
     },
   );
@@ -43,12 +49,12 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
     return EXIT.done;
   }
   const name = context.commandName ?? "raftkv";
-  const word = target.path === "-" ? "FILE" : shellWord(file);
+  const fileWord = target.path === "-" ? "FILE" : shellWord(file);
   say(reportTo, `fetched ${counted(keys, "key")} at ${reachedText(fetched, point)}`);
-  say(reportTo, `To take keys out of it: ${name} export --snapshot ${word} KEY`);
+  say(reportTo, `To take keys out of it: ${name} export --snapshot ${fileWord} KEY`);
   say(
     reportTo,
-    `To restore a stopped node: ${name} snapshot restore ${word} --bump-revision ${bumpRevision} --mark-compacted --config SETTINGS`,
+    `To restore a stopped node: ${name} snapshot restore ${fileWord} --bump-revision ${bumpRevision} --mark-compacted --config SETTINGS`,
   );
   return EXIT.done;
 }

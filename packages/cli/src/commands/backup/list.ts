@@ -1,3 +1,5 @@
+// `raftkv backup list` shows what a location can restore, for each cluster that has backed up there. A "period" runs
+// from a snapshot to the end of the unbroken log after it, and every moment in it can be restored.
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -7,6 +9,7 @@ import { shownMoment } from "../../input/moment.js";
 import { counted } from "../../input/numbers.js";
 import { sayJson, sayTable } from "../../output/output.js";
 
+/** One moment of a backup. */
 interface Mark {
   readonly revision: number;
   readonly timeMs: number;
@@ -27,6 +30,7 @@ export function list(
       const found = clusters.map(({ clusterId, highestIndex, incomplete, logs, periods, snapshots }) => ({
         clusterId,
         periods: periods.map(({ from, to }) => ({ from: markJson(from), to: markJson(to) })),
+        // Log entries beyond the last period cannot be replayed, since no snapshot leads up to them.
         awaitsSnapshot: (periods.at(-1)?.to.index ?? -1) < highestIndex,
         incomplete,
         snapshots: snapshots.length,
@@ -60,6 +64,7 @@ export function list(
       }
       return exitCode;
     },
+    // The listing also checks each object's size, so that a truncated one does not count as restorable.
     "sizes",
   );
 }

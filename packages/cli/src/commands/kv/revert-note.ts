@@ -6,9 +6,10 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Context } from "../../base/context.js";
 
-/** A note is ignored if the new command's period begins this long after the note was written, or later. */
+/** A period that begins at least this long after the note was written is about another incident, and ignores it. */
 const CONTINUES_MS = 3_600_000;
 
+/** The period whose changes are reverted. Each of its ends is a time or a revision. */
 export interface Span {
   readonly since?: Date;
   readonly until?: Date;
@@ -26,7 +27,10 @@ export class RevertNote {
   readonly #path: () => string;
   readonly #typed: string;
 
-  /** `subject` names the cluster, the keys and the author, and `typed` holds the span as the user gave it. */
+  /**
+   * @param subject the cluster, the keys and the author. Its hash names the file, so unrelated reverts share no note.
+   * @param typed the period as the user typed it. Only a command with the same text continues the noted run.
+   */
   constructor({ env }: Context, { subject, typed }: { subject: unknown; typed: unknown }) {
     const name = `revert-${createHash("sha256").update(JSON.stringify(subject)).digest("hex").slice(0, 32)}.json`;
     this.#path = () =>
@@ -38,7 +42,7 @@ export class RevertNote {
    * Returns the interrupted run if this command continues it. `fresh` is the period that the command would select now.
    */
   read(fresh: Span): Begun | null {
-    return attempt(() => {
+    return nullOnError(() => {
       const { atMs, begun, typed } = JSON.parse(readFileSync(this.#path(), "utf8"), (name, value: string) =>
         name === "since" || name === "until" ? new Date(value) : value,
       ) as { atMs: number; begun: Begun; typed: string };
@@ -49,7 +53,7 @@ export class RevertNote {
   /** Returns false if the note cannot be written, as without a home directory. The revert must still work then. */
   write(begun: Begun): boolean {
     return (
-      attempt(() => {
+      nullOnError(() => {
         mkdirSync(dirname(this.#path()), { recursive: true, mode: 0o700 });
         writeFileSync(this.#path(), JSON.stringify({ atMs: Date.now(), begun, typed: this.#typed }));
       }) !== null
@@ -57,11 +61,11 @@ export class RevertNote {
   }
 
   remove(): void {
-    attempt(() => rmSync(this.#path()));
+    nullOnError(() => rmSync(this.#path()));
   }
 }
 
-function attempt<Result>(act: () => Result): Result | null {
+function nullOnError<Result>(act: () => Result): Result | null {
   try {
     return act();
   } catch {

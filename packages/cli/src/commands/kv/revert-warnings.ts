@@ -12,6 +12,7 @@ const OWN_REVISIONS_MAX = 200;
 /**
  * Yields warnings about writes just before or after the period of a `kv revert`. A period that covers only a part of a
  * bad release's writes leaves bad values, or even restores them.
+ * @param ownName this command's client name, by which the revert's own writes are recognized and ignored.
  */
 export async function* writesAround(
   client: Client,
@@ -22,10 +23,12 @@ export async function* writesAround(
   const filter = {
     ...(by !== undefined && { by }),
     ...(since && { since: new Date(Math.max(0, since.getTime() - NEAR_MS)) }),
+    // Folding leaves out the keys of queues, locks and elections.
     fold: true,
   };
   const newestClientWrites = async (page: { limit: number; toRevision?: number }) => {
     const { entries } = await client.history(keys, { ...filter, ...page });
+    // A "hidden" author is a client whom this user may not see. The other kinds are the cluster itself, as in expiry.
     return entries.filter(({ author }) => author?.kind === "client" || author?.kind === "hidden");
   };
 
@@ -42,6 +45,7 @@ export async function* writesAround(
   }
 
   if (toRevision !== undefined) {
+    // With --by, one entry is read, on the assumption that the filter leaves out the revert's own writes.
     const writes = await newestClientWrites({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
     const write = writes.find(({ author, revision }) => revision > toRevision && author?.client !== ownName);
     if (write !== undefined)

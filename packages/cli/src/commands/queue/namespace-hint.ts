@@ -5,19 +5,20 @@ const NAMED_MAX = 10;
 
 /**
  * Returns a hint that names the other namespaces which have the queue, or any queue if `name` is null. Returns null if
- * there is none. `client` has no namespace, and `own` is the one that the command was given.
+ * there is none. `client` has no namespace, and `ownPrefix` is the one that the command was given.
  */
 export async function namespaceHint(
   client: Client,
-  own: string,
+  ownPrefix: string,
   name: string | null,
 ): Promise<string | null> {
   const { queueOfTimeStream } = await import("@raftkv/client/internal");
   const others = new Set<string>();
   try {
+    // Every queue that has had a job owns a "time stream", its clock. Listing streams is cheaper than scanning keys.
     for await (const stream of client.streams()) {
       const queue = queueOfTimeStream(stream.name);
-      if (queue === null || queue.namespace === own || (name !== null && queue.name !== name)) continue;
+      if (queue === null || queue.namespace === ownPrefix || (name !== null && queue.name !== name)) continue;
       if (others.add(queue.namespace).size > NAMED_MAX) break;
     }
   } catch {
@@ -25,9 +26,9 @@ export async function namespaceHint(
     return null;
   }
   if (others.size === 0) return null;
-  const ways = [...others]
+  const flagTexts = [...others]
     .slice(0, NAMED_MAX)
     .map((one) => (one === "" ? "without --namespace" : `with --namespace ${quoted(Buffer.from(one))}`));
   const what = name === null ? "there are queues" : `there is a queue ${quoted(Buffer.from(name))}`;
-  return `${what} ${ways.join(", ")}${others.size > NAMED_MAX ? ", and in more namespaces" : ""}`;
+  return `${what} ${flagTexts.join(", ")}${others.size > NAMED_MAX ? ", and in more namespaces" : ""}`;
 }

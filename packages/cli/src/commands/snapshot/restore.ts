@@ -116,11 +116,13 @@ async function restoreNode(context: Context, argv: RestoreArguments, config: str
   refuseLocalOptions(argv, "--config");
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
   const isFile = !isLocation(context, argv.file);
-  // A location's replay takes long, so the node is checked first. That check also returns the node's identity.
+  // Replaying a location takes long, so the node is checked first. The check also returns the node's last cluster and
+  // address, which help to tell its own backup from that of a copy.
   const { notes: replayNotes, ...identity } = isFile
     ? { notes: [] }
     : await beforeReplay(context, config, overrides, argv);
-  // Opening a file refuses --cluster. `backup restore` hides it from that step, since `approve` takes it as consent.
+  // --cluster normally chooses within a location, and `withRestoreOptions` refuses it for a file. In `backup restore`
+  // it is also the user's consent to another cluster's data, so with a file only `approve` gets to see it.
   const cluster = isFile && argv.isStrict ? undefined : argv.cluster;
   const approveSource = (source: string, lineage: readonly string[]): void =>
     approve(context, argv, source, lineage);
@@ -238,7 +240,7 @@ function sameOptions({ at }: RestoreArguments): string {
   return at === undefined ? "the same backup and options" : `--at ${at} and the same other options`;
 }
 
-/** Returns how far to raise the revision. With --config a bump is the default, so only there 0 may be given. */
+/** Returns how far to raise the revision. A bump of 0 is allowed only with --config, to turn off its default. */
 function bumpOf({ bumpRevision, config }: RestoreArguments): number {
   if (bumpRevision !== undefined)
     return wholeNumber("--bump-revision", bumpRevision, config === undefined ? 1 : 0);
@@ -282,7 +284,8 @@ function withRestoreOptions<T>(
 
 /** Returns a warning that fencing tokens may be given out again, or null if a bump has provided against that. */
 function tokensNoteOf(context: Context, argv: RestoreArguments, revision: number): string | null {
-  // A location knows nothing of a restored cluster that never stored an object there (B9).
+  // The default bump exceeds every revision in the location (B9). But an earlier restore got the same bump, and its
+  // cluster may have given out tokens without backing anything up.
   const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
   if (isAboveLocation)
     return `Fencing tokens go on above ${revision}. They repeat only if a cluster was restored from here before, and stored nothing here: then restore with --mark-compacted --bump-revision ${revision + BUMP_REVISION}.`;
