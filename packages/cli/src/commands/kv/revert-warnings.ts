@@ -45,8 +45,10 @@ export async function* writesAround(
   }
 
   if (toRevision !== undefined) {
-    // With --by, one entry is read, on the assumption that the filter leaves out the revert's own writes.
-    const writes = await newestClientWrites({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
+    // A long page of one author can mean a long search. It is needed only if --by also selects this command's writes.
+    let writes = by === undefined ? null : await newestClientWrites({ limit: 1 });
+    if (writes === null || writes[0]?.author?.client === ownName)
+      writes = await newestClientWrites({ limit: OWN_REVISIONS_MAX });
     const write = writes.find(({ author, revision }) => revision > toRevision && author?.client !== ownName);
     if (write !== undefined)
       yield (
