@@ -149,6 +149,15 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     expect((await shell("kv revert cut/ --prefix --since 10m")).err).not.to.contain("warning");
   });
 
+  it("warns of a write after the period although --by also selects the revert's own writes", async () => {
+    const { revision } = await bad.put("shared/a", "1");
+    await bad.put("shared/b", "1");
+    const period = `--from-revision ${revision} --to-revision ${revision}`;
+    const { err } = await shell(`kv revert shared/ --prefix ${period} --by 127.0.0.1`);
+    expect(err).to.match(/bad, .* after the period/);
+    expect(await contents("shared/")).to.equal("b=1");
+  });
+
   it("prints a command that undoes the revert, but not the operator's other writes", async () => {
     await bad.put("own/a", "1");
     const line = suggestion("to undo this", await shell("kv revert own/ --prefix --since 10m"));
@@ -236,6 +245,13 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     await good.put("f/20260131094107", "");
     expect((await shell("kv history f/ --prefix --deleted")).out).to.equal("");
     expect(await json("kv history f/ --prefix")).to.have.keys("entries", "more", "isComplete");
+  });
+
+  it("queue purge names --all if it finds no dead job but others", async () => {
+    await good.queue("alive").add(1);
+    const { code, err, out } = await shell("queue purge alive --yes");
+    expect({ code, out }).to.deep.equal({ code: 0, out: "0 jobs removed\n" });
+    expect(err).to.equal("hint: no job is dead; --all removes the others too\n");
   });
 
   it("queue purge prints the command that brings back the purged jobs and no others", async () => {
