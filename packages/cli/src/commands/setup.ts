@@ -77,6 +77,8 @@ interface SetupRequest extends Target {
   readonly restore: string | null;
   readonly isEmbedded: boolean;
   readonly isNewCa: boolean;
+  /** Whether RAFTKV_ENDPOINTS is set. It overrides the client folder, and would aim the next steps at another cluster. */
+  readonly hasEndpointsVariable: boolean;
   /** The name by which the suggested commands call raftkv. */
   readonly raftkv: string;
   /** The setup directory as it is shown in messages and suggested commands. */
@@ -137,6 +139,7 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
   if (namespace !== null) return firstStepsInKubernetes(request, members, namespace);
   return [
     ...members.map((member) => startCommand(request, member)),
+    ...(request.hasEndpointsVariable ? ["unset RAFTKV_ENDPOINTS"] : []),
     `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
     ...(request.restore === null ? [`${request.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
@@ -346,6 +349,7 @@ async function parseRequest(context: Context, argv: Arguments, commandWords: num
           ),
     isEmbedded: argv.embed === true || existsSync(join(directory, EMBEDDED)),
     isNewCa: argv.newCa === true,
+    hasEndpointsVariable: (context.env["RAFTKV_ENDPOINTS"] ?? "").trim() !== "",
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
     shown: /^\w[^=]*$/.test(relativePath) ? relativePath : directory,

@@ -4,8 +4,8 @@ import { temporaryDirectory } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 
 // Runs a `raftkv setup` command line, and returns the steps that it tells the operator to take next.
-async function nextSteps(line: string, cwd: string): Promise<string[]> {
-  const { code, err, out } = await raftkv([...line.split(" "), "--json"], { cwd });
+async function nextSteps(line: string, cwd: string, env = {}): Promise<string[]> {
+  const { code, err, out } = await raftkv([...line.split(" "), "--json"], { cwd, env });
   expect(code, err).to.equal(0);
   return (JSON.parse(String(out)) as { next: string[] }).next;
 }
@@ -19,6 +19,14 @@ describe("the next steps of raftkv setup", () => {
     expect(unwrapped).to.contain(["```sh", ...install, "```"].join("\n"));
     const renewal = await nextSteps("setup renew", cwd);
     expect(unwrapped).to.contain(["raftkv setup renew", ...renewal, "```"].join("\n"));
+  });
+
+  it("unset RAFTKV_ENDPOINTS before they enable authentication, but only if it is set", async () => {
+    const line = "setup a=a.test";
+    const steps = await nextSteps(line, temporaryDirectory(), { RAFTKV_ENDPOINTS: "other.test:7401" });
+    expect(steps.at(-3)).to.equal("unset RAFTKV_ENDPOINTS");
+    expect(steps.at(-1)).to.contain("auth enable");
+    expect((await nextSteps(line, temporaryDirectory())).join()).not.to.contain("unset");
   });
 
   it("set another namespace in the manifests, and name no credentials for a directory", async () => {
