@@ -92,7 +92,9 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             "max-age",
             textOption("fail if the last moment is older than this; an idle cluster writes hourly"),
           )
-          .epilogue("Exits with 0 if all is intact, and with 1 if anything is damaged, missing or too old.")
+          .epilogue(
+            "Exits with 0 if all is intact, 1 if anything is damaged, missing or too old, and 2 if there is no backup.",
+          )
           .example("$0 backup verify /mnt/backups --all", "prints the last moment that can be restored"),
       chosen.runs(verify),
     )

@@ -79,6 +79,7 @@ export class RangeReader {
     refuseSingleKey(method, keys);
     checkKeysAndOptions(method, keys, RANGE_OPTIONS, options);
     const { range: given, asText } = toKeyRange(keys);
+    // The bounds are copied, because the caller may reuse its arrays before the last page is read.
     const range = ownRange(given);
     const selection = toSelection(range, options);
     const linearizable = isLinearizable(options.consistency);
@@ -95,6 +96,7 @@ export class RangeReader {
       const call = new RangeCall(
         { ...selection, range: unreadRange, limit, linearizable, revision },
         asText,
+        // The library's own callers set this symbol for a read that the leader must serve.
         AT_LEADER in Object(options),
       );
       const isFirstPage: boolean = unreadRange === range;
