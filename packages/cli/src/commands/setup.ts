@@ -77,7 +77,7 @@ interface SetupRequest extends Target {
   readonly restore: string | null;
   readonly isEmbedded: boolean;
   readonly isNewCa: boolean;
-  /** Whether RAFTKV_ENDPOINTS is set. It overrides the client folder, and would aim the next steps at another cluster. */
+  /** Whether RAFTKV_ENDPOINTS is set. It overrides the client folder, and may aim the next steps elsewhere. */
   readonly hasEndpointsVariable: boolean;
   /** The name by which the suggested commands call raftkv. */
   readonly raftkv: string;

@@ -52,7 +52,7 @@ export async function stage(
     await installSnapshot(directory);
     // The founders compare this fingerprint, to check that all have restored the same state. Expiry is not suspended.
     const source = sourceOf(replayedDigest(clusterId, head), changed, false);
-    // Standbys are the members that had no vote in the old cluster (B15).
+    // Standbys are the permanent learners of the old cluster, not those that were about to get a vote (B15).
     return { index: head.index, term: head.term, source, ...standbysIn(head, clusterId) };
   } catch (error) {
     await writer.abort();
