@@ -254,6 +254,13 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     expect(err).to.equal("hint: no job is dead; --all removes the others too\n");
   });
 
+  it("queue purge names another namespace with that queue, rather than --all", async () => {
+    await good.queue("twice").add(1);
+    await good.namespace("shop/").queue("twice").add(1);
+    const { err } = await shell("queue purge twice --yes");
+    expect(err).to.contain("shop/").and.not.contain("--all");
+  });
+
   it("queue purge prints the command that brings back the purged jobs and no others", async () => {
     const queue = good.namespace("shop/").queue("mail");
     const large = "x".repeat(2_000);

@@ -118,7 +118,7 @@ export async function purge(
     });
     if (count > 0) await suggestUnpurge();
     else if (which === "dead" && STATES.some((state) => state !== "dead" && counts[state] > 0))
-      sayHint(context, "no job is dead; --all removes the others too");
+      sayHint(context, (await hint()) ?? "no job is dead; --all removes the others too");
     else sayHint(context, await whyEmpty(client, queue, await hint()));
     return count;
   });
