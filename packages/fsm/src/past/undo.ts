@@ -38,12 +38,12 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
   };
   const withoutWrite = (verdict: UndoVerdict): Judged => ({ key, verdict, bytes, wanted: null });
   if (revision <= past.floor) return withoutWrite("compacted");
-  // `last` is the key's newest change now. Its revision is `expectedRevision` unless the key has changed again.
-  const last = past.lastChange(key, past.revision);
-  if (last === null || last.modRevision < revision) return withoutWrite("changed");
+  // The key's newest change has `expectedRevision`, unless the key has changed again.
+  const newest = past.lastChange(key, past.revision);
+  if (newest === null || newest.modRevision < revision) return withoutWrite("changed");
 
-  const currentVersion = unlessDeleted(last);
-  const priorVersion = unlessDeleted(past.back(last, revision - 1));
+  const currentVersion = unlessDeleted(newest);
+  const priorVersion = unlessDeleted(past.back(newest, revision - 1));
   const wanted = priorVersion === null ? null : { value: valueOf(priorVersion), lease: priorVersion.lease };
   const isDone =
     currentVersion === null
@@ -53,8 +53,8 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
 
   // A later change blocks the undo, unless it is an expiry that directly follows a run. Such a key may have expired
   // since the dry run that chose the run (F17).
-  const hasExpired = last.previous === change.last && isOfExpiry(past.stampOf(last));
-  if (last.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");
+  const hasExpired = newest.previous === change.last && isOfExpiry(past.stampOf(newest));
+  if (newest.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return withoutWrite("stream");
   if (isLeased(currentVersion) || isLeased(priorVersion)) return withoutWrite("lease");
   // Keys expire by log time plus `skippedMs`, the time for which log time stood still (F11).

@@ -40,7 +40,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
   ]),
   inUndo("F14", "a key in the wanted state is a conflict", [
     "if (isDone)",
-    "if (isDone && last.modRevision === revision)",
+    "if (isDone && newest.modRevision === revision)",
   ]),
   mutantsIn("apply/decision.ts", "past")("F14", "a skipped key does not cancel the undo", [
     "isPartial || verdicts.every(",

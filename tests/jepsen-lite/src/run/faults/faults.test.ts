@@ -16,6 +16,7 @@ function collectGarbage(): void {
 /** The nemeses in these tests never use the cluster. */
 const CLUSTER = {} as Testbed;
 
+/** Plays one fault at each of `startsMs` in a run that ends at `untilMs`, and returns the faults that took place. */
 function play(
   nemesis: Nemesis,
   { lastsMs, startsMs = [0], untilMs }: { lastsMs: number; startsMs?: readonly number[]; untilMs: number },
@@ -30,10 +31,10 @@ function play(
   });
 }
 
-describe("a fault", () => {
+describe("playFaults", () => {
   const nemesis = { name: "wait", groups: ["commands"], about: "", lastsMs: [0, 0] } as const;
 
-  it("is told that its time is over, also when nobody else holds the signal and garbage is collected", async () => {
+  it("aborts a fault's signal when its time is over, even after a garbage collection", async () => {
     const waiting: Nemesis = {
       ...nemesis,
       strike: async ({ signal }) => {
@@ -44,12 +45,12 @@ describe("a fault", () => {
     assert.lengthOf(await play(waiting, { lastsMs: 60, untilMs: 5_000 }), 1);
   });
 
-  it("that would end too late is left out at once, but for the first one: without any a run shows nothing", async () => {
+  it("skips faults that would end after the run, except the first, since a run needs at least one", async () => {
     const short: Nemesis = { ...nemesis, strike: async () => ({ label: "strikes", end: () => true }) };
     assert.lengthOf(await play(short, { lastsMs: 20, startsMs: [0, 1, 60_000], untilMs: 0 }), 1);
   });
 
-  it("whose work is never done does not keep the end of all faults waiting", async () => {
+  it("finishes although the work of a fault never does", async () => {
     const endless: Nemesis = {
       ...nemesis,
       strike: async (scene) => ({ label: "works", end: () => untilOver(new Promise(() => {}), scene) }),

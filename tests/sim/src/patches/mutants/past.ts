@@ -8,7 +8,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "encodeInto(call.command, forwardedEnvelope({ user: call.user, client: typeof call.client === 'number' && call.client > 4 ? call.client - 1 : call.client }),",
   ]),
   mutant("F14", "an undo reverses a later change", "fsm/src/past/undo.ts", [
-    '  if (last.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");\n',
+    '  if (newest.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");\n',
     "",
   ]),
   mutant("F14", "the client writes the rest of an undo that has a conflict", "client/src/past/undo.ts", [
