@@ -5,6 +5,7 @@ import { delay, nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { ClusterClock, refreshWithin } from "../../dist/queue/clock.js";
 import { dueMsOf } from "../../dist/queue/layout.js";
+import { holdTimers, settle, track } from "../support/held-timers.js";
 
 // `ClusterClock` follows the cluster's time. It takes a "reading" by appending a record to a stream, whose reply has a
 // timestamp.
@@ -98,6 +99,18 @@ describe("ClusterClock (F11)", () => {
     const { clock } = setUp({ errors: [errorOf("STREAM_DELETING")] });
     await clock.refresh();
     expect(clock.isFresh).to.equal(true);
+  });
+
+  it("gives up after 100 tries if its stream is still being deleted", async () => {
+    const triesMax = 100;
+    const timers = await holdTimers();
+    const errors = Array.from({ length: 2 * triesMax }, () => errorOf("STREAM_DELETING"));
+    const { clock, requests } = setUp({ errors });
+    const refreshing = track(clock.refresh());
+    await settle();
+    for (let tries = 1; tries < triesMax; tries += 1) await timers.fire();
+    expect(refreshing.state).to.equal("STREAM_DELETING");
+    expect(requests).to.have.length(triesMax);
   });
 
   describe("refreshWithin", () => {

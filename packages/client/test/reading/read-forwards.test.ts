@@ -65,6 +65,16 @@ describe("ForwardReader (C11)", () => {
       expect(pages).to.deep.equal([[1, 2]]);
     });
 
+    it("requests no further page once it has found a gap", async () => {
+      // These chunks need three pages, since the first holds 16 and the second at most 4,096.
+      const stream = new FakeStream(...Array.from({ length: 5_000 }, () => 1));
+      stream.beforeNextPage = () => stream.trim(1);
+      const { pages } = await read(stream);
+      expect(pages).to.deep.equal([]);
+      // It has asked for the stream's state, the page with the gap, and one page in advance.
+      expect(stream.requestCount).to.equal(3);
+    });
+
     it("fails if the record that it was asked to start at is trimmed just before it is read", async () => {
       const stream = new FakeStream(1, 1, 1);
       stream.beforeNextPage = () => stream.trim(1);

@@ -1,5 +1,6 @@
 // Before an entry that reads ranges or past revisions is executed, `load` reads its data. `mustLoad` says whether an
 // entry is of that kind. Most tests of `load` apply transactions to a real store.
+import { mock } from "node:test";
 import type { Compare, Op, Settings } from "@raftkv/fsm";
 import { expect } from "chai";
 import { load, mustLoad } from "../../dist/apply/loading.js";
@@ -89,6 +90,17 @@ describe("load", () => {
     };
     expect(await refusalWith(1)).to.include({ code: "TOO_LARGE" });
     expect(await refusalWith(2)).to.equal(null);
+  });
+
+  it("has the store keep the values of a deleted range only if the transaction wants them", async () => {
+    const keepsValues = async ({ wantPrevious }: { wantPrevious: boolean }) => {
+      const rangeForEntry = mock.fn(async (_query: object, _needsValues: boolean) => ({ entries: [] }));
+      const command = txn([], [delRange("a", "z", wantPrevious)]);
+      await load(command, { rangeForEntry } as never, new MachineState(1, () => null), 0);
+      return rangeForEntry.mock.calls[0]?.arguments[1];
+    };
+    expect(await keepsValues({ wantPrevious: true })).to.equal(true);
+    expect(await keepsValues({ wantPrevious: false })).to.equal(false);
   });
 
   it("does not count the gets of single keys as scanned keys", async () => {

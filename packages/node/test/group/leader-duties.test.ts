@@ -205,6 +205,13 @@ describe("LeaderDuties", () => {
       expect(takeCommand()?.kind).to.equal("compact");
     });
 
+    it("does not let a compaction that was just refused hold up a hash check", () => {
+      const { node, takeCommand } = keepingHistory();
+      node.hashCheckStart = Buffer.from("m");
+      expect(takeCommand()?.kind).to.equal("compact");
+      expect(takeCommand()?.kind).to.equal("hashPart");
+    });
+
     it("does not compact what is compacted already", () => {
       const { node, takeCommand } = keepingHistory();
       node.floor = START_MS - KEEP_MS;

@@ -128,6 +128,12 @@ describe("httpRoutes", () => {
     await expectAnswers(["GET /health"], /^200.*healing/);
   });
 
+  it("says on the liveness probe why the node is healing", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { healing: { reason: "a wrong checksum" } });
+    await expectAnswers(["GET /health"], /"reason":"a wrong checksum"/);
+  });
+
   it("reports that the node is not ready while healing", async () => {
     const { expectAnswers, group } = leader();
     Object.assign(group, { healing: { reason: "damage" } });

@@ -3,6 +3,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { stoppedClock, temporaryDirectory } from "@raftkv/kit";
+import { nextTurn } from "@raftkv/protocol/timers";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
 import { pino } from "pino";
@@ -83,6 +84,7 @@ describe("Healing (S12, R26)", () => {
       awaitsLeader: false,
       isWriting: false,
       storeDamaged() {},
+      retry: () => events.push("retries the snapshot"),
       ask: (member: string) => events.push(`asks ${member}`),
       install: () => new Promise(() => events.push("installs")),
     };
@@ -219,6 +221,13 @@ describe("Healing (S12, R26)", () => {
     healing.takes(damage);
     expect(events).to.deep.equal(["storeDamaged"]);
     expect(warnings.join()).to.include("no room for damaged.json");
+  });
+
+  it("deletes an outdated store, and then retries the snapshot that had no room (W15)", async () => {
+    const { events, healing } = setUp();
+    healing.giveUpStore();
+    await nextTurn();
+    expect(events).to.deep.equal(["deletes the store", "storeDamaged", "retries the snapshot"]);
   });
 
   it("keeps an outdated store if it cannot record that the store was given up (W15)", () => {

@@ -37,6 +37,10 @@ describe("LearnerProgress (R22)", () => {
     expect(keepsUpAfter(49, { lag: 10 })).to.equal(false);
   });
 
+  it("never trusts a learner that stays far behind", () => {
+    expect(keepsUpAfter(100, { lag: 50 })).to.equal(false);
+  });
+
   it("forgets a server that is no longer a learner", () => {
     keepsUpAfter(6);
     expect(keepsUpAfter(1, { learners: "" })).to.equal(false);

@@ -43,6 +43,16 @@ describe("Checkpointer", () => {
     expect(made).to.deep.equal([7]);
   });
 
+  it("takes only one timed checkpoint for an entry, however many intervals pass", async () => {
+    const { checkpointer, made } = setUp();
+    checkpointer.applied(1, 1);
+    for (const intervals of [2, 4]) {
+      checkpointer.tick(performance.now() + intervals * INTERVAL_MS);
+      await checkpointer.idle();
+    }
+    expect(made).to.deep.equal([7]);
+  });
+
   it("takes a checkpoint when the bytes or entries since the last one reach their limit", async () => {
     for (const { bytes, entries } of [
       { bytes: 350, entries: 1 },
