@@ -1,14 +1,26 @@
 // Rewritten modules call this at every site. Files name the mutant, so it also reaches a child with an empty environment.
-import { appendFileSync, readFileSync } from "node:fs";
+import fs, { readFileSync } from "node:fs";
 
 const ORDER = new URL("../../order.json", import.meta.url);
 const NOTES = new URL("../../notes.jsonl", import.meta.url);
 
+// Some tests make functions of `fs` fail, so the originals are kept. `appendFileSync` would call the replaced ones.
+const { closeSync, openSync, writeSync } = fs;
+
+/** Nodes get killed, so nothing may wait in a buffer. */
+function appendNote(value) {
+  const file = openSync(NOTES, "a");
+  try {
+    writeSync(file, `${JSON.stringify(value)}\n`);
+  } finally {
+    closeSync(file);
+  }
+}
+
 function create() {
   const { isNoting, mutant, titles } = JSON.parse(readFileSync(ORDER, "utf8"));
   const noted = new Set();
-  // Nodes get killed, so nothing may wait in a buffer.
-  const note = (value) => isNoting && appendFileSync(NOTES, `${JSON.stringify(value)}\n`);
+  const note = (value) => isNoting && appendNote(value);
   /** Notes that the mutant would have computed another value here. No other test can catch it. */
   const differs = (id) => {
     if (!isNoting || noted.has(id)) return;

@@ -62,7 +62,12 @@ export async function survey(files, { copies, keys, path, say }) {
       for (const { title } of result.failed)
         say(`not used, since it fails without a mutant: ${String(title)}`);
       const parts = partsOf(result, keys);
-      for (const file of batch) known[file] = { digest: digest(file), parts: parts.get(file) ?? [] };
+      for (const file of batch) {
+        // A process that dies leaves its later files out. They get no digest, so that the next survey tries them again.
+        const isLeftOut = !parts.has(file) && result.failed.length > 0;
+        if (isLeftOut) say(`not used, since it did not run: ${file}`);
+        known[file] = { digest: isLeftOut ? null : digest(file), parts: parts.get(file) ?? [] };
+      }
       writeFileSync(path, JSON.stringify(known));
       say(`surveyed ${(done += batch.length)} of ${due.length} test files`);
     }
