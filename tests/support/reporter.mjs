@@ -1,7 +1,10 @@
 // mocha's spec report. Where RAFTKV_TEST_EVENTS names a file, what happens goes there too, a line of JSON each:
 // scripts/suite/batch.mjs counts by them, and learns which test it was when a process hangs or dies.
-import { appendFileSync } from "node:fs";
+import fs from "node:fs";
 import Mocha from "mocha";
+
+// Some tests make functions of `fs` fail, and their stubs are still in place when their result is reported.
+const { openSync, writeSync } = fs;
 
 export default class SpecWithEvents extends Mocha.reporters.Spec {
   constructor(runner, options) {
@@ -10,7 +13,8 @@ export default class SpecWithEvents extends Mocha.reporters.Spec {
     if (path === undefined) return;
     // Tests that start mocha themselves must not be counted by what that one runs.
     delete process.env.RAFTKV_TEST_EVENTS;
-    const tell = (event) => appendFileSync(path, `${JSON.stringify(event)}\n`);
+    const events = openSync(path, "a");
+    const tell = (event) => writeSync(events, `${JSON.stringify(event)}\n`);
     let beginMs = 0;
     runner.on("suite", (suite) => {
       if (suite.parent?.root !== true) return;
