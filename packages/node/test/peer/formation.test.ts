@@ -4,7 +4,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { temporaryDirectory } from "@raftkv/kit";
+import { closeWithTest, temporaryDirectory } from "@raftkv/kit";
 import { parseNodeOptions } from "@raftkv/node";
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
@@ -122,7 +122,7 @@ describe("Formation (R21, R25)", () => {
     );
     createDirectory(options.dataDir);
     const record = openRecord(options, false);
-    return new Formation(options, record, {
+    const formation = new Formation(options, record, {
       logFormat: 3,
       onFormed: () => events.push("formed"),
       onMembers: () => events.push("members"),
@@ -130,6 +130,8 @@ describe("Formation (R21, R25)", () => {
       onIdentity: () => events.push("identity"),
       whyNotReplaced: () => null,
     });
+    closeWithTest(formation.callers);
+    return formation;
   }
 
   it("ignores a cluster that does not list this founder's name", () => {
