@@ -49,7 +49,7 @@ async function withAnn(settings: object): Promise<{ cluster: Cluster; ticket: st
 }
 
 describe("the bodies of the console's calls (C5, C7)", () => {
-  it("a body of the wrong shape or size is refused before it is parsed", async () => {
+  itLong("a body of the wrong shape or size is refused before it is parsed", async () => {
     const cluster = await startConsole();
     const causes: [string, string, RegExp][] = [
       ["put", "[".repeat(MIB), /^INVALID_ARGUMENT: .*not a JSON object/],

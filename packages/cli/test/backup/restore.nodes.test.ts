@@ -154,26 +154,32 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     },
   );
 
-  it("`backup accept` refuses a missing location; after it accepts a new key, the old key is not needed", async () => {
-    await node.close();
-    node = await start("shop", { backupTo: join(place.cwd, "typo") });
-    await until("the location fails", async () => (await node.status()).backup?.failure ?? null);
-    expect(await run("backup", "accept", PATIENTLY)).to.match(/^2: .*cannot use the new location/);
-    await node.close();
+  itLong(
+    "`backup accept` refuses a missing location; after it accepts a new key, the old key is not needed",
+    async () => {
+      await node.close();
+      node = await start("shop", { backupTo: join(place.cwd, "typo") });
+      await until("the location fails", async () => (await node.status()).backup?.failure ?? null);
+      expect(await run("backup", "accept", PATIENTLY)).to.match(/^2: .*cannot use the new location/);
+      await node.close();
 
-    const backupKeyFile = join(place.cwd, "new.key");
-    writeFileSync(backupKeyFile, "5a".repeat(32));
-    node = await start("shop", { backupKeyFile });
-    expect(await run("backup", "accept", PATIENTLY)).to.match(
-      /^0: note: keep a copy.*\n.*given up.*\n.*shop.backup.key lacks/,
-    );
-    await until("it is verified again", async () => (await node.status()).backupPromise?.verifiedMs ?? null);
-    await node.close();
-    expect(await run("backup", "verify", place.location, "--backup-key-file", backupKeyFile)).to.match(
-      /^0: /,
-    );
-    expect(await run("backup", "verify", place.location)).to.match(/^2: .*BACKUP_KEY/);
-  });
+      const backupKeyFile = join(place.cwd, "new.key");
+      writeFileSync(backupKeyFile, "5a".repeat(32));
+      node = await start("shop", { backupKeyFile });
+      expect(await run("backup", "accept", PATIENTLY)).to.match(
+        /^0: note: keep a copy.*\n.*given up.*\n.*shop.backup.key lacks/,
+      );
+      await until(
+        "it is verified again",
+        async () => (await node.status()).backupPromise?.verifiedMs ?? null,
+      );
+      await node.close();
+      expect(await run("backup", "verify", place.location, "--backup-key-file", backupKeyFile)).to.match(
+        /^0: /,
+      );
+      expect(await run("backup", "verify", place.location)).to.match(/^2: .*BACKUP_KEY/);
+    },
+  );
 
   it("`setup renew --new-ca` keeps the certificate of a running node, and prints how to switch it later", async () => {
     const read = (file: string): string => readFileSync(join(place.cwd, "shop", file), "utf8").trim();
@@ -196,7 +202,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
       .and.not.contain("backup.env");
   });
 
-  it("`setup` and `backup restore` warn or refuse when a key differs from the backup's", async () => {
+  itLong("`setup` and `backup restore` warn or refuse when a key differs from the backup's", async () => {
     expect(await setup("new")).to.contain("which this new key does not open");
     const { err } = await place.run("backup", "restore", place.location, "--config", config("new"));
     expect(err).to.contain("n1 will encrypt with the key in");
@@ -212,21 +218,24 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     );
   });
 
-  it("`setup renew --new-ca` keeps the backup's key and settings; dropping them needs `backup accept`", async () => {
-    await node.close();
-    const read = (file: string): string => readFileSync(join(place.cwd, "shop", file), "utf8");
-    const kept = ["backup.key", "nodes/n1/raftkv.yaml"];
-    const renewed = ["ca/ca.pem", "nodes/n1/key.pem", "clients/root/key.pem"];
-    const before = new Map([...kept, ...renewed].map((file) => [file, read(file)]));
-    expect(await run("setup", "renew", "--new-ca", "--dir", "shop")).to.match(/^0: /);
-    for (const file of kept) expect(read(file), file).to.equal(before.get(file));
-    for (const file of renewed) expect(read(file), file).not.to.equal(before.get(file));
+  itLong(
+    "`setup renew --new-ca` keeps the backup's key and settings; dropping them needs `backup accept`",
+    async () => {
+      await node.close();
+      const read = (file: string): string => readFileSync(join(place.cwd, "shop", file), "utf8");
+      const kept = ["backup.key", "nodes/n1/raftkv.yaml"];
+      const renewed = ["ca/ca.pem", "nodes/n1/key.pem", "clients/root/key.pem"];
+      const before = new Map([...kept, ...renewed].map((file) => [file, read(file)]));
+      expect(await run("setup", "renew", "--new-ca", "--dir", "shop")).to.match(/^0: /);
+      for (const file of kept) expect(read(file), file).to.equal(before.get(file));
+      for (const file of renewed) expect(read(file), file).not.to.equal(before.get(file));
 
-    writeFileSync(config("shop"), read("nodes/n1/raftkv.yaml").replaceAll(/^backup-.*/gm, ""));
-    node = await start("shop");
-    expect(await run("auth", "enable", "--create-root", PATIENTLY)).to.match(/^0: /);
-    expect(await run("status", PATIENTLY)).to.contain("n1 has no backup");
-    expect(await run("backup", "accept", PATIENTLY)).to.equal("0: the cluster now expects no backup\n");
-    expect(await run("status", PATIENTLY)).not.to.contain("backup");
-  });
+      writeFileSync(config("shop"), read("nodes/n1/raftkv.yaml").replaceAll(/^backup-.*/gm, ""));
+      node = await start("shop");
+      expect(await run("auth", "enable", "--create-root", PATIENTLY)).to.match(/^0: /);
+      expect(await run("status", PATIENTLY)).to.contain("n1 has no backup");
+      expect(await run("backup", "accept", PATIENTLY)).to.equal("0: the cluster now expects no backup\n");
+      expect(await run("status", PATIENTLY)).not.to.contain("backup");
+    },
+  );
 });

@@ -60,7 +60,7 @@ describe("stream append from a pipe that stays open", () => {
     },
   );
 
-  it("gives up in an outage once its producer has ended, even with megabytes unread", async () => {
+  itLong("gives up in an outage once its producer has ended, even with megabytes unread", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const client = await cluster.connect();
     const append = new Command("stream append log", { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });

@@ -1,3 +1,4 @@
+import { itLong } from "@raftkv/kit";
 import { spawnSync, execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import {
@@ -93,7 +94,7 @@ describe("raftkv setup", () => {
     expect(allFiles()).to.deep.equal(before);
   }
 
-  it("writes an install.sh that omits backup-verify-ms on a machine with raftkv 0.4", async () => {
+  itLong("writes an install.sh that omits backup-verify-ms on a machine with raftkv 0.4", async () => {
     await setup("n1=192.0.2.1 --backup-to /mnt/backups");
     const folder = at("nodes/n1");
     const [placed] = /^placed\(\)[^]*?^}/m.exec(readFileSync(join(folder, "install.sh"), "utf8")) ?? [];

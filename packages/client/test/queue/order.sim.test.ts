@@ -278,7 +278,7 @@ describe("the rate limit of a queue (C20)", () => {
     }),
   );
 
-  it("keeps a job whose permit ends during a slow claim, instead of passing it between the workers", () =>
+  itLong("keeps a job whose permit ends during a slow claim, instead of passing it between the workers", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       await addJobs(client, 50);
@@ -297,7 +297,8 @@ describe("the rate limit of a queue (C20)", () => {
         (await cluster.connect()).queue("jobs").work(() => (begun += 1), { rate: { max: 1, perMs: 100 } });
       await until("all jobs have begun", () => begun === 50, LONG);
       expect(rewritten).to.deep.equal([]);
-    }));
+    }),
+  );
 
   it(
     "gives no permits to a worker while it runs a job alone that is suspected of causing crashes",

@@ -72,7 +72,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect(await stranger.put("k", "w").catch((error) => error.code)).to.equal("UNAUTHENTICATED");
     }));
 
-  it("writes each record once behind a round-robin balancer while leaders are killed", () =>
+  itLong("writes each record once behind a round-robin balancer while leaders are killed", () =>
     simulate({}, async (cluster) => {
       await advertise(cluster, deadAddress(cluster, true));
       const client = await cluster.connect({ endpoints: [addBalancer(cluster)], timeoutMs: 30_000 });
@@ -89,7 +89,8 @@ describe("a client that cannot reach the leader (C13)", () => {
         await cluster.start(name);
       }
       for (const found of [await following, await seqs(stream)]) expect(found).to.deep.equal(numbers(0, 120));
-    }));
+    }),
+  );
 
   it("asks a balancer for another node when its own node is cut off from the cluster", () =>
     simulate({}, async (cluster) => {

@@ -1,6 +1,6 @@
 import { SORT_ORDER, SORT_TARGET } from "@raftkv/etcd";
 import type { Init, RangeRequest, RangeResponse } from "@raftkv/etcd";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -25,7 +25,7 @@ function connectTo(cluster: SimulatedCluster) {
 }
 
 describe("KV.RangeStream", () => {
-  it("returns the result of Range in pages, with the header and totals last, while the keys change", () =>
+  itLong("returns the result of Range in pages, with the header and totals last, while the keys change", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { KV, client, openRangeStream } = connectTo(cluster);
       // A page has room for three of these values.
@@ -64,7 +64,8 @@ describe("KV.RangeStream", () => {
         const merged = { ...(pages.at(-1) as RangeResponse), kvs: pages.flatMap(({ kvs }) => kvs) };
         expect(abridged(merged), JSON.stringify(option)).to.deep.equal(abridged(expected));
       }
-    }));
+    }),
+  );
 
   it("refuses a descending order and a filter by revision", () =>
     simulate({ nodes: 1 }, async (cluster) => {

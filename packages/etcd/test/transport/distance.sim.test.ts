@@ -48,7 +48,7 @@ describe("etcd's API over long links", () => {
       for (let left = 5; left > 0; left -= 1) expect(Math.floor(await put(1e6))).to.equal(1);
     }));
 
-  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5)", () =>
+  itLong("gives wide windows to few connections, and passes on those of a closed or idle one (E5)", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const [first, second, third] = [
         await farClient(cluster),
@@ -65,7 +65,8 @@ describe("etcd's API over long links", () => {
       await pause(80_000);
       expect(await third.twoLongPuts()).to.deep.equal(WIDENED);
       expect(await second.twoLongPuts()).to.deep.equal(STAYED_NARROW);
-    }));
+    }),
+  );
 
   itLong("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
@@ -77,7 +78,7 @@ describe("etcd's API over long links", () => {
     }),
   );
 
-  it("answers 256 concurrent writers after one round trip to the leader and one to a follower", () =>
+  itLong("answers 256 concurrent writers after one round trip to the leader and one to a follower", () =>
     simulate({}, async (cluster) => {
       const { put } = await farClient(cluster);
       const averageOfThreePuts = async (_: unknown, at: number): Promise<number> => {
@@ -86,7 +87,8 @@ describe("etcd's API over long links", () => {
       };
       const trips = await Promise.all(Array.from({ length: 256 }, averageOfThreePuts));
       expect(Math.max(...trips)).to.be.below(2.5);
-    }));
+    }),
+  );
 
   itLong("sends a restarted follower megabytes in each round trip", () =>
     simulate({ settings: { walSegmentBytes: "4MiB" } }, async (cluster) => {

@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { ServiceConnection } from "@raftkv/node";
@@ -81,7 +81,7 @@ const untilOpen = (cluster: SimulatedCluster, name: string) =>
   until(`${name} has its store`, () => cluster.inNode(name, (_node, service) => service.data() !== null));
 
 describe("authentication on three members, some of which lag", () => {
-  it("after a revocation, no write succeeds and no watch gets an event, at any member (A2)", () =>
+  itLong("after a revocation, no write succeeds and no watch gets an event, at any member (A2)", () =>
     simulate({}, async (cluster) => {
       const ticket = await enableWithTicket(cluster);
       const watched: Watched[] = [];
@@ -112,7 +112,8 @@ describe("authentication on three members, some of which lag", () => {
         expect(end?.code).to.equal("PERMISSION_DENIED");
         expect(Math.max(...revisions)).to.be.below(marker);
       }
-    }));
+    }),
+  );
 
   // n1 and n2 are killed so that n3 can neither learn of the change nor confirm that authentication is still off.
   it("a member that has missed `auth enable` gives its snapshot only to root (A6)", () =>
@@ -143,7 +144,7 @@ describe("authentication on three members, some of which lag", () => {
       });
     }));
 
-  it("a member without a leader answers UNAVAILABLE to a ticket of a user it may have missed (A5)", () =>
+  itLong("a member without a leader answers UNAVAILABLE to a ticket of a user it may have missed (A5)", () =>
     simulate({}, async (cluster) => {
       const ticket = Buffer.from(await enableWithTicket(cluster), "base64url");
       // The first byte makes this the ticket of a later user.
@@ -157,5 +158,6 @@ describe("authentication on three members, some of which lag", () => {
       expect(outcome(await ask(cluster, "n1", login))).to.equal("UNAVAILABLE");
       await cluster.start("n2");
       expect(outcome(await ask(cluster, "n1", login))).to.equal("LOGIN_FAILED");
-    }));
+    }),
+  );
 });

@@ -139,15 +139,16 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     );
   }
 
-  it("is restored with cluster files and join: true", () =>
+  itLong("is restored with cluster files and join: true", () =>
     simulate({ settings: WITH_FILE }, async (cluster) => {
       for (const name of cluster.names) cluster.configure(name, { join: true });
       const seenRevision = await writeAndLoseAll(cluster, "value");
       launchAll(cluster);
       await expectRestored(cluster, "value", seenRevision);
-    }));
+    }),
+  );
 
-  it("passes its liveness probes while one founder's restore takes long", () =>
+  itLong("passes its liveness probes while one founder's restore takes long", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const seenRevision = await writeAndLoseAll(cluster, "value");
       const endFault = cluster.backup.bucket.impair({
@@ -159,7 +160,8 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       for (const name of cluster.names) expect(await probe(cluster, name, "/health")).to.match(/^200/);
       endFault();
       await expectRestored(cluster, "value", seenRevision);
-    }));
+    }),
+  );
 
   itLong("discards an unfinished restore, and restores again", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
@@ -181,7 +183,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     }),
   );
 
-  it("is restored although the location fails some requests for a while", () =>
+  itLong("is restored although the location fails some requests for a while", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const seenRevision = await writeAndLoseAll(cluster, "value");
       const random = cluster.world.random.fork();
@@ -190,9 +192,10 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await pause(AMPLE_MS);
       endFault();
       await expectRestored(cluster, "value", seenRevision);
-    }));
+    }),
+  );
 
-  it("restores nothing if a gap lies before the backup's end", () =>
+  itLong("restores nothing if a gap lies before the backup's end", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeAndLoseAll(cluster, "value");
@@ -201,7 +204,8 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await pause(AMPLE_MS);
       expect(linesLike(cluster, /restored cluster/)).to.equal(0);
       expect(linesLike(cluster, /BACKUP_GAP/)).to.be.above(0);
-    }));
+    }),
+  );
 
   for (const [kind, settings] of Object.entries({ without: RESTORING, with: WITH_FILE }))
     itLong(`does not fall back on an older cluster's backup, ${kind} cluster files`, () =>
@@ -295,7 +299,7 @@ describe("an empty node with --auto-restore (B11)", () => {
       expect(linesLike(cluster, RESTORE_BEGINS)).to.equal(0);
     }));
 
-  it("restores nothing if two of three disks are lost, whether or not the third member runs", () =>
+  itLong("restores nothing if two of three disks are lost, whether or not the third member runs", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       await backUpOneKey(cluster);
       cluster.kill("n3");
@@ -303,10 +307,11 @@ describe("an empty node with --auto-restore (B11)", () => {
       await expectNoCluster(cluster, "n1", "n2");
       cluster.launch("n3");
       await expectNoCluster(cluster, "n1", "n2");
-    }));
+    }),
+  );
 
   // With `hasGrown`, n1 has founded the cluster alone, so its list names no other member. n3 stays up and dials it.
-  it("restores nothing while a member that is not in its list keeps dialling it", () =>
+  itLong("restores nothing while a member that is not in its list keeps dialling it", () =>
     simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
       await backUpOneKey(cluster);
       cluster.kill("n2");
@@ -314,9 +319,10 @@ describe("an empty node with --auto-restore (B11)", () => {
       cluster.configure("n1", { backupEveryMs: 1_000 });
       restartEmpty(cluster, "n1");
       await expectNoCluster(cluster, "n1");
-    }));
+    }),
+  );
 
-  it("restores only after the old cluster has stopped writing to the location", () =>
+  itLong("restores only after the old cluster has stopped writing to the location", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const old = cluster.names;
       const client = await cluster.connect();
@@ -330,5 +336,6 @@ describe("an empty node with --auto-restore (B11)", () => {
       for (const name of old) cluster.kill(name);
       await until("the new node leads", async () => (await cluster.status("new")).role === "leader", SLOWLY);
       expect((await cluster.status("new")).revision).to.be.above(BUMP_MIN);
-    }));
+    }),
+  );
 });

@@ -171,7 +171,7 @@ describe("log objects (B2)", () => {
       );
     }));
 
-  it("from two clones of a cluster make a restore fail with BACKUP_DIVERGED", () =>
+  itLong("from two clones of a cluster make a restore fail with BACKUP_DIVERGED", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { objects } = cluster.backup.bucket;
       await putHistory(cluster, "common");
@@ -193,7 +193,8 @@ describe("log objects (B2)", () => {
       expect(error).to.include({ code: "BACKUP_DIVERGED" });
       expect(error.message).to.include("two copies of the cluster");
       expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.include("BACKUP_DIVERGED");
-    }));
+    }),
+  );
 
   it("that are missing make a restore fail with BACKUP_GAP", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
@@ -223,23 +224,27 @@ describe("replaying a backup (B8)", () => {
       expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_DIVERGED" });
     }));
 
-  it("dates a deletion after downtime by the next agreed time, although the clocks disagreed at first", () =>
-    simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
-      await putHistory(cluster, "value");
-      await backedUp(cluster);
-      killAll(cluster);
-      await pause(5 * 60_000);
-      const whileDown = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
-      await pause(5 * 60_000);
-      // The clocks are a day apart from each other while the key is deleted.
-      for (const [at, machine] of [...cluster.machines.values()].entries()) machine.wallErrorMs = at * DAY_MS;
-      await cluster.start();
-      await (await cluster.connect()).delete("history");
-      for (const machine of cluster.machines.values()) machine.wallErrorMs = 0;
-      await backedUp(cluster);
-      expect(await restoredValue(cluster, whileDown, "history")).to.equal("value");
-      expect(await restoredValue(cluster, null, "history")).to.equal(null);
-    }));
+  itLong(
+    "dates a deletion after downtime by the next agreed time, although the clocks disagreed at first",
+    () =>
+      simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
+        await putHistory(cluster, "value");
+        await backedUp(cluster);
+        killAll(cluster);
+        await pause(5 * 60_000);
+        const whileDown = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
+        await pause(5 * 60_000);
+        // The clocks are a day apart from each other while the key is deleted.
+        for (const [at, machine] of [...cluster.machines.values()].entries())
+          machine.wallErrorMs = at * DAY_MS;
+        await cluster.start();
+        await (await cluster.connect()).delete("history");
+        for (const machine of cluster.machines.values()) machine.wallErrorMs = 0;
+        await backedUp(cluster);
+        expect(await restoredValue(cluster, whileDown, "history")).to.equal("value");
+        expect(await restoredValue(cluster, null, "history")).to.equal(null);
+      }),
+  );
 
   it("is not misled by the wall clock of a leader that ships once more after its term", () =>
     simulate({ settings: DEFAULT_PERIODS }, async (cluster, { name }) => {

@@ -167,7 +167,7 @@ describe("the cluster's record of its backup (B12)", () => {
         await untilFindings(cluster, "n1", findingsWithoutOldKey);
       }));
 
-  it("is not proposed while a member is older (F10)", () =>
+  itLong("is not proposed while a member is older (F10)", () =>
     simulate({ settings: VERIFYING, partsOf: { n3: OLD_RELEASE } }, async (cluster) => {
       await writeFor(cluster, await cluster.connect(), 3_000);
       await backedUp(cluster);
@@ -179,7 +179,8 @@ describe("the cluster's record of its backup (B12)", () => {
       upgradeAtNextStart(cluster);
       await restart(cluster, ["n3"], {});
       await untilFindings(cluster, "n3", []);
-    }));
+    }),
+  );
 });
 
 describe("audits and verifications of a backup (B13)", () => {
@@ -237,7 +238,7 @@ describe("audits and verifications of a backup (B13)", () => {
       await untilFindings(cluster, "n1", ["loss"]);
     }));
 
-  it("keep reporting more damaged objects than the record can list, until they are repaired", () =>
+  itLong("keep reporting more damaged objects than the record can list, until they are repaired", () =>
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster, 10_000);
       const names = cluster.backup.bucket.names("/log/").slice(4, 44);
@@ -249,9 +250,10 @@ describe("audits and verifications of a backup (B13)", () => {
       // Flipping the same bits again repairs the objects.
       for (const name of names) flipBit(cluster, name);
       await untilFindings(cluster, "n1", []);
-    }));
+    }),
+  );
 
-  it("back off from new snapshots if the location truncates every one", () =>
+  itLong("back off from new snapshots if the location truncates every one", () =>
     simulate(ALONE, async (cluster) => {
       const { backup } = cluster;
       await fillBackup(cluster);
@@ -260,9 +262,10 @@ describe("audits and verifications of a backup (B13)", () => {
       };
       await writeFor(cluster, await cluster.connect(), 50_000);
       expect(backup.bucket.names("/snapshots/").length).to.be.within(3, 8);
-    }));
+    }),
+  );
 
-  it("let pruning delete a damaged snapshot whose loss was accepted", () =>
+  itLong("let pruning delete a damaged snapshot whose loss was accepted", () =>
     simulate(SHORT_RETENTION, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeSnapshots(cluster, 2);
@@ -273,9 +276,10 @@ describe("audits and verifications of a backup (B13)", () => {
       await writeFor(cluster, await cluster.connect(), 30_000);
       expect(linesLike(cluster, /pruning the backup's snapshots/)).to.equal(0);
       expect(parts.filter((name) => bucket.objects.has(name))).to.deep.equal([]);
-    }));
+    }),
+  );
 
-  it("keep reporting a verification that fails, and then that it is overdue", () =>
+  itLong("keep reporting a verification that fails, and then that it is overdue", () =>
     simulate({ nodes: 1, settings: VERIFYING }, async (cluster) => {
       await fillBackup(cluster);
       const end = cluster.backup.bucket.impair({
@@ -292,7 +296,8 @@ describe("audits and verifications of a backup (B13)", () => {
       end();
       await untilFindings(cluster, "n1", []);
       await leaderReports(cluster, null);
-    }));
+    }),
+  );
 });
 
 describe("the retention (B14)", () => {
@@ -326,7 +331,7 @@ describe("the retention (B14)", () => {
       await untilFindings(cluster, "n1", []);
     }));
 
-  it("costs no listing of old objects while there is nothing to prune (B16)", () =>
+  itLong("costs no listing of old objects while there is nothing to prune (B16)", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;
       await fillBackup(cluster, 4_000);
@@ -341,7 +346,8 @@ describe("the retention (B14)", () => {
       await pause(10_000);
       // An audit lists the parts too.
       expect(bucket.requests.filter(({ names }) => names[0]?.endsWith("/parts"))).to.have.length.below(3);
-    }));
+    }),
+  );
 });
 
 describe("a restored cluster (B15)", () => {
@@ -354,7 +360,7 @@ describe("a restored cluster (B15)", () => {
       await untilFindings(cluster, "copy", ["shared"]);
     }));
 
-  it("rarely lists its predecessor's folder once that has stopped changing (B16)", () =>
+  itLong("rarely lists its predecessor's folder once that has stopped changing (B16)", () =>
     simulate(ALONE, async (cluster, { clusterId }) => {
       const { requests } = cluster.backup.bucket;
       await fillBackup(cluster);
@@ -363,7 +369,8 @@ describe("a restored cluster (B15)", () => {
       requests.length = 0;
       await pause(80_000);
       expect(requests.filter(({ names }) => names[0] === `${clusterId}/log`).length).to.be.within(1, 2);
-    }));
+    }),
+  );
 
   for (const isAlone of [false, true])
     it(`is never made from a copy of the cluster, even if that ${isAlone ? "alone is left" : "wrote last"}`, () =>
@@ -380,7 +387,7 @@ describe("a restored cluster (B15)", () => {
         expect((await cluster.status("n1")).clusterId).to.equal(null);
       }));
 
-  it("keeps a standby as a learner, and is restored although every fifth read fails (B17)", () =>
+  itLong("keeps a standby as a learner, and is restored although every fifth read fails (B17)", () =>
     simulate(ALONE, async (cluster) => {
       cluster.plan("n2", { join: true, initialCluster: `n1=${cluster.peer("n1")}` });
       const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
@@ -400,5 +407,6 @@ describe("a restored cluster (B15)", () => {
         { role: "voter", willVote: false },
         { role: "learner", willVote: false },
       ]);
-    }));
+    }),
+  );
 });

@@ -119,7 +119,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await cluster.start(roomy);
     }));
 
-  it("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry", () =>
+  itLong("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry", () =>
     onSmallDisks(async (cluster, { name, term }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 3 });
@@ -135,9 +135,10 @@ describe("a cluster whose disks are full (W12)", () => {
       expect(await cluster.leader()).to.include({ name, revision, term });
       await setFree(cluster.names, "ample");
       await until("the key expires", async () => (await cluster.leader()).keys === 0);
-    }));
+    }),
+  );
 
-  it("lets no lease expire while not even a renewal fits, and advises no compaction then", () =>
+  itLong("lets no lease expire while not even a renewal fits, and advises no compaction then", () =>
     onSmallDisks(async (cluster, { name }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 10 });
@@ -151,7 +152,8 @@ describe("a cluster whose disks are full (W12)", () => {
       await pause(REPORT_MS);
       expect(await cluster.leader()).to.include({ keys: 1 });
       await until("the abandoned lease ends", async () => (await cluster.leader()).keys === 0);
-    }));
+    }),
+  );
 
   it("refuses range deletes whose history would take the last reserve, and keeps the order of writes", () => {
     const disk = new SmallDisk(100 * MIB);

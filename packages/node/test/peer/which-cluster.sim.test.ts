@@ -41,7 +41,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
     );
   }
 
-  it("forms no cluster with --init after a call, until it restarts while the caller is down", () =>
+  itLong("forms no cluster with --init after a call, until it restarts while the caller is down", () =>
     simulate({ nodes: 4, hasGrown: true }, async (cluster, { clusterId }) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -60,10 +60,11 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       for (const name of founders) cluster.kill(name);
       for (const name of founders) cluster.launch(name);
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
-    }));
+    }),
+  );
 
   // Only n1 is up when n4 calls. n4 then loses its data too, but n5 is merely down and may still have its own.
-  it("blocks the other founders too, while any member of its caller's cluster may have data", () =>
+  itLong("blocks the other founders too, while any member of its caller's cluster may have data", () =>
     simulate({ nodes: 5, hasGrown: true }, async (cluster) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -77,7 +78,8 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await pause(AMPLE_MS);
       expect(await clusterIds(cluster)).to.deep.equal([null, null, null, null]);
       expect(await probe(cluster, "n2", "/ready")).to.match(/^503 .*n5.*restart n1/);
-    }));
+    }),
+  );
 
   it("forms a cluster with --init once its callers have come back empty", () =>
     simulate({}, async (cluster, { clusterId }) => {
@@ -140,7 +142,7 @@ describe("a listed member of another cluster (R33)", () => {
       await until("n2 is forgotten", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
     }));
 
-  it("may be a removed member, which can form a new cluster although the old one probes it", () =>
+  itLong("may be a removed member, which can form a new cluster although the old one probes it", () =>
     simulate({ settings: AUTO }, async (cluster) => {
       await (await cluster.connect()).members.remove("n3");
       await pause(AMPLE_MS);
@@ -154,7 +156,8 @@ describe("a listed member of another cluster (R33)", () => {
       cluster.launch("n4");
       await allVote(cluster);
       await until("n1 reports n3", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
-    }));
+    }),
+  );
 });
 
 // /reached passes once a node and every live voter have reached each other.

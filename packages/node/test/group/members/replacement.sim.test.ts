@@ -1,4 +1,4 @@
-import { codeOf, until } from "@raftkv/kit";
+import { codeOf, itLong, until } from "@raftkv/kit";
 import { DATA_DIR, File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -47,7 +47,7 @@ function damageLog(cluster: SimulatedCluster, name: string): void {
 }
 
 describe("replacing a member with --auto (R30)", () => {
-  it("heals a store that is damaged before the new server's log names the other members (S12)", () =>
+  itLong("heals a store that is damaged before the new server's log names the other members (S12)", () =>
     simulate(OPTIONS, async (cluster, { name: leader }) => {
       const name = followerOf(cluster, leader);
       const feed = starve(cluster, name);
@@ -66,7 +66,8 @@ describe("replacing a member with --auto (R30)", () => {
       await pause(1_000);
       feed();
       await allVote(cluster);
-    }));
+    }),
+  );
 
   it("replaces a wiped member after replaceAfterMs, with auth on, and its old disk gets REMOVED", () =>
     simulate(OPTIONS, async (cluster, leader) => {
@@ -117,7 +118,7 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await cluster.start(name)).to.deep.include({ members: leader.members });
     }));
 
-  it("gives the new server no vote until it has caught up, and replaces it again if it is wiped", () =>
+  itLong("gives the new server no vote until it has caught up, and replaces it again if it is wiped", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       const name = followerOf(cluster, leader.name);
       const mend = starve(cluster, name);
@@ -132,9 +133,10 @@ describe("replacing a member with --auto (R30)", () => {
       mend();
       await allVote(cluster);
       expect(await idOf(cluster, name)).to.not.equal(first);
-    }));
+    }),
+  );
 
-  it("replaces one member at a time", () =>
+  itLong("replaces one member at a time", () =>
     simulate({ ...OPTIONS, nodes: 5 }, async (cluster, leader) => {
       const [one = "", other = ""] = cluster.others(leader.name);
       const old = await idOf(cluster, other);
@@ -147,9 +149,10 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await probe(cluster, other, "/ready")).to.include(`${one} must get its vote`);
       mend();
       await allVote(cluster);
-    }));
+    }),
+  );
 
-  it("replaces a witness only with a witness, and never lets witnesses become half of the voters", () =>
+  itLong("replaces a witness only with a witness, and never lets witnesses become half of the voters", () =>
     simulate({ ...OPTIONS, witnesses: 1 }, async (cluster, leader) => {
       const settings = cluster.settings.get("n3") ?? {};
       cluster.configure("n3", {
@@ -172,9 +175,10 @@ describe("replacing a member with --auto (R30)", () => {
       await pause(AMPLE_MS);
       expect(await idOf(cluster, name)).to.equal(old);
       expect(await probe(cluster, name, "/ready")).to.match(/^503 .*under a new name/);
-    }));
+    }),
+  );
 
-  it("keeps a learner a learner, and does not bring back a member that was removed", () =>
+  itLong("keeps a learner a learner, and does not bring back a member that was removed", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       await grow(cluster, "n4", true);
       const old = await idOf(cluster, "n4");
@@ -189,7 +193,8 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await probe(cluster, "n4", "/voting")).to.match(/^503 .*not a voter/);
       expect(await memberOf(cluster, removed)).to.equal(undefined);
       expect(await probe(cluster, removed, "/health")).to.match(/^503 .*raftkv member add/);
-    }));
+    }),
+  );
 
   it("lets no second process under a member's name take its place", () =>
     simulate(OPTIONS, async (cluster, leader) => {

@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -36,7 +36,7 @@ async function putUntilCompacted(
 }
 
 describe("log compaction after a checkpoint (W5, S4)", () => {
-  it("happens on every node, and the nodes restart with equal contents", () =>
+  itLong("happens on every node, and the nodes restart with equal contents", () =>
     simulate(SHORT_LOG, async (cluster) => {
       const revision = await putUntilCompacted(cluster, cluster.names, 15);
       await expectEqual(cluster, revision);
@@ -44,9 +44,10 @@ describe("log compaction after a checkpoint (W5, S4)", () => {
       await cluster.start();
       await putMany(cluster, BATCH);
       await expectEqual(cluster, revision + BATCH);
-    }));
+    }),
+  );
 
-  it("continues while a member is down, which then catches up from one snapshot", () =>
+  itLong("continues while a member is down, which then catches up from one snapshot", () =>
     simulate(SHORT_LOG, async (cluster, { name: leader }) => {
       const [away = ""] = cluster.others(leader);
       const lastSegment = (name: string): number => segmentsOf(cluster, name).at(-1) ?? 0;
@@ -65,7 +66,8 @@ describe("log compaction after a checkpoint (W5, S4)", () => {
       await cluster.stop(away);
       cluster.launch(away);
       await expectEqual(cluster, revision);
-    }));
+    }),
+  );
 
   it("makes a store that lost its checkpoint wait for a snapshot, instead of replaying a partial log", () =>
     simulate(SHORT_LOG, async (cluster) => {

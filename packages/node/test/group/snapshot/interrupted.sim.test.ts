@@ -23,15 +23,18 @@ describe("an interrupted snapshot transfer", () => {
     expect(await interrupted(3, dropConnections, loseStore)).to.equal("went on");
   });
 
-  it("R35: is not followed by a second one if the next leader has compacted its log meanwhile", async () => {
-    const outcome = await interrupted(1, async (scene) => {
-      await pause(600);
-      for (let times = 0; times < 6; times += 1) await putMany(scene.cluster, 50);
-      await pause(500);
-      await elect(scene, scene.other);
-    });
-    expect(outcome).to.equal("went on");
-  });
+  itLong(
+    "R35: is not followed by a second one if the next leader has compacted its log meanwhile",
+    async () => {
+      const outcome = await interrupted(1, async (scene) => {
+        await pause(600);
+        for (let times = 0; times < 6; times += 1) await putMany(scene.cluster, 50);
+        await pause(500);
+        await elect(scene, scene.other);
+      });
+      expect(outcome).to.equal("went on");
+    },
+  );
 
   itLong("reports its progress, and sends a client that knows only its receiver to the leader", async () => {
     const outcome = await interrupted(1, async ({ cluster, receiver, sender }) => {

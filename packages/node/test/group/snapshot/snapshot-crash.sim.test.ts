@@ -159,7 +159,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       }));
   }
 
-  it("does not install before its log has the intent on disk", () =>
+  itLong("does not install before its log has the intent on disk", () =>
     withReceiver(async (receiver) => {
       const { cluster, name } = receiver;
       const checkpoint = () => cluster.machine(name).disk.get(`${DATA_DIR}/${GROUP}/checkpoint`);
@@ -172,9 +172,10 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       release();
       await expectEqual(cluster, revision);
       expect(receiver.hasIncoming).to.equal(false);
-    }));
+    }),
+  );
 
-  it("checks the free space again when received chunks may have used it up (W12)", () =>
+  itLong("checks the free space again when received chunks may have used it up (W12)", () =>
     withReceiver(async ({ cluster, name }, revision) => {
       const disk = new SmallDisk(1_024 * MIB);
       // Writes are taken as long as 64 MiB and a segment are free.
@@ -185,7 +186,8 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       expect(disk.looks).to.equal(1);
       await expectEqual(cluster, revision);
       expect(disk.looks).to.be.above(1);
-    }));
+    }),
+  );
 
   it("fails with DAMAGED if the log has recorded a snapshot whose files are missing", () =>
     withReceiver(async (receiver) => {
