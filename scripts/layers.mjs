@@ -36,7 +36,7 @@ const LAYERS = {
     "commands",
     "server",
     "embed formats lock migration setup top txn",
-    "cluster export",
+    "child cluster export",
     "connect",
     "input",
     "cluster-dir output",

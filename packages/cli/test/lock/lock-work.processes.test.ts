@@ -11,9 +11,9 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, itLong } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
-import { tableFromPs } from "../../dist/lock/process-table.js";
+import { tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
-import { findByMark } from "../../dist/lock/work.js";
+import { findByMark } from "../../dist/child/work.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 

@@ -10,8 +10,8 @@ export interface GuardOrder {
    * That order carries a `WorkPlan`, which has no pid.
    */
   readonly work: WorkPlan | WorkIdentity;
-  /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. */
-  readonly untilMs: number;
+  /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */
+  readonly untilMs: number | null;
   readonly graceMs: number;
   /** Whether the command has already received SIGTERM, so that the guard does not send a second one. */
   readonly sentSigterm: boolean;
@@ -31,7 +31,7 @@ export const MESSAGES_FD = 3;
 
 const MAIN = fileURLToPath(new URL("guard-main.js", import.meta.url));
 
-/** A helper process that stops the locked command if this process is killed or stalls. See guard-main.ts. */
+/** A helper process that stops the command if this process is killed or stalls. See guard-main.ts. */
 export class Guard {
   readonly #process: ChildProcess;
   #isClosed = false;

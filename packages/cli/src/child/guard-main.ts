@@ -1,7 +1,7 @@
-// The guard process stops the "work", the command that `raftkv lock` runs, if the lock is no longer being renewed.
-// While raftkv holds the lock, it keeps sending "orders" to the guard's standard input, each with a new deadline. The
-// guard acts when that input closes (raftkv has died) or the last deadline passes (raftkv has stalled). Normally raftkv
-// kills the guard when the work is done.
+// The guard process stops the "work", the command that raftkv runs, if raftkv can no longer look after it. raftkv sends
+// "orders" to the guard's standard input, and while it holds a lock, each of them has a new deadline. The guard acts
+// when that input closes (raftkv has died) or the last deadline passes (raftkv has stalled). Normally raftkv kills the
+// guard when the work is done.
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -39,7 +39,7 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
     // Once raftkv has sent SIGTERM, it is stopping the work itself, so the guard ignores the deadline.
-    if (order !== null && !order.sentSigterm && machineMs() >= order.untilMs) break;
+    if (order !== null && !order.sentSigterm && machineMs() >= (order.untilMs ?? Infinity)) break;
     await pause(POLL_MS);
   }
   return holder.order;
@@ -74,8 +74,9 @@ async function guard(): Promise<void> {
     }
     if (!order.sentSigterm) work.signal("SIGTERM");
     const what = holder.isGone ? "has exited" : "is stalled";
-    say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
-    return killAfterGrace(work, order.untilMs, order.graceMs);
+    if (order.untilMs === null) say("raftkv has exited: stopping its command");
+    else say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
+    return killAfterGrace(work, order.untilMs ?? Infinity, order.graceMs);
   }
 }
 

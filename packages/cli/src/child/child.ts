@@ -1,0 +1,213 @@
+import { spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { constants } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { visible } from "@raftkv/node/visible-text";
+import type { Context } from "../base/context.js";
+import { ENDING_SIGNALS } from "../base/ending-signals.js";
+import { Guard } from "./guard.js";
+import { processRow, programOf } from "./process-table.js";
+import { GroupSignalProbe, hasTerminal } from "./terminal.js";
+import { Work, identify } from "./work.js";
+import type { WorkPlan } from "./work.js";
+
+/** The exit codes that shells use for a missing command and for a command that cannot be executed. */
+const NOT_FOUND = 127;
+const NOT_EXECUTABLE = 126;
+/** The polling interval for processes that are not our children, whose exit raises no event. */
+const POLL_MS = 50;
+/** How long to wait for processes that outlive the command before printing a message about them. */
+const FIRST_NOTICE_MS = 1_000;
+/** The minimum interval between two messages about processes that outlive the command. */
+const NEXT_NOTICE_MS = 10_000;
+const PROCESSES_NAMED_MAX = 20;
+/** The command's descendants inherit this variable, by which they can be recognized. */
+const RUN_ID_VARIABLE = "RAFTKV_LOCK_RUN";
+
+export interface ChildOptions {
+  /** The time between SIGTERM and SIGKILL. */
+  readonly graceMs: number;
+  /** If true, the command's child processes are neither waited for nor signalled. */
+  readonly isCommandOnly?: boolean;
+  /** These variables are added to the context's. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** This advice ends the first message about processes that outlive the command. */
+  readonly leftoversHint?: string;
+  /** Is called when this process receives a signal, which is then forwarded to the command. */
+  readonly onSignal?: (signal: NodeJS.Signals) => void;
+}
+
+function processesText(pids: readonly number[]): string {
+  const named = pids.slice(0, PROCESSES_NAMED_MAX).map((pid) => `${pid} (${visible(programOf(pid) ?? "?")})`);
+  const more = pids.length > PROCESSES_NAMED_MAX ? ` and ${pids.length - PROCESSES_NAMED_MAX} more` : "";
+  return named.length === 0 ? "hidden" : named.join(", ") + more;
+}
+
+/**
+ * One run of a user's command, without a shell. The command and its descendants are the "work" (see work.ts). They get
+ * the signals that this process receives, and a guard process stops them if this process dies (see guard-main.ts).
+ *
+ * The run ends as soon as all of the work has exited. Until then it passes through these phases:
+ * 1. Running.
+ * 2. Terminating (`#sentSigterm`), after `terminate` or a forwarded SIGTERM. `#killTimer` counts the grace period.
+ * 3. Killing (`#sentSigkill`), once the grace period is over.
+ *
+ * Any other forwarded signal (`#hasForwardedSignal`) starts the grace period only once the command itself has exited.
+ */
+export class Child {
+  readonly program: string;
+  readonly #args: readonly string[];
+  readonly #context: Context;
+  readonly #options: ChildOptions;
+  readonly #unsignallablePids = new Set<number>();
+  /** The guard and the work are null before the command is spawned, and after the run. */
+  #guard: Guard | null = null;
+  #work: Work | null = null;
+  #guardDeadlineMs: number | null = null;
+  #hasForwardedSignal = false;
+  #sentSigterm = false;
+  #sentSigkill = false;
+  #killTimer: NodeJS.Timeout | undefined;
+
+  constructor([program = "", ...args]: readonly string[], context: Context, options: ChildOptions) {
+    this.program = program;
+    this.#args = args;
+    this.#context = context;
+    this.#options = options;
+  }
+
+  get isTerminating(): boolean {
+    return this.#sentSigterm;
+  }
+
+  /**
+   * Spawns the command before it returns, and resolves once all of the work has exited. The result is the command's
+   * exit code, or 128 plus the number of the signal that killed it.
+   */
+  async run(): Promise<number> {
+    this.#guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
+    // The probe detects signals that the command has already received through our process group.
+    const probe = this.#options.isCommandOnly === true || hasTerminal() ? new GroupSignalProbe() : null;
+    const onSignal = (signal: NodeJS.Signals): void => void this.#forward(signal, probe);
+    for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+    try {
+      return await this.#spawnAndWait({ detached: probe === null });
+    } finally {
+      clearTimeout(this.#killTimer);
+      this.#guard.close();
+      this.#guard = null;
+      this.#work = null;
+      probe?.close();
+      for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+    }
+  }
+
+  /** Sends SIGTERM to the work, and SIGKILL after the grace period. */
+  terminate(): void {
+    this.#work?.signal("SIGTERM");
+    this.#onSigtermSent();
+  }
+
+  /** Has the guard stop the work at the `machineMs()` time `untilMs`, unless a later call moves that deadline. */
+  guardUntil(untilMs: number): void {
+    this.#guardDeadlineMs = untilMs;
+    this.#instructGuard();
+  }
+
+  async #spawnAndWait({ detached }: { readonly detached: boolean }): Promise<number> {
+    const runId = randomUUID();
+    const env = { ...this.#context.env, ...this.#options.env, [RUN_ID_VARIABLE]: runId };
+    const plan = {
+      mark: `${RUN_ID_VARIABLE}=${runId}`,
+      sharedSession: detached ? null : (processRow(process.pid)?.session ?? 0),
+      isCommandOnly: this.#options.isCommandOnly === true,
+    };
+    this.#instructGuard(plan);
+    const child = spawn(this.program, this.#args, {
+      stdio: "inherit",
+      cwd: this.#context.cwd,
+      env,
+      detached,
+    });
+    if (child.pid === undefined) return this.#reportSpawnFailure(child);
+    const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
+    this.#work = work;
+    this.#instructGuard();
+    const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
+    await this.#waitForLeftovers(work);
+    return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
+  }
+
+  /**
+   * Forwards a signal to the command. Only SIGTERM starts the grace period before SIGKILL, because a program may handle
+   * the other signals (to reload, for example) and keep running.
+   */
+  async #forward(signal: NodeJS.Signals, probe: GroupSignalProbe | null): Promise<void> {
+    this.#hasForwardedSignal = true;
+    this.#options.onSignal?.(signal);
+    const reachedGroup = (await probe?.reachedGroup(signal)) === true;
+    this.#work?.signal(signal, reachedGroup ? (processRow(process.pid)?.group ?? null) : null);
+    if (signal === "SIGTERM") this.#onSigtermSent();
+  }
+
+  #onSigtermSent(): void {
+    this.#sentSigterm = true;
+    this.#instructGuard();
+    this.#killAfterGrace();
+  }
+
+  #killAfterGrace(): void {
+    if (this.#work === null) return;
+    this.#killTimer ??= setTimeout(() => {
+      this.#sentSigkill = true;
+      this.#work?.signal("SIGKILL");
+    }, this.#options.graceMs);
+  }
+
+  /** Waits for the command's leftover processes. They are killed only after a signal or `terminate`. */
+  async #waitForLeftovers(work: Work): Promise<void> {
+    let nextNoticeMs = performance.now() + FIRST_NOTICE_MS;
+    let reportedPids: string | null = null;
+    while (!work.isOver()) {
+      if (this.#hasForwardedSignal) this.#killAfterGrace();
+      // SIGKILL is repeated to catch processes that were forked while the others were being killed.
+      if (this.#sentSigkill) work.signal("SIGKILL");
+      if (performance.now() >= nextNoticeMs && reportedPids !== work.pids.join()) {
+        const hint = reportedPids === null ? (this.#options.leftoversHint ?? "") : "";
+        const processes = processesText(work.pids);
+        this.#say(
+          `${this.program} has ended; waiting for the processes that it started: ${processes}${hint}`,
+        );
+        reportedPids = work.pids.join();
+        nextNoticeMs = performance.now() + NEXT_NOTICE_MS;
+      }
+      await sleep(POLL_MS);
+    }
+  }
+
+  #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
+    if (work === undefined) return;
+    const { graceMs } = this.#options;
+    this.#guard?.send({ work, untilMs: this.#guardDeadlineMs, graceMs, sentSigterm: this.#sentSigterm });
+  }
+
+  async #reportSpawnFailure(child: ChildProcess): Promise<number> {
+    const [error] = (await once(child, "error")) as [NodeJS.ErrnoException];
+    if (error.code !== "ENOENT" && error.code !== "EACCES") throw error;
+    this.#say(`error: ${this.program} cannot be run: ${error.message} (${error.code})`);
+    return error.code === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE;
+  }
+
+  /** Warns once about a process that cannot be signalled. The run lasts as long as that process. */
+  #warnUnsignalled(pid: number, error: Error): void {
+    if (!this.#unsignallablePids.has(pid))
+      this.#say(`warning: process ${pid} could not be signalled: ${error.message}`);
+    this.#unsignallablePids.add(pid);
+  }
+
+  #say(line: string): void {
+    this.#context.err.write(`${line}\n`);
+  }
+}
