@@ -40,6 +40,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     "campaign in a leader election, or observe it",
     () => import("./commands/elect.js"),
   ),
+  register: single(
+    "register <key> <value>",
+    "keep a key present while a program is alive",
+    () => import("./commands/register.js"),
+  ),
   setup: single(
     "setup",
     "write the settings and certificates of a cluster",

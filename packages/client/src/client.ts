@@ -21,7 +21,7 @@ import {
   usageCall,
 } from "./calls/rare-calls.js";
 import { ATTACH_OPTIONS, LEASE_OPTIONS } from "./model/lease.js";
-import type { Channel } from "./channel.js";
+import { Channel } from "./channel.js";
 import { Election } from "./recipes/election.js";
 import type { ElectionOptions } from "./recipes/election.js";
 import type { Range } from "./model/key-range.js";
@@ -31,6 +31,8 @@ import { LeaderLeases } from "./admin/leader-leases.js";
 import type { AttachOptions, Lease, LeaseOptions } from "./model/lease.js";
 import { acquire, withLock } from "./recipes/lock.js";
 import type { Lock, LockOptions, TryLockOptions } from "./recipes/lock.js";
+import { Registration } from "./recipes/registration.js";
+import type { RegisterOptions, Registrar } from "./recipes/registration.js";
 import { NO_OPTIONS } from "./options/option-names.js";
 import {
   HOLDER_OPTIONS,
@@ -77,6 +79,8 @@ interface SharedState {
   /** Lets the `stm` transactions that conflict on a key take turns. */
   readonly turns: KeyTurns;
   readonly closing: AbortController;
+  /** The client through which registrations reach a cluster that has replaced this client's. */
+  successor?: Client;
 }
 
 /**
@@ -273,6 +277,24 @@ export class Client extends KeyValueClient {
   }
 
   /**
+   * Keeps a key present until the registration or the client is closed, and resolves once it is first present or found
+   * unhealthy. Without `timeoutMs` it waits indefinitely, even through a cluster outage.
+   * @throws {RaftKvError} TIMEOUT, and the errors of `put` that a retry cannot fix.
+   */
+  register(key: Bytes, value: Bytes, options: RegisterOptions = NO_OPTIONS): Promise<Registration> {
+    return Registration.open(this.#registrar(), this.#shared.closing.signal, { key, value }, options);
+  }
+
+  /** A restore gives the cluster a new id, which this client refuses for good. A client with `clusterId` stays put. */
+  #registrar(): Registrar {
+    const successor = (): Registrar => {
+      const client = (this.#shared.successor ??= new Client(new Channel(this.#settings, () => {})));
+      return (this.#namespace === null ? client : client.namespace(this.#namespace.prefix)).#registrar();
+    };
+    return { client: this, successor: this.#settings.clusterId === null ? successor : null };
+  }
+
+  /**
    * Returns a client that is confined to the keys under `prefix`. It adds and strips the prefix in keys, ranges,
    * transactions, watches, locks and elections. Leases, revisions, the catalog and the members stay cluster-wide. The
    * two clients share their connections, so closing either closes both.
@@ -386,6 +408,7 @@ export class Client extends KeyValueClient {
    */
   close(): Promise<void> {
     this.#shared.closing.abort();
+    void this.#shared.successor?.close();
     return this.#channel.close();
   }
 

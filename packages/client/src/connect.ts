@@ -1,5 +1,6 @@
 import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Immediate, Timer } from "@raftkv/protocol/timers";
+import { whenAborted } from "./base/when-aborted.js";
 import { Channel } from "./channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options/options.js";
@@ -46,7 +47,7 @@ export async function connectOnly(
         clearTimeout(timeoutTimer);
         clearTimeout(othersTimer);
         clearImmediate(finalRead);
-        signal?.removeEventListener("abort", onAbort);
+        forgetSignal?.();
         onChange = () => {};
       };
       const succeed = (): void => {
@@ -67,8 +68,7 @@ export async function connectOnly(
         if (finder.limits === null) fail(unavailable(finder, settings.timeoutMs));
         else succeed();
       }, settings.timeoutMs);
-      const onAbort = (): void => fail(signal?.reason);
-      signal?.addEventListener("abort", onAbort, { once: true });
+      const forgetSignal = signal ? whenAborted(signal, () => fail(signal.reason)) : null;
       onChange = () => {
         const hasNode = finder.limits !== null;
         // With a node, the endpoints may turn out to span several clusters. Without one, all may have failed for good.

@@ -31,6 +31,7 @@ export type { Mirror, MirrorOptions } from "./mirror/mirror.js";
 export type { MirrorChange } from "./mirror/contents.js";
 export { Lock, type LockOptions, type TryLockOptions } from "./recipes/lock.js";
 export { Election, type ElectionOptions, type Leadership } from "./recipes/election.js";
+export type { RegisterOptions, Registration } from "./recipes/registration.js";
 export { append, compare, del, get, increment, put, touch } from "./model/operations.js";
 export type {
   Comparable,

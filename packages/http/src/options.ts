@@ -13,15 +13,15 @@ export interface DurableStreamsOptions<Original = IncomingMessage | Request> {
   /** Returns true to allow a request. Any other result gives 403. `request` is the object that the handler was given. */
   authorize(this: void, request: Original, access: StreamAccess): boolean | Promise<boolean>;
   /** The part of the URL's path that precedes a stream's path, including Express's mount path. Defaults to `/`. */
-  readonly basePath?: string;
+  readonly basePath?: string | undefined;
   /** Other origins whose pages may use the streams, such as `https://app.example.com`. */
-  readonly origins?: readonly string[];
+  readonly origins?: readonly string[] | undefined;
   /** How long a live read stays silent before it gets a 204 or a keep-alive comment. Defaults to 15,000. */
-  readonly idleMs?: number;
+  readonly idleMs?: number | undefined;
 }
 
 /** The validated options. `basePath` ends with a slash. */
-export type Settings = Required<DurableStreamsOptions<unknown>>;
+export type Settings = { readonly [Name in keyof DurableStreamsOptions]-?: NonNullable<DurableStreamsOptions<unknown>[Name]> };
 
 const NAMES = ["authorize", "basePath", "origins", "idleMs"];
 const IDLE_MS = 15_000;

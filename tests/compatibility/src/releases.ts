@@ -39,6 +39,13 @@ export const RELEASES = [
     logFormat: 8,
     queueLayout: "v1",
   },
+  {
+    version: "0.5.0",
+    commit: "63bdb5c64a4ede1a75f59d7805b687d45a3dc728",
+    storeFormat: 7,
+    logFormat: 9,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The path is in `src`, because the build copies no data files. */

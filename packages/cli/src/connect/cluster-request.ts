@@ -22,6 +22,11 @@ export interface ClusterOptions extends TlsArguments, ClusterIdArgument, LoginAr
   readonly json: boolean;
 }
 
+interface Session extends Pick<ConnectOptions, "sessionTtlMs" | "clientName"> {
+  /** Whether a registration may move on to the local cluster's new id after a restore. */
+  readonly followsRestore?: boolean;
+}
+
 /**
  * Connects a client, runs `body` with the time that remains of `--timeout`, and closes the client. Client errors are
  * reworded in terms of command-line options.
@@ -30,17 +35,20 @@ export async function withClient<T>(
   context: Context,
   options: ClusterOptions,
   body: (client: Client, timeoutMs: number) => Promise<T>,
-  session: Pick<ConnectOptions, "sessionTtlMs" | "clientName"> = {},
+  { followsRestore = false, ...session }: Session = {},
 ): Promise<T> {
   const timeoutMs = parseDuration("--timeout", options.timeout);
   const endpoints = findEndpoints(options.endpoints, context.env, context.cwd);
   // The user may name the expected cluster. Otherwise it is the local cluster, if the endpoints come from there.
-  const clusterId =
-    namedCluster(options, context.env) ?? wantedCluster(options.endpoints, context.env, context.cwd);
+  const localId = (): string | null => wantedCluster(options.endpoints, context.env, context.cwd);
+  const clusterId = namedCluster(options, context.env) ?? (followsRestore ? null : localId());
   const tls = findTls(options, context);
   const login = await findLogin(options, context);
   // The client is loaded lazily, so that help texts and usage errors stay fast.
   const { RaftKvError, connect } = await import("@raftkv/client");
+  const { connectOnly } = await import("@raftkv/client/internal");
+  const whyForeign = (node: { readonly clusterId: string }): string | null =>
+    followsRestore && (localId() ?? node.clusterId) !== node.clusterId ? "it is not of the local cluster" : null;
   const deadline = performance.now() + timeoutMs;
   let leftMs = timeoutMs;
   let client: Client | null = null;
@@ -56,12 +64,8 @@ export async function withClient<T>(
   };
   const passwords = login === null ? null : new PasswordSource(options, context, login);
   try {
-    client = await connect({
-      ...connectOptions,
-      ...session,
-      ...passwords?.options,
-      onMixedClusters: ({ message }) => context.err.write(`warning: ${inFlags(message)}\n`),
-    });
+    const onMixedClusters = ({ message }: Error) => context.err.write(`warning: ${inFlags(message)}\n`);
+    client = await connectOnly({ ...connectOptions, ...session, ...passwords?.options, onMixedClusters }, whyForeign);
     // The password has worked, so a later refusal may mean that it was rotated. `passwords` tests for a refusal with
     // this throwaway connection, because a failed login would cost `client` its watches and locks.
     passwords?.hasWorked(async (candidateLogin) =>

@@ -50,7 +50,7 @@ export interface Plan {
   readonly dataDir: string;
   /** The members' client addresses, this member's first. */
   readonly endpoints: readonly [string, ...string[]];
-  readonly tls: Required<EmbedOptions>["tls"] | null;
+  readonly tls: NonNullable<EmbedOptions["tls"]> | null;
   /** The node's settings, as environment variables. */
   readonly variables: Environment;
 }

@@ -9,13 +9,13 @@ export interface EmbedOptions {
   /** The `HOST:PORT` addresses of each member, by name. Every copy passes the same list. */
   readonly members: Readonly<Record<string, { readonly peer: string; readonly client: string }>>;
   /** The paths of PEM files. They secure both addresses, and identify the clients that `client()` returns. */
-  readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string };
+  readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
   /** Receives the node's log. By default, warnings and errors go to standard error. */
-  readonly logger?: EmbedLogger;
+  readonly logger?: EmbedLogger | undefined;
   /** Called after each change of `state`. `error` is null unless the state is "failed". */
-  readonly onState?: (state: EmbedState, error: Error | null) => void;
+  readonly onState?: ((state: EmbedState, error: Error | null) => void) | undefined;
   /** Further flags of `raftkv node start`, in camel case. */
-  readonly settings?: EmbedSettings;
+  readonly settings?: EmbedSettings | undefined;
 }
 
 export type EmbedSettings = Pick<

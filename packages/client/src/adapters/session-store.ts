@@ -15,7 +15,7 @@ export interface SessionStoreOptions<Base extends object = object> extends Adapt
    */
   readonly session: { readonly Store: (abstract new () => Base) | { readonly destroy: unknown } };
   /** How long an unused session lasts if its cookie has no `maxAge`. Defaults to one day. */
-  readonly ttlSeconds?: number;
+  readonly ttlSeconds?: number | undefined;
 }
 
 /** @fastify/session keeps a session's id when it regenerates the session, and changes the generation in this field. */

@@ -22,7 +22,7 @@ export interface AuthStatus {
 
 export interface EnableAuthOptions extends RequestOptions {
   /** Enables authentication even though the members communicate over a network without TLS. */
-  readonly force?: boolean;
+  readonly force?: boolean | undefined;
 }
 
 const ENABLE_OPTIONS = new OptionNames<EnableAuthOptions>({ ...REQUEST_NAMES, force: true });

@@ -12,7 +12,7 @@ export type { LeaderLeaseSettings, LeaderLeases as LeaderLeasesStatus } from "@r
 
 export interface LeaderLeasesOnOptions extends RequestOptions {
   /** The allowance for clock drift, as a percentage of the election timeout, from 1 to 90. Defaults to 20. */
-  readonly marginPercent?: number;
+  readonly marginPercent?: number | undefined;
 }
 
 const ON_OPTIONS = new OptionNames<LeaderLeasesOnOptions>({ ...REQUEST_NAMES, marginPercent: true });

@@ -11,19 +11,19 @@ export interface AddMemberOptions extends RequestOptions {
   /** The `host:port` at which the other members reach the new member. */
   readonly peer: string;
   /** Adds a witness, which votes and stores the log but holds no data. Defaults to false. */
-  readonly witness?: boolean;
+  readonly witness?: boolean | undefined;
   /** Keeps the member a learner until `promote`. By default it becomes a voter once it has nearly caught up. */
-  readonly learner?: boolean;
+  readonly learner?: boolean | undefined;
 }
 
 export interface ForcibleOptions extends RequestOptions {
   /** Makes the change even if too few of the resulting voters are alive. Defaults to false. */
-  readonly force?: boolean;
+  readonly force?: boolean | undefined;
 }
 
 export type MemberListOptions = Pick<GetOptions, "consistency"> & RequestOptions;
 type UpdateOptions = RequestOptions & { readonly peer: string };
-type TransferOptions = RequestOptions & { readonly to?: string };
+type TransferOptions = RequestOptions & { readonly to?: string | undefined };
 
 const LIST_OPTIONS = new OptionNames<MemberListOptions>(
   { ...REQUEST_NAMES, consistency: true },

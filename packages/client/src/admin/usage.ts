@@ -11,7 +11,7 @@ import type { RequestOptions } from "../options/options.js";
 
 export interface UsageOptions extends RequestOptions {
   /** Reads the whole history, and not a sample of 64 MiB. A large store then needs a long `timeoutMs`. */
-  readonly exact?: boolean;
+  readonly exact?: boolean | undefined;
 }
 
 export interface Usage<Key extends Bytes = string> {

@@ -5,7 +5,7 @@ import { performance } from "@raftkv/protocol/timers";
 export const QUIET_MS = 5_000;
 const WARN_EVERY_MS = 60_000;
 
-type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an election";
+type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an election" | "a registration";
 
 /** The time of the last warning for each owner and kind of loop. 100 failing watches thus cause only one warning. */
 const warnedAtMs = new WeakMap<object, Partial<Record<Loop, number>>>();

@@ -13,9 +13,9 @@ import type { RecordHandler } from "./consumer.js";
 /** Options for `Stream.consume`. `from` applies only if no position is stored yet, and `follow` defaults to true. */
 export interface StreamConsumeOptions extends Omit<StreamReadOptions, "limit" | "maxBytes" | "order"> {
   /** The maximum number of waiting records that are handled in one transaction. Defaults to 1. */
-  readonly batchSize?: number;
+  readonly batchSize?: number | undefined;
   /** If the handler takes longer than this for one record, a standby copy takes over. Defaults to 20,000 ms. */
-  readonly takeOverMs?: number;
+  readonly takeOverMs?: number | undefined;
 }
 
 const CONSUME_OPTIONS = new OptionNames<StreamConsumeOptions>({

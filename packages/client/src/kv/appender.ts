@@ -12,6 +12,7 @@ import type { RequestOptions } from "../options/options.js";
 import { waitWithin } from "../requests/wait-within.js";
 import type { Requests } from "../requests/requests.js";
 import type { TxnResult } from "../model/txn.js";
+import { inCallersContext } from "../base/callers-context.js";
 import { whenAborted } from "../base/when-aborted.js";
 
 /**
@@ -22,11 +23,11 @@ export type AppendCallback = (result: TxnResult | null, error: RaftKvError | nul
 
 export interface AppenderOptions {
   /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 2. */
-  readonly pipelineSize?: number;
+  readonly pipelineSize?: number | undefined;
   /** Called for every batch that has no callback of its own. */
-  readonly defaultCallback?: AppendCallback;
+  readonly defaultCallback?: AppendCallback | undefined;
   /** How long an accepted batch is retried before its outcome counts as unknown. Defaults to 30,000 ms. */
-  readonly batchTimeoutMs?: number;
+  readonly batchTimeoutMs?: number | undefined;
 }
 
 export const APPENDER_OPTIONS = new OptionNames<AppenderOptions>({
@@ -44,7 +45,12 @@ const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
 const NO_TIMEOUT = 0;
 
 /** Lets an appender detect that it is being called from inside one of its own callbacks. */
-const callbackScope = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
+const callbackScope = new AsyncLocalStorage<CallbackScope>();
+
+interface CallbackScope {
+  readonly appender: Appender;
+  isOver: boolean;
+}
 
 /**
  * A batch passes through four phases:
@@ -55,7 +61,8 @@ const callbackScope = new AsyncLocalStorage<{ readonly appender: Appender; isOve
  */
 class Batch {
   readonly call: TxnCall;
-  readonly callback: AppendCallback | null;
+  /** Runs the batch's callback within `scope`, in the async context of its own `append`. */
+  readonly report: (scope: CallbackScope, result: TxnResult | null, error: RaftKvError | null) => unknown;
   /** Settles an `append` that an earlier batch's callback awaits. It is called as soon as the reply arrives. */
   readonly onAnswer: AppendCallback | null;
   answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
@@ -63,9 +70,9 @@ class Batch {
   readonly onAnswered: (() => void)[] = [];
   readonly onReported: (() => void)[] = [];
 
-  constructor(call: TxnCall, callback: AppendCallback | null, onAnswer: AppendCallback | null) {
+  constructor(call: TxnCall, callback: AppendCallback, onAnswer: AppendCallback | null) {
     this.call = call;
-    this.callback = callback;
+    this.report = inCallersContext((scope, result, error) => callbackScope.run(scope, callback, result, error));
     this.onAnswer = onAnswer;
   }
 }
@@ -311,7 +318,7 @@ export class Appender {
       this.#admit();
       const scope = { appender: this, isOver: false };
       try {
-        const returned = callbackScope.run(scope, () => batch.callback?.(answer.result, answer.error));
+        const returned = batch.report(scope, answer.result, answer.error);
         if (isPromise(returned)) await returned;
       } catch (error) {
         // The error surfaces as an uncaught exception, as it would from an event listener. The appender continues (J).

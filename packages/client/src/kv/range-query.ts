@@ -28,12 +28,12 @@ const LAG_BACKOFF_MS = { first: 10, last: 200 };
 
 export interface CountOptions extends GetOptions {
   /** Leaves out the keys in which streams store their records. */
-  readonly skipStreams?: boolean;
+  readonly skipStreams?: boolean | undefined;
 }
 
 export interface RangeOptions extends CountOptions, Selection {
   /** The maximum number of keys per request. By default only the node's own limits apply. */
-  readonly pageSize?: number;
+  readonly pageSize?: number | undefined;
 }
 
 const RANGE_OPTIONS = new OptionNames<RangeOptions>(

@@ -260,7 +260,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
    * The watch reports only changes within the range, so it may never deliver `target`. This method therefore asks
    * whether the range has changed. If so, it waits for the watch, and otherwise it advances the revision itself.
    */
-  async #reach(target: number, options: Required<RequestOptions>): Promise<void> {
+  async #reach(target: number, options: { timeoutMs: number; signal: AbortSignal }): Promise<void> {
     while (this.#revision < target) {
       this.signal.throwIfAborted();
       const startRevision = this.#revision;

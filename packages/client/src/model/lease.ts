@@ -20,7 +20,7 @@ export interface MarginOption {
 
 export interface AttachOptions extends RequestOptions, MarginOption {
   /** Called once if the lease is lost. It is not called after `revoke` or when the client is closed. */
-  readonly onLost?: (reason: RaftKvError) => void;
+  readonly onLost?: ((reason: RaftKvError) => void) | undefined;
 }
 
 export interface LeaseOptions extends AttachOptions {
@@ -50,7 +50,7 @@ export interface Granted {
   readonly ttlMs: number;
   /** The value of `performance.now()` when the request was sent. */
   readonly sentAt: number;
-  readonly marginPercent?: number;
+  readonly marginPercent?: number | undefined;
 }
 
 const MARGIN_PERCENT = 10;

@@ -70,15 +70,15 @@ export type OperationResult<K extends Bytes = Bytes> =
 
 export interface PutFields {
   /** Attaches the key to a lease, so that it is deleted when the lease ends. */
-  readonly lease?: Lease | number;
+  readonly lease?: Lease | number | undefined;
   /** Deletes the key after this many seconds, unless it is put again. Ignored if `lease` is set. */
   readonly ttlSeconds?: number | undefined;
   /** Keeps the key's current TTL or lease. The put then fails with KEY_NOT_FOUND if the key does not exist. */
-  readonly keepTtl?: boolean;
+  readonly keepTtl?: boolean | undefined;
   /** Includes the key's previous entry in the result. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
   /** Allows a key that has the form of a stream's internal keys, provided that the matching stream does not exist. */
-  readonly anyKey?: boolean;
+  readonly anyKey?: boolean | undefined;
 }
 
 export interface TouchFields {
@@ -88,27 +88,27 @@ export interface TouchFields {
 
 export interface IncrementFields {
   /** The amount to add, a positive or negative safe integer. Defaults to 1. */
-  readonly by?: number;
+  readonly by?: number | undefined;
   /** The TTL to use if the increment creates the key. An existing key keeps its TTL. */
-  readonly ttlSeconds?: number;
+  readonly ttlSeconds?: number | undefined;
 }
 
 /** Filters, orders and limits the keys of a range. */
 export interface Selection {
   /** The maximum number of keys to return. By default there is no limit. */
-  readonly limit?: number;
-  readonly order?: "ascending" | "descending";
+  readonly limit?: number | undefined;
+  readonly order?: "ascending" | "descending" | undefined;
   /** Returns the keys with empty values. */
-  readonly keysOnly?: boolean;
+  readonly keysOnly?: boolean | undefined;
   /** This and the other revision bounds are inclusive. */
-  readonly minModRevision?: number;
-  readonly maxModRevision?: number;
-  readonly minCreateRevision?: number;
-  readonly maxCreateRevision?: number;
+  readonly minModRevision?: number | undefined;
+  readonly maxModRevision?: number | undefined;
+  readonly minCreateRevision?: number | undefined;
+  readonly maxCreateRevision?: number | undefined;
 }
 
-type GetFields = Selection & { countOnly?: boolean };
-type DeleteFields = { readonly previous?: boolean };
+type GetFields = Selection & { countOnly?: boolean | undefined };
+type DeleteFields = { readonly previous?: boolean | undefined };
 
 export const PUT_NAMES: NamesOf<PutFields> = {
   lease: true,

@@ -12,9 +12,9 @@ export type RecordHeaders = Readonly<Record<string, string>>;
 /** A record to append. */
 export interface NewRecord {
   readonly body: Bytes;
-  readonly headers?: RecordHeaders;
+  readonly headers?: RecordHeaders | undefined;
   /** An explicit timestamp. It is clamped between the previous record's timestamp and the cluster's time. */
-  readonly timestampMs?: number;
+  readonly timestampMs?: number | undefined;
 }
 
 /** A record as printed by `stream read --json`. If the body is not UTF-8, `body` is null and `bodyBase64` is set. */

@@ -11,9 +11,9 @@ import type { GetOptions, RequestOptions } from "../options/options.js";
 /** Conditions for an append. If one is not met, the append fails with APPEND_CONDITION. */
 export interface AppendConditions {
   /** The sequence number that the first record must get. */
-  readonly matchSeq?: number;
+  readonly matchSeq?: number | undefined;
   /** The fencing token, which must match the stream's fence if one is set. */
-  readonly fence?: string;
+  readonly fence?: string | undefined;
 }
 
 export interface StreamAppendOptions extends RequestOptions, AppendConditions {}
@@ -21,29 +21,29 @@ export interface StreamAppendOptions extends RequestOptions, AppendConditions {}
 /** The settings of a stream. An omitted setting is left unchanged, and 0 removes a limit. */
 export interface StreamCreateOptions extends RequestOptions {
   /** Trims records that are older than this. */
-  readonly keepMs?: number;
+  readonly keepMs?: number | undefined;
   /** Trims the oldest appends to keep the stream within this size. A string may have a unit, as in "1GiB". */
-  readonly keepBytes?: number | string;
-  readonly keepRecords?: number;
+  readonly keepBytes?: number | string | undefined;
+  readonly keepRecords?: number | undefined;
   /** Deletes the stream once it has been empty this long. A later append recreates it without settings or fence. */
-  readonly deleteEmptyMs?: number;
+  readonly deleteEmptyMs?: number | undefined;
   /** While a fence is set, also rejects appends that carry no token. */
-  readonly requireFence?: boolean;
+  readonly requireFence?: boolean | undefined;
   /** The sequence number of a new stream's first record. Defaults to 0. */
-  readonly startSeq?: number;
+  readonly startSeq?: number | undefined;
   /** If the stream exists, "update" (the default) changes its settings, and "refuse" fails with STREAM_EXISTS. */
-  readonly ifExists?: "update" | "refuse";
+  readonly ifExists?: "update" | "refuse" | undefined;
 }
 
 export interface StreamInfoOptions extends RequestOptions, Pick<GetOptions, "consistency"> {}
 
 export interface StreamListOptions extends StreamInfoOptions {
   /** The maximum number of streams to list. By default there is no limit. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** The maximum number of streams per request. */
-  readonly pageSize?: number;
+  readonly pageSize?: number | undefined;
   /** Lists only the names that sort after this one. */
-  readonly after?: Bytes;
+  readonly after?: Bytes | undefined;
 }
 
 export const CONDITION_NAMES: NamesOf<AppendConditions> = { matchSeq: true, fence: true };

@@ -19,66 +19,66 @@ export interface ConnectOptions {
    */
   readonly endpoints: readonly string[];
   /** Enables TLS for all nodes. A function is called for each new connection, which allows rotating certificates. */
-  readonly tls?: TlsOptions | (() => TlsOptions);
+  readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   /** The user to log in as. It may be set before the user exists or authentication is enabled. */
-  readonly user?: string;
+  readonly user?: string | undefined;
   /** The user's password, or a function that returns it. */
-  readonly password?: Password;
+  readonly password?: Password | undefined;
   /** The timeout of `connect`, and the default timeout of requests. Defaults to 5,000 ms. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Rejects nodes of any other cluster. If omitted, the client stays with the cluster that its endpoints report. */
-  readonly clusterId?: string;
+  readonly clusterId?: string | undefined;
   /**
    * Called once for each endpoint that turns out to belong to another cluster after `connect` has resolved. The client
    * ignores that endpoint. The callback is unused if `clusterId` is set. The default emits a process warning.
    */
-  readonly onMixedClusters?: (reason: RaftKvError) => void;
+  readonly onMixedClusters?: ((reason: RaftKvError) => void) | undefined;
   /** Aborts `connect`. It has no effect once the client is connected. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** The name of this client in the nodes' logs. */
-  readonly clientName?: string;
+  readonly clientName?: string | undefined;
   /** The timeout of one connection attempt, including the handshake. Defaults to 2,000 ms. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | undefined;
   /**
    * How long a connection attempt runs before the next endpoint is tried in parallel. It is also how long `connect`
    * waits, after the first handshake, for the other endpoints to report their cluster. Defaults to 150 ms.
    */
-  readonly headStartMs?: number;
+  readonly headStartMs?: number | undefined;
   /** Drops a connection that has received nothing, not even a ping reply, for this long. Defaults to 2,500 ms. */
-  readonly silenceTimeoutMs?: number;
+  readonly silenceTimeoutMs?: number | undefined;
   /** The size of the largest message accepted from a node. Defaults to 64 MiB. */
-  readonly maxFrameBytes?: number;
+  readonly maxFrameBytes?: number | undefined;
   /**
    * The number of bytes that may be buffered in one socket. Further requests queue in the client, where small ones take
    * priority over bulk data. Defaults to 1 MiB.
    */
-  readonly maxBufferedBytes?: number;
+  readonly maxBufferedBytes?: number | undefined;
   /**
    * Sends writes in a session, so that each is applied once however often it is retried (F3). Without a session, a
    * write whose reply is lost fails with OUTCOME_UNKNOWN. Defaults to true.
    */
-  readonly sessions?: boolean;
+  readonly sessions?: boolean | undefined;
   /** How long the cluster keeps an inactive session. Defaults to 60,000 ms. */
-  readonly sessionTtlMs?: number;
+  readonly sessionTtlMs?: number | undefined;
 }
 
 export interface RequestOptions {
   /** The timeout of the request in milliseconds, including retries. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Aborts the wait. A write that was already sent may still be applied, so it fails with OUTCOME_UNKNOWN (C1). */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface GetOptions extends RequestOptions {
   /** `linearizable` (the default) sees every write acknowledged before the call. `serializable` may be stale. */
-  readonly consistency?: "linearizable" | "serializable";
+  readonly consistency?: "linearizable" | "serializable" | undefined;
   /** Reads at this past revision. If omitted or 0, the latest revision is read. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
 }
 
 export interface DeleteOptions extends RequestOptions {
   /** Includes the deleted entries in the result. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
 }
 
 const CONNECT_OPTIONS = new OptionNames<GivenConnectOptions>({

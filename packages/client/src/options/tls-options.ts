@@ -10,21 +10,21 @@ import { tolerateUnknownFields } from "./refusal.js";
 /** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
 export interface TlsOptions {
   /** The CA that signed the nodes' certificates. Defaults to the CAs that Node.js trusts. */
-  readonly ca?: Bytes;
+  readonly ca?: Bytes | undefined;
   /** The client's certificate, for nodes that run with `--client-cert-auth`. It requires `key`. */
-  readonly cert?: Bytes;
-  readonly key?: Bytes;
+  readonly cert?: Bytes | undefined;
+  readonly key?: Bytes | undefined;
   /** The host name to verify in a node's certificate. Defaults to the dialed address. */
-  readonly serverName?: string;
+  readonly serverName?: string | undefined;
   /** Verifies the nodes' certificates. Defaults to true. If false, an attacker can read and modify all traffic. */
-  readonly rejectUnauthorized?: boolean;
+  readonly rejectUnauthorized?: boolean | undefined;
 }
 
 /** The TLS options of one connection, named as in `tls.connect`. */
 export interface SecureDial {
   readonly secureContext: SecureContext;
   readonly rejectUnauthorized: boolean;
-  readonly servername?: string;
+  readonly servername?: string | undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { setImmediate } from "@raftkv/protocol/timers";
 import type { CronTimes } from "./cron.js";
-import { Declarations } from "./declarations.js";
+import { Slots } from "../requests/slots.js";
 
 /** Computations with an expression that is already parsed yield to the event loop once in this many. */
 const USES_PER_TURN = 16;
@@ -22,8 +22,8 @@ export class Calendar {
   // `queue.schedule` keeps the next two fields here, because all queues of a client share one calendar.
   /** The expressions that look like those of AWS or Quartz, and have already caused their one warning. */
   readonly doubted = new Set<string>();
-  /** Limits how many calls of `queue.schedule` run at once. */
-  readonly declarations = new Declarations();
+  /** Limits the concurrent calls of `queue.schedule`, since thousands of replies would block the event loop (C19). */
+  readonly declarations = new Slots(64);
   /** The last parsed expression. Each takes 100 KiB, and long-lived objects are garbage-collected late. */
   #parsed: { readonly key: string; readonly times: CronTimes } | null = null;
   /** The latest answer of `after` for each expression, which may be pending. */

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestOptions } from "../options/options.js";
-import { pause } from "../recipes/waiting-line.js";
+import { pause } from "../recipes/leased-keys.js";
 import { waitWithin } from "../requests/wait-within.js";
 import type { Stream } from "../stream/stream.js";
 import { isOutage } from "./failures.js";

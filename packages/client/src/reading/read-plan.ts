@@ -16,18 +16,18 @@ export type StreamStart = StreamPlace | { readonly last: number } | "first";
 export interface StreamReadOptions
   extends StreamInfoOptions, Pick<WatchOptions, "maxQueuedBytes" | "onDisconnected" | "onConnected"> {
   /** Where to start, inclusive. Defaults to the first record, or to the last one when descending. */
-  readonly from?: StreamStart;
+  readonly from?: StreamStart | undefined;
   /** Where to stop, exclusive. */
-  readonly end?: StreamPlace;
+  readonly end?: StreamPlace | undefined;
   /** The maximum number of records. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** The maximum total size of the bodies. The first record is returned even if it is larger. */
-  readonly maxBytes?: number;
-  readonly order?: "ascending" | "descending";
+  readonly maxBytes?: number | undefined;
+  readonly order?: "ascending" | "descending" | undefined;
   /** Keeps waiting for new records, and for the stream to be created, even through outages. */
-  readonly follow?: boolean;
+  readonly follow?: boolean | undefined;
   /** Skips records that were trimmed before they could be read, instead of failing with STREAM_TRIMMED. */
-  readonly skipTrimmed?: boolean;
+  readonly skipTrimmed?: boolean | undefined;
 }
 
 /** A normalized start. With `by: "first"`, it is the oldest retained record at or after sequence number `at`. */

@@ -1,22 +1,25 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import type { Bytes } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { Lease } from "../model/lease.js";
 import { compare, get, put } from "../model/operations.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { leaveLine, isLeaseGone, isTransient, pause } from "./waiting-line.js";
-import type { LineEntry, WaitingLine } from "./waiting-line.js";
+import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, isTransient, liveLease, pause } from "./leased-keys.js";
+import { LocalWaiters } from "./local-waiters.js";
+import { isInLine } from "./waiting-line.js";
+import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
 import { OutageWarning } from "../base/outage-warning.js";
+import { RENEWALS } from "../base/renewals.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { AT_LEADER } from "../calls/range-call.js";
 
 /** Options for a read at the leader that skips the round in which a majority confirms its leadership. */
 const UNCONFIRMED = { consistency: "serializable", [AT_LEADER]: true } as const;
-const TTL_SECONDS = 10;
-/** How long a departing candidate waits for its lease to be revoked. Revocation continues in the background. */
-const LEAVE_MS = 500;
+/** A waiter for a lock warns after this long. That exceeds the default TTL, for which a dead holder keeps its lock. */
+const LONG_WAIT_MS = 20_000;
 
 /** One attempt to acquire a lock or win an election. Contenders wait in a queue, and the one at its head wins. */
 export interface Candidacy {
@@ -26,6 +29,8 @@ export interface Candidacy {
   readonly marginPercent: number | undefined;
   /** The start of the TIMEOUT message, such as `lock "x" was not free`. */
   readonly timeoutMessage: string;
+  /** Words the warning about a long wait. It is null for an election, whose candidates normally wait for long. */
+  readonly longWaitMessage: ((holder: string) => string) | null;
 }
 
 /** Waits to reach the head of a queue. Each candidate watches only its predecessor, so a release wakes one waiter. */
@@ -37,6 +42,7 @@ class Candidate {
   #lease: Lease | null = null;
   /** The revision of the last write or event that this candidate has seen. */
   #lastSeenRevision = 0;
+  #longWaitTimer: Timer | undefined;
   /** The error that currently prevents reading the queue, or null. */
   lastFailure: RaftKvError | null = null;
 
@@ -51,18 +57,25 @@ class Candidate {
   async wait(): Promise<LineEntry> {
     // Until the queue has been read, a TIMEOUT must report an outage rather than claim that the lock is held.
     this.lastFailure = new RaftKvError("UNAVAILABLE", "the queue of waiters could not be read");
-    for (let tries = 0; ; tries += 1) {
-      try {
-        const entry = await this.#enqueue();
-        await this.#waitForTurn(entry);
-        return entry;
-      } catch (error) {
-        if (this.#cancellation.aborted || !isTransient(error)) throw error;
-        this.lastFailure = error;
-        this.#outageWarning.failed(error);
-        if (isLeaseGone(error)) this.#lease?.stop();
+    const signal = this.#cancellation;
+    const waiters = LocalWaiters.enter(this.#client, this.#candidacy.queue.prefix);
+    try {
+      for (let tries = 0; ; tries += 1) {
+        try {
+          const { ahead, entry, waitSignal } = await waiters.joining.run(() => this.#join(), { signal });
+          await this.#waitForTurn(entry, ahead, waitSignal, waiters);
+          return entry;
+        } catch (error) {
+          if (signal.aborted || !isTransient(error)) throw error;
+          this.lastFailure = error;
+          this.#outageWarning.failed(error);
+          if (isLeaseGone(error)) this.#lease?.stop();
+        }
+        await pause(tries, signal);
       }
-      await pause(tries, this.#cancellation);
+    } finally {
+      clearTimeout(this.#longWaitTimer);
+      waiters.exit();
     }
   }
 
@@ -70,105 +83,121 @@ class Candidate {
   async tryNow(): Promise<LineEntry | null> {
     // Join the queue only if it is empty. An entry that was added just to test the lock would become the head of the
     // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
-    const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancellation });
-    if (entries.length > 0) return null;
-    const entry = await this.#enqueue();
-    const { before } = await this.#findPredecessor(entry, this.#cancellation);
-    if (before === null) return entry;
+    const { before } = await this.#candidacy.queue.ahead(null, null, { signal: this.#cancellation });
+    if (before !== null) return null;
+    const { ahead, entry } = await this.#join();
+    if (ahead.before === null) return entry;
     await this.leave();
     return null;
   }
 
   /** Leaves the queue by revoking the lease. If no node is reachable, the entry stays until the lease expires. */
   async leave(): Promise<void> {
-    if (this.#lease === null) return;
-    await Promise.race([revoke(this.#lease, this.#outageWarning), delay(LEAVE_MS, { ref: false })]);
+    if (this.#lease !== null) await leaveLine(this.#lease, this.#outageWarning);
   }
 
-  /** Reuses the previous lease and its queue entry if the cluster still has them, as it may after a Raft election. */
-  async #takeLease(): Promise<Lease> {
-    const lease = this.#lease;
-    if (lease !== null && lease.remainingMs > 0) return lease;
-    const options = { signal: this.#cancellation, marginPercent: this.#candidacy.marginPercent };
-    if (lease !== null) {
-      // Stop the old Lease object, or a late keep-alive reply would make it go on renewing forever.
-      lease.stop();
-      try {
-        this.#lease = await this.#client.attachLease(lease.id, options);
-        return this.#lease;
-      } catch (error) {
-        if (!isLeaseGone(error)) throw error;
-      }
+  /** Enters the queue, and reads who is ahead. `waitSignal` also aborts when the entry's lease is lost. */
+  async #join(): Promise<{ entry: LineEntry; ahead: Ahead; waitSignal: AbortSignal }> {
+    const { marginPercent, ttlSeconds = TTL_SECONDS } = this.#candidacy;
+    for (;;) {
+      const options = { signal: this.#cancellation, marginPercent, ttlSeconds };
+      const lease = await liveLease(this.#client, this.#lease, options);
+      this.#lease = lease;
+      const waitSignal = AbortSignal.any([this.#cancellation, lease.signal]);
+      const entry = await this.#enqueue(lease, waitSignal);
+      if (entry !== null) return { entry, ahead: await this.#lookAhead(entry, null, waitSignal), waitSignal };
+      await endLease(lease, { signal: this.#cancellation });
     }
-    this.#lease = await this.#client.lease({
-      ttlSeconds: this.#candidacy.ttlSeconds ?? TTL_SECONDS,
-      ...options,
-    });
-    return this.#lease;
   }
 
-  /** Creates the queue entry, or returns the existing one if an earlier attempt created it. */
-  async #enqueue(): Promise<LineEntry> {
+  /** Creates the entry, or finds the one of an earlier attempt. Returns null if a data key has the entry's name. */
+  async #enqueue(lease: Lease, signal: AbortSignal): Promise<LineEntry | null> {
     const { queue, value } = this.#candidacy;
-    const lease = await this.#takeLease();
     const key = queue.keyOf(lease);
     const { revision, succeeded, results } = await this.#client
       .txn()
       .if(compare(key).createRevision.equals(0))
       .then(put(key, value, { lease }))
       .else(get(key))
-      .commit({ signal: AbortSignal.any([this.#cancellation, lease.signal]) });
+      .commit({ signal });
     this.#lastSeenRevision = revision;
     const [result] = results;
     if (succeeded || result?.kind !== "get" || result.kv === null) return { key, token: revision, lease };
-    return { key, token: result.kv.createRevision, lease };
+    return queue.isEntry(result.kv) ? { key, token: result.kv.createRevision, lease } : null;
   }
 
-  async #waitForTurn(entry: LineEntry): Promise<void> {
-    const signal = AbortSignal.any([this.#cancellation, entry.lease.signal]);
-    for (;;) {
-      const { before, revision } = await this.#findPredecessor(entry, signal);
-      this.lastFailure = null;
-      this.#outageWarning.passed();
-      if (before === null) return;
-      const watch = this.#client.watch(before, { fromRevision: revision + 1, noPut: true, signal });
-      for await (const deletion of watch) {
-        this.#lastSeenRevision = deletion.revision;
+  async #waitForTurn(entry: LineEntry, first: Ahead, signal: AbortSignal, waiters: LocalWaiters): Promise<void> {
+    for (let ahead = first; ahead.before !== null; ahead = await this.#lookAhead(entry, ahead.end, signal)) {
+      this.#longWaitTimer ??= setTimeout(() => void this.#warnOfLongWait(waiters), LONG_WAIT_MS);
+      const watch = this.#client.watch(ahead.before, { fromRevision: ahead.revision + 1, signal });
+      for await (const { kv, revision } of watch) {
+        // A put without the lease turns an entry into data, which nobody will delete.
+        if (kv !== null && this.#candidacy.queue.isEntry(kv)) continue;
+        this.#lastSeenRevision = revision;
         break;
       }
       signal.throwIfAborted();
     }
   }
 
-  /**
-   * Returns the key of the preceding entry as `before`, which is null at the head of the queue.
-   * @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone.
-   */
-  async #findPredecessor(
-    { key, token, lease }: LineEntry,
-    signal: AbortSignal,
-  ): Promise<{ readonly before: string | null; readonly revision: number }> {
-    const query = { keysOnly: true, maxCreateRevision: token, signal };
+  /** @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone. */
+  async #lookAhead(entry: LineEntry, end: Uint8Array | null, signal: AbortSignal): Promise<Ahead> {
     const { queue } = this.#candidacy;
     // Nobody can join ahead of this entry, so a view that is recent enough needs no confirmation by a majority (C22).
-    const unconfirmedView = await queue.entries({ ...query, ...UNCONFIRMED });
-    const { entries, revision } =
-      unconfirmedView.revision >= this.#lastSeenRevision ? unconfirmedView : await queue.entries(query);
-    const at = entries.findIndex((entry) => entry.key === key);
+    const unconfirmedView = await queue.ahead(entry, end, { signal, ...UNCONFIRMED });
+    const view =
+      unconfirmedView.revision >= this.#lastSeenRevision
+        ? unconfirmedView
+        : await queue.ahead(entry, end, { signal });
     // Check the lease's remaining time too. If this process stalled after the read, the lease may have expired and
     // another candidate may hold the lock, before any timer has reported the loss.
-    if (at < 0 || lease.remainingMs === 0) {
-      throw new RaftKvError("LEASE_NOT_FOUND", `the queue entry ${key} is lost`, { lease: lease.id });
-    }
-    return { before: entries[at - 1]?.key ?? null, revision };
+    if (!view.hasOwn || entry.lease.remainingMs === 0) throw lostError(entry);
+    this.lastFailure = null;
+    this.#outageWarning.passed();
+    return view;
   }
+
+  async #warnOfLongWait(waiters: LocalWaiters): Promise<void> {
+    const { longWaitMessage, queue } = this.#candidacy;
+    if (longWaitMessage === null || waiters.hasWarned) return;
+    waiters.hasWarned = true;
+    // An outage has a warning of its own.
+    const line = await queue.entries({ keysOnly: true, signal: this.#cancellation }).catch(() => null);
+    const holder = line?.entries[0];
+    if (holder === undefined || holder.lease === this.#lease?.id) waiters.hasWarned = false;
+    else process.emitWarning(longWaitMessage(holder.key), { code: "RAFTKV_LONG_WAIT" });
+  }
+}
+
+function lostError({ key, lease }: LineEntry): RaftKvError {
+  return new RaftKvError("LEASE_NOT_FOUND", `the key ${key} is lost: it was deleted or overwritten, or its lease has ended`, { lease: lease.id });
+}
+
+/**
+ * Checks with each renewal that a holder's entry is still in its line, and reports the lease as lost otherwise (C23).
+ * A watch would tell sooner, but would cost requests also for the many locks that are released before a renewal.
+ */
+function checkWithRenewals(client: RecipeClient, entry: LineEntry): void {
+  entry.lease[RENEWALS].onSent = () => {
+    const check = client.txn().if(...isInLine(entry));
+    check.commit().then(
+      ({ succeeded }) => succeeded || entry.lease.lose(lostError(entry)),
+      // The next renewal checks again.
+      () => {},
+    );
+  };
+}
+
+/** Revokes an entry's lease. If that takes long, it goes on in the background. */
+export async function leaveLine(lease: Lease, outageWarning: OutageWarning): Promise<void> {
+  await Promise.race([revoke(lease, outageWarning), delay(LEAVE_MS, { ref: false })]);
 }
 
 /** Retries until the lease is revoked or the client closes. If that never succeeds, the lease simply expires. */
 async function revoke(lease: Lease, outageWarning: OutageWarning): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
-      await leaveLine(lease, {});
+      await endLease(lease, {});
       return;
     } catch (error) {
       if (!isTransient(error)) return;
@@ -199,7 +228,7 @@ export function tryTurn(
   return withCandidate(client, candidacy, options, (candidate) => candidate.tryNow());
 }
 
-async function withCandidate<T>(
+async function withCandidate<T extends LineEntry | null>(
   client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
@@ -219,7 +248,9 @@ async function withCandidate<T>(
     const place = await attempt(candidate);
     // The caller may have aborted between the last reply's arrival and its delivery. Nobody would then release the
     // entry.
-    if (place !== null) cancellation.signal.throwIfAborted();
+    if (place === null) return place;
+    cancellation.signal.throwIfAborted();
+    checkWithRenewals(client, place);
     return place;
   } catch (error) {
     await candidate.leave();

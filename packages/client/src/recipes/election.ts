@@ -2,24 +2,26 @@ import { RaftKvError } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
-import { takeTurn } from "./candidate.js";
+import { leaveLine, takeTurn } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { MarginOption } from "../model/lease.js";
-import { compare, put } from "../model/operations.js";
+import { put } from "../model/operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
-import { GET_NAMES, HOLDER_OPTIONS, ACQUIRE_NAMES, REQUEST_NAMES, toSignal } from "../options/options.js";
+import { GET_NAMES, HOLDER_OPTIONS, ACQUIRE_NAMES, REQUEST_NAMES, toCallback, toSignal } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import { warnOfOption } from "../options/refusal.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
 import { OutageWarning } from "../base/outage-warning.js";
-import { WaitingLine, leaveLine, isTransient, pause, requestOptionsOf } from "./waiting-line.js";
+import { whenAborted } from "../base/when-aborted.js";
+import { endLease, isTransient, pause } from "./leased-keys.js";
+import { WaitingLine, isInLine, requestOptionsOf } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
 export interface ElectionOptions extends MarginOption {
   /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
-  readonly ttlSeconds?: number;
+  readonly ttlSeconds?: number | undefined;
 }
 
 type ObserveOptions = Pick<RequestOptions, "signal">;
@@ -31,6 +33,7 @@ const ELECTION_OPTIONS = new OptionNames<ElectionOptions>(
 const CAMPAIGN_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: ELECTION_OPTIONS.names });
 const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: ACQUIRE_NAMES });
 const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: ACQUIRE_NAMES });
+const RUN_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { isStrict: true, hints: new Map(ELECTION_OPTIONS.names.map((name) => [name, "election() takes it"])) });
 
 /** The result of winning an election. */
 export interface Leadership {
@@ -38,7 +41,7 @@ export interface Leadership {
   readonly token: number;
   /** The leader's key. To fence a transaction, compare this key's create revision with `token`. */
   readonly key: string;
-  /** Aborted when the leadership is lost. */
+  /** Aborted when the leadership is lost. In a task of `run`, it is also aborted when the run is stopped. */
   readonly signal: AbortSignal;
 }
 
@@ -55,6 +58,8 @@ export class Election {
   readonly #ttlSeconds: number | undefined;
   readonly #marginPercent: number | undefined;
   #isCampaigning = false;
+  /** Stops the `run` that is in progress, or is null. */
+  #running: AbortController | null = null;
   /** The queue entry of this candidate's latest leadership, which may have ended. Null until it first wins. */
   #entry: LineEntry | null = null;
 
@@ -82,22 +87,86 @@ export class Election {
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
     this.#warnOfElectionOptions(options as ElectionOptions);
-    if (this.#isCampaigning || (this.#entry !== null && this.#entry.lease.remainingMs > 0)) {
-      const message = `this candidate of ${this.#label} is already campaigning or leading: create another with client.election()`;
-      throw invalid(message);
+    this.#refuseSecondCampaign();
+    const { key, lease, token } = await this.#campaign(value, options);
+    return { token, key, signal: lease.signal };
+  }
+
+  /**
+   * Campaigns, runs `task` while this candidate leads, and campaigns again after a loss, once the task has ended. The
+   * task's signal aborts when the leadership ends, for whatever cause. A task that returns early keeps the leadership.
+   * The run resolves when it is stopped by `options.signal`, by `resign` or by closing the client.
+   * @throws the task's error, after resigning, unless its signal had aborted. Otherwise the errors of `campaign`.
+   */
+  async run(
+    value: Bytes,
+    task: (leadership: Leadership) => unknown,
+    options: ObserveOptions = NO_OPTIONS,
+  ): Promise<void> {
+    RUN_OPTIONS.check("run", options);
+    if (toCallback("the task", task) === null) throw invalid("run() takes a value and a task: run(value, task)");
+    const stoppers = [toSignal(options.signal), this.#closed].filter((signal) => signal !== null);
+    if (this.#isClosed()) throw closedError();
+    this.#refuseSecondCampaign();
+    if (stoppers.some(({ aborted }) => aborted)) return;
+    const running = new AbortController();
+    const forgets = stoppers.map((signal) => whenAborted(signal, () => running.abort(signal.reason)));
+    this.#running = running;
+    try {
+      while (!running.signal.aborted) {
+        const entry = await this.#campaign(value, { signal: running.signal }).catch((error: unknown) => {
+          if (running.signal.aborted) return null;
+          throw error;
+        });
+        if (entry !== null) await this.#lead(entry, task, running.signal);
+      }
+    } finally {
+      this.#running = null;
+      for (const forget of forgets) forget();
     }
+  }
+
+  /** Runs the task for one leadership. The entry leaves only after the task, so that a planned stop has no overlap. */
+  async #lead(entry: LineEntry, task: (leadership: Leadership) => unknown, stop: AbortSignal): Promise<void> {
+    const { key, lease, token } = entry;
+    const ending = new AbortController();
+    const { signal } = ending;
+    const ended = new Promise<void>((resolve) => whenAborted(signal, resolve));
+    const causes = [lease.signal, stop];
+    const forgets = causes.map((cause) => whenAborted(cause, () => ending.abort(cause.reason)));
+    try {
+      if (causes.some(({ aborted }) => aborted)) return;
+      await task({ token, key, signal });
+      await ended;
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      ending.abort();
+      for (const forget of forgets) forget();
+      // A lost lease may have outlasted the outage, and its entry would keep everybody waiting.
+      await leaveLine(lease, new OutageWarning(this.#client, "a lock or an election"));
+    }
+  }
+
+  #refuseSecondCampaign(): void {
+    if (!this.#isCampaigning && this.#running === null && (this.#entry?.lease.remainingMs ?? 0) === 0) return;
+    const message = `this candidate of ${this.#label} is already campaigning or leading: create another with client.election()`;
+    throw invalid(message);
+  }
+
+  async #campaign(value: Bytes, options: RequestOptions): Promise<LineEntry> {
     const candidacy = {
       queue: this.#queue,
       value: toBytes("value", value),
       ttlSeconds: this.#ttlSeconds,
       marginPercent: this.#marginPercent,
       timeoutMessage: `${this.#label} was not won`,
+      longWaitMessage: null,
     };
     this.#isCampaigning = true;
     try {
-      const entry = await takeTurn(this.#client, candidacy, options);
-      this.#entry = entry;
-      return { token: entry.token, key: entry.key, signal: entry.lease.signal };
+      this.#entry = await takeTurn(this.#client, candidacy, options);
+      return this.#entry;
     } finally {
       this.#isCampaigning = false;
     }
@@ -107,10 +176,10 @@ export class Election {
   async proclaim(value: Bytes, options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("proclaim", options, value);
     if (this.#entry !== null) {
-      const { key, lease, token } = this.#entry;
+      const { key, lease } = this.#entry;
       const { succeeded } = await this.#client
         .txn()
-        .if(compare(key).createRevision.equals(token))
+        .if(...isInLine(this.#entry))
         .then(put(key, value, { lease }))
         .commit(requestOptionsOf(options));
       if (succeeded) return;
@@ -119,12 +188,14 @@ export class Election {
   }
 
   /**
-   * Hands leadership to the next candidate. It does nothing if this candidate is not the leader.
+   * Hands leadership to the next candidate. It does nothing if this candidate is not the leader, but it always stops
+   * a `run`.
    * @throws {RaftKvError} the errors of `put`. The next candidate then takes over when the lease expires.
    */
   async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("resign", options);
-    if (this.#entry !== null) await leaveLine(this.#entry.lease, options);
+    this.#running?.abort();
+    if (this.#entry !== null) await endLease(this.#entry.lease, options);
   }
 
   /** Resigns. If that fails, the next candidate takes over when the lease expires. */
@@ -182,8 +253,8 @@ export class Election {
     const watch = this.#client.watch({ prefix: this.#queue.prefix }, { fromRevision: revision + 1, signal });
     for await (const events of watch.transactions()) {
       for (const { key, kv } of events) {
-        if (kv === null) queue.delete(key);
-        else if (this.#queue.isEntry(kv)) queue.set(key, kv);
+        if (kv !== null && this.#queue.isEntry(kv)) queue.set(key, kv);
+        else queue.delete(key);
       }
       const [leader] = queue.values();
       if (leader !== undefined) yield leader;

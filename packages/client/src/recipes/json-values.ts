@@ -7,10 +7,12 @@ import { put } from "../model/operations.js";
 import type { Operation, PutFields } from "../model/operations.js";
 import type { PutOptions } from "../model/key-options.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import { toCount } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 import { decodeJson, encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
+import { namesLease } from "./waiting-line.js";
 
 type Client = KeyValueClient & {
   stm<Result>(body: StmBody<Result>, options?: RequestOptions): Promise<Result>;
@@ -18,19 +20,19 @@ type Client = KeyValueClient & {
 
 export interface JsonOptions<Input = unknown, Output = Input> {
   /** Is put in front of every name to form its key. Defaults to no prefix. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
   /** Checks every value that is written or read, and gives the values their type. */
-  readonly schema?: Schema<Input, Output>;
+  readonly schema?: Schema<Input, Output> | undefined;
 }
 
 export interface JsonPageOptions extends RequestOptions {
   /** Lists only the names that begin with this. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
   /** The `next` of the page before. Null or an empty text asks for the first page. */
   readonly after?: string | null | undefined;
   /** Defaults to 100. */
-  readonly limit?: number;
-  readonly order?: "ascending" | "descending";
+  readonly limit?: number | undefined;
+  readonly order?: "ascending" | "descending" | undefined;
 }
 
 export interface JsonPage<Output> {
@@ -144,22 +146,46 @@ export class JsonValues<Input = unknown, Output = Input> {
     if (cursorKey?.startsWith(range.prefix) === false)
       throw invalid("after does not begin with the prefix, so it comes from another listing");
     if (cursorKey === range.prefix && isDescending) return { entries: [], next: null };
-    // One more entry than asked for tells whether there is another page, even if only streams follow.
-    const { entries } = await this.#client.getRange(range, {
-      ...rangeOptions,
-      limit: limit + 1,
-      skipStreams: true,
-    });
-    const page = entries.slice(0, limit).map((kv) => this.#entryOf(kv));
-    return { entries: page, next: entries.length > limit ? (page.at(-1)?.[0] ?? null) : null };
+    // One more entry than asked for tells whether there is another page, even if only streams or locks follow.
+    const page: [name: string, value: Output][] = [];
+    const query = { ...rangeOptions, pageSize: limit + 1, skipStreams: true };
+    for await (const kv of this.#client.range(range, query)) {
+      if (this.#isOfLock(kv)) continue;
+      if (page.length === limit) return { entries: page, next: page.at(-1)?.[0] ?? null };
+      page.push(this.#entryOf(kv));
+    }
+    return { entries: page, next: null };
   }
 
-  /** Iterates over the names and values in key order, all at one revision. Streams under the prefix are left out. */
+  /** Iterates over the names and values in key order, all at one revision. Streams and locks are left out. */
   async *entries(
     options: Omit<RangeOptions, "keysOnly" | "skipStreams"> = NO_OPTIONS,
   ): AsyncGenerator<[name: string, value: Output], void, undefined> {
-    const keys = this.#client.range({ prefix: this.#prefix }, { ...options, skipStreams: true });
-    for await (const kv of keys) yield this.#entryOf(kv);
+    // The limit counts values, so it is applied here. It still bounds each request.
+    const limit = toCount("limit", options.limit, 0);
+    const pageSize = limit > 0 ? Math.min(limit, options.pageSize || limit) : options.pageSize;
+    const query = { ...options, limit: 0, pageSize, skipStreams: true };
+    let count = 0;
+    for await (const kv of this.#client.range({ prefix: this.#prefix }, query)) {
+      if (this.#isOfLock(kv)) continue;
+      yield this.#entryOf(kv);
+      count += 1;
+      if (count === limit) return;
+    }
+  }
+
+  /**
+   * Recognizes the entry of a lock or election. A key with a valid value is listed all the same, because programs also
+   * name records after their leases, and list an election's candidates.
+   */
+  #isOfLock(kv: KeyValue<string>): boolean {
+    if (!namesLease(kv.key.slice(kv.key.lastIndexOf("/") + 1), kv.lease)) return false;
+    try {
+      this.#decode(kv);
+      return false;
+    } catch {
+      return true;
+    }
   }
 
   #entryOf(kv: KeyValue<string>): [name: string, value: Output] {

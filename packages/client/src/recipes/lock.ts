@@ -7,18 +7,19 @@ import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
-import { WaitingLine, leaveLine } from "./waiting-line.js";
+import { endLease } from "./leased-keys.js";
+import { WaitingLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
 export interface LockOptions extends MarginOption {
   /** How long the lock stays held after its holder becomes unresponsive. Defaults to 10 seconds. */
-  readonly ttlSeconds?: number;
+  readonly ttlSeconds?: number | undefined;
   /** How long to wait for the lock before failing with TIMEOUT. By default there is no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Aborts the wait for the lock. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Waits until the lock is free, which is the default. See `TryLockOptions` for `wait: false`. */
-  readonly wait?: true;
+  readonly wait?: true | undefined;
 }
 
 export interface TryLockOptions extends Omit<LockOptions, "wait"> {
@@ -53,7 +54,7 @@ export class Lock {
     this.#entry = entry;
   }
 
-  /** Aborts when the lock is lost because its lease was lost. */
+  /** Aborts when the lock is lost, because its lease was lost or its key is gone. A release does not abort it. */
   get signal(): AbortSignal {
     return this.#entry.lease.signal;
   }
@@ -69,7 +70,7 @@ export class Lock {
    */
   async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("release", options);
-    await leaveLine(this.#entry.lease, options);
+    await endLease(this.#entry.lease, options);
   }
 
   /** A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires. */
@@ -106,7 +107,10 @@ function candidacyFor(
 ): Omit<Candidacy, "timeoutMessage"> {
   const { marginPercent, ttlSeconds } = options;
   noteLeaseOptions(options);
-  return { queue: new WaitingLine(client, "lock", name), value: "", ttlSeconds, marginPercent };
+  const longWaitMessage = (holder: string): string =>
+    `still waiting for the lock ${JSON.stringify(name)}, whose holder has the key ${JSON.stringify(holder)}. ` +
+    "Locks are not re-entrant, so a holder that takes its lock again waits for itself";
+  return { queue: new WaitingLine(client, "lock", name), value: "", ttlSeconds, marginPercent, longWaitMessage };
 }
 
 export async function withLock<T>(

@@ -34,9 +34,9 @@ export interface Stm {
     key: Bytes,
     value: Bytes,
     fields?: {
-      readonly lease?: Lease | number;
+      readonly lease?: Lease | number | undefined;
       readonly ttlSeconds?: number | undefined;
-      readonly keepTtl?: boolean;
+      readonly keepTtl?: boolean | undefined;
     },
   ): void;
   /** Adds to a counter when the transaction commits. This does not read the key, so it causes no conflict. */

@@ -1,24 +1,26 @@
-import { RaftKvError, leaseOfId } from "@raftkv/protocol";
-import type { ErrorCode } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
-import { backoffMs } from "../base/backoff.js";
+import { leaseOfId } from "@raftkv/protocol";
+import { toBytes } from "../base/bytes.js";
+import { asBuffer } from "../base/key-value-forms.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { Lease } from "../model/lease.js";
+import { compare } from "../model/operations.js";
 import { toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 
 /** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
 const LEASE_DIGITS = 14;
-const ENTRY_SUFFIX = new RegExp(`^[0-9a-f]{${LEASE_DIGITS}}$`);
-/** etcd's own recipe writes the signed 64-bit lease id without padding. */
-const ETCD_SUFFIX = /^(-?)([1-9a-f][0-9a-f]{0,15})$/;
+/** raftkv pads the lease id with zeros. etcd's own recipe writes it as a signed 64-bit number without padding. */
+const ENTRY_SUFFIX = new RegExp(`^(?:([0-9a-f]{${LEASE_DIGITS}})|(-?)([1-9a-f][0-9a-f]{0,15}))$`);
 
-const BACKOFF_MS = { first: 10, last: 500 };
-
-/** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
-const FIXED_BY_RETRY: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
+/** A search for entries begins with a small page, and reads larger ones while it finds only data. */
+const PAGE_KEYS = { first: 4, factor: 8, last: 16_384 };
+/** A client remembers up to `LINES_MAX` lines whose prefix holds at least `DATA_KEYS_MIN` other keys. */
+const DATA_KEYS_MIN = 32;
+const LINES_MAX = 1_000;
+/** Maps such a line's prefix to a revision before which none of its present entries was written. */
+const entriesSince = new WeakMap<RecipeClient, Map<string, number>>();
 
 export interface LineEntry {
   /** The entry's key, which is attached to the lease. */
@@ -28,13 +30,36 @@ export interface LineEntry {
   readonly lease: Lease;
 }
 
+/** The result of a search for the entries that are ahead of a candidate's own. */
+export interface Ahead {
+  /** The youngest of the entries that were found, or null if none is ahead at all. */
+  readonly before: Uint8Array | null;
+  /** The own entry and all that are ahead of it have keys below this one. */
+  readonly end: Uint8Array;
+  readonly hasOwn: boolean;
+  readonly revision: number;
+}
+
+/** Returns whether the rest of a key, after its line's prefix, names the lease that the key is attached to (C22). */
+export function namesLease(suffix: string, lease: number): boolean {
+  const [, padded, sign, digits = padded] = (lease === 0 ? null : ENTRY_SUFFIX.exec(suffix)) ?? [];
+  return digits !== undefined && lease === leaseOfId(BigInt(`0x${digits}`) * (sign === "-" ? -1n : 1n));
+}
+
+/** Returns the conditions under which an entry is still in its line. A put without the lease ends it too. */
+export function isInLine({ key, lease, token }: LineEntry) {
+  return [compare(key).createRevision.equals(token), compare(key).lease.equals(lease.id)];
+}
+
 /**
- * The queue behind a lock or election. Each entry is a key under `name/` that is attached to a lease. Entries are
- * ordered by create revision, and the first one holds the lock or is the leader.
+ * The queue behind a lock or election. Each entry is a key under `name/` that names its own lease. Entries are ordered
+ * by create revision, and the first one holds the lock or is the leader.
  */
 export class WaitingLine {
   readonly prefix: string;
   readonly #client: RecipeClient;
+  /** Whether a search has had to download many keys that are no entries. */
+  #liesAmongData = false;
 
   constructor(client: RecipeClient, what: "lock" | "election", name: string) {
     this.prefix = `${toText(`the ${what}'s name`, name)}/`;
@@ -45,15 +70,13 @@ export class WaitingLine {
     return `${this.prefix}${id.toString(16).padStart(LEASE_DIGITS, "0")}`;
   }
 
-  /** Returns whether a key under the prefix is an entry of this queue, and not of a queue named `name/other`. */
-  isEntry({ key, lease }: KeyValue<string>): boolean {
-    const suffix = key.slice(this.prefix.length);
-    if (ENTRY_SUFFIX.test(suffix)) return true;
-    // An ordinary key such as `name/42` looks like one of etcd's, so it counts only if it names its own lease (C22).
-    const [, sign, digits] = ETCD_SUFFIX.exec(suffix) ?? [];
-    return digits !== undefined && lease === leaseOfId(BigInt(`0x${digits}`) * (sign === "-" ? -1n : 1n));
+  /** Returns whether a key under the prefix is an entry of this queue, and neither data nor of a queue `name/other`. */
+  isEntry({ key, lease }: KeyValue): boolean {
+    const text = typeof key === "string" ? key : asBuffer(key).toString();
+    return namesLease(text.slice(this.prefix.length), lease);
   }
 
+  /** Reads the whole line, in its order. */
   async entries(
     options: RangeOptions,
   ): Promise<{ readonly entries: readonly KeyValue<string>[]; readonly revision: number }> {
@@ -62,6 +85,56 @@ export class WaitingLine {
     entries.sort((left, right) => left.createRevision - right.createRevision);
     return { entries, revision };
   }
+
+  /**
+   * Searches at one revision for entries that are older than `own`, or for any entry if that is null. Keys are named
+   * after leases, so their order is nearly that of the line. The search therefore reads only the highest few older
+   * keys and those just below the own key. If it misses the predecessor, the candidate merely wakes up too early.
+   * @param end the `end` of an earlier search for the same entry, which spares the node the entries behind it.
+   */
+  async ahead(own: LineEntry | null, end: Uint8Array | null, options: RangeOptions): Promise<Ahead> {
+    const start = toBytes("key", this.prefix);
+    const ownKey = Buffer.from(own?.key ?? "");
+    const filter = {
+      minModRevision: entriesSince.get(this.#client)?.get(this.prefix),
+      maxCreateRevision: own?.token,
+    };
+    const found: KeyValue<Uint8Array>[] = [];
+    // Every suffix begins with a minus or a hex digit, and all of these come before "g".
+    let unreadEnd = end ?? Buffer.from(`${this.prefix}g`);
+    let [limit, revision, dataKeys] = [PAGE_KEYS.first, 0, 0];
+    for (;;) {
+      const query = { ...options, ...filter, order: "descending", keysOnly: true, limit, revision } as const;
+      const page = await this.#client.getRange({ start, end: unreadEnd }, query);
+      revision = page.revision;
+      for (const kv of page.entries) {
+        if (this.isEntry(kv)) found.push(kv);
+        else dataKeys += 1;
+      }
+      const last = page.entries.at(-1)?.key;
+      if (!page.more || last === undefined || Buffer.compare(last, start) <= 0) break;
+      const hasOlder = found.some(({ key }) => !ownKey.equals(key));
+      const sideOfOwn = own === null ? -1 : Buffer.compare(last, ownKey);
+      if (hasOlder && sideOfOwn < 0) break;
+      unreadEnd = hasOlder && sideOfOwn > 0 ? keyAfter(ownKey) : last;
+      if (!hasOlder) limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.last);
+    }
+    const [highest] = found;
+    found.sort((left, right) => right.createRevision - left.createRevision);
+    const hasOwn = found.some(({ key, createRevision }) => ownKey.equals(key) && createRevision === own?.token);
+    const before = found.find(({ key }) => !ownKey.equals(key))?.key ?? null;
+    this.#liesAmongData ||= dataKeys >= DATA_KEYS_MIN;
+    if (before === null && (own === null || hasOwn)) this.#rememberEmptyBefore(own?.token ?? revision);
+    return { before, end: keyAfter(highest?.key ?? ownKey), hasOwn, revision };
+  }
+
+  /** Lets later searches skip the data that has not changed since, if that is worth remembering. */
+  #rememberEmptyBefore(revision: number): void {
+    if (!this.#liesAmongData) return;
+    const known = entriesSince.get(this.#client);
+    const lines = known === undefined || known.size >= LINES_MAX ? new Map<string, number>() : known;
+    entriesSince.set(this.#client, lines.set(this.prefix, revision));
+  }
 }
 
 /** Picks out the request options, because `commit` and `getRange` may reject the caller's other fields. */
@@ -69,29 +142,6 @@ export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): Request
   return { ...(signal === undefined ? {} : { signal }), ...(timeoutMs === undefined ? {} : { timeoutMs }) };
 }
 
-/** Leaves the queue by revoking the lease. It succeeds if the lease is already gone. */
-export async function leaveLine(lease: Lease, options: RequestOptions): Promise<void> {
-  try {
-    await lease.revoke(options);
-  } catch (error) {
-    if (!isLeaseGone(error)) throw error;
-  }
-}
-
-export function isLeaseGone(error: unknown): boolean {
-  return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND";
-}
-
-/** Returns whether to retry. Every queue request is safe to repeat, even after an unknown outcome. */
-export function isTransient(error: unknown): error is RaftKvError {
-  if (!(error instanceof RaftKvError)) return false;
-  return error.retryable || !error.outcomeKnown || FIXED_BY_RETRY.has(error.code);
-}
-
-/**
- * Sleeps before a retry, and throws if the signal aborts. With no signal, the timer does not keep the process alive.
- */
-export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
-  const options = signal === null ? { ref: false } : { signal };
-  await delay(backoffMs(tries, BACKOFF_MS), options).catch(() => signal?.throwIfAborted());
+export function keyAfter(key: Uint8Array): Uint8Array {
+  return Buffer.concat([key, Buffer.of(0)]);
 }

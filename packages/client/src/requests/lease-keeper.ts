@@ -5,6 +5,7 @@ import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "../calls/ra
 import type { Dispatcher } from "./dispatcher.js";
 import { Lease, toMarginPercent } from "../model/lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "../model/lease.js";
+import { inCallersContext } from "../base/callers-context.js";
 import { RENEWALS } from "../base/renewals.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -111,7 +112,7 @@ export class LeaseKeeper {
   #startRenewing(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
     // The client was closed after the reply arrived. The lease will expire by itself.
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
-    const lease = new Lease(this, granted, onLost ?? null);
+    const lease = new Lease(this, granted, onLost ? inCallersContext(onLost) : null);
     this.#leases.add(lease);
     this.#dispatcher.resumptions.keepUp ??= () => this.keepUp();
     return lease;

@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
+import { whenAborted } from "../base/when-aborted.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 
@@ -17,16 +18,15 @@ export async function waitWithin<T>(
   const signal = toSignal(options.signal);
   signal?.throwIfAborted();
   let timer: Timer | null = null;
-  let onAbort: (() => void) | null = null;
+  let forgetSignal = (): void => {};
   const ended = new Promise<never>((_, reject) => {
     if (waitMs > 0) timer = setTimeout(() => reject(new RaftKvError("TIMEOUT", message(waitMs))), waitMs);
-    onAbort = () => reject(signal?.reason as Error);
-    signal?.addEventListener("abort", onAbort, { once: true });
+    if (signal !== null) forgetSignal = whenAborted(signal, () => reject(signal.reason as Error));
   });
   try {
     return await Promise.race([waited, ended]);
   } finally {
     if (timer !== null) clearTimeout(timer);
-    if (onAbort !== null) signal?.removeEventListener("abort", onAbort);
+    forgetSignal();
   }
 }

@@ -11,6 +11,7 @@ import { waitWithin } from "../requests/wait-within.js";
 import { Chain, brokenError } from "../requests/chain.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../base/when-aborted.js";
+import { inCallersContext } from "../base/callers-context.js";
 import { callListener } from "../base/listener.js";
 import { toParts } from "../model/records.js";
 import type { NewRecord } from "../model/records.js";
@@ -29,15 +30,15 @@ export type WriterCallback = (result: AppendResult | null, error: RaftKvError | 
  */
 export interface StreamWriterOptions extends AppendConditions {
   /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 8. */
-  readonly pipelineSize?: number;
+  readonly pipelineSize?: number | undefined;
   /** How long a partial batch waits for more appends. By default it is sent at the end of the event-loop turn. */
-  readonly lingerMs?: number;
+  readonly lingerMs?: number | undefined;
   /** The maximum number of records that are combined into a batch. Defaults to the cluster's limit. */
-  readonly maxBatchRecords?: number;
+  readonly maxBatchRecords?: number | undefined;
   /** The maximum number of bytes that are combined into a batch. Defaults to 256 KiB. */
-  readonly maxBatchBytes?: number;
+  readonly maxBatchBytes?: number | undefined;
   /** How long a batch is retried before its outcome counts as unknown. Defaults to 30,000 ms. */
-  readonly batchTimeoutMs?: number;
+  readonly batchTimeoutMs?: number | undefined;
 }
 
 const WRITER_OPTIONS = new OptionNames<StreamWriterOptions>({
@@ -135,7 +136,7 @@ export class StreamWriter {
     }
     let ticket: Ticket;
     try {
-      ticket = this.#enqueue(records, toCallback("the callback", callback) ?? callback);
+      ticket = this.#enqueue(records, inCallersContext(toCallback("the callback", callback) ?? callback));
     } catch (error) {
       return Promise.reject(error);
     }

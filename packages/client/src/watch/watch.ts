@@ -12,24 +12,24 @@ import { whenAborted } from "../base/when-aborted.js";
 
 export interface WatchOptions {
   /** The first revision to report. If omitted or 0, the watch reports only future changes. */
-  readonly fromRevision?: number;
+  readonly fromRevision?: number | undefined;
   /** Includes the key's previous entry in each event. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
   /** `noPut` omits put events, and `noDelete` omits delete events. */
-  readonly noPut?: boolean;
-  readonly noDelete?: boolean;
+  readonly noPut?: boolean | undefined;
+  readonly noDelete?: boolean | undefined;
   /** Omits the keys in which streams store their records. */
-  readonly skipStreams?: boolean;
-  readonly signal?: AbortSignal;
+  readonly skipStreams?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
   /** The size of unconsumed events at which the watch pauses until the loop catches up. Defaults to 16 MiB. */
-  readonly maxQueuedBytes?: number;
+  readonly maxQueuedBytes?: number | undefined;
   /**
    * Called when no up-to-date node has served the watch for the client's `timeoutMs`. The reason lists the state of
    * each endpoint. The watch keeps reconnecting and misses no events.
    */
-  readonly onDisconnected?: (reason: RaftKvError) => void;
+  readonly onDisconnected?: ((reason: RaftKvError) => void) | undefined;
   /** Called when the watch has reconnected after `onDisconnected`. */
-  readonly onConnected?: () => void;
+  readonly onConnected?: (() => void) | undefined;
 }
 
 /** Why a watch ended. "closed" means that the program called `close` or left the loop. */

@@ -11,11 +11,11 @@ import { SETTING_NAMES } from "../settings/unknown-settings.js";
 
 export interface TestClusterOptions {
   /** The number of nodes, 3 by default. They are named n1, n2, … */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** The flags of `raftkv node start` for every node, in camel case: `{ tickMs: 5 }`. Logging is off by default. */
-  readonly settings?: RawNodeOptions;
+  readonly settings?: RawNodeOptions | undefined;
   /** How long to wait for a leader, at startup and in `leader()`. 30 seconds by default. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 const OPTIONS = ["nodes", "settings", "timeoutMs"];
@@ -34,7 +34,7 @@ const SET_BY_THE_CLUSTER = new Set([
  * @throws {ConfigurationError} if an option or setting is misspelled or has the wrong type.
  * @throws {RangeError} if `nodes` is not a positive integer.
  */
-export function readTestClusterOptions(options: TestClusterOptions): Required<TestClusterOptions> {
+export function readTestClusterOptions(options: TestClusterOptions): { nodes: number; settings: RawNodeOptions; timeoutMs: number } {
   checkObject("the argument of startTestCluster", options, "{ nodes: 3 }");
   checkNames("an option of startTestCluster", options, OPTIONS, (name) => {
     const setting = mistakenName(name, SETTING_NAMES);

@@ -3,7 +3,7 @@ import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { compare } from "../../model/operations.js";
 import type { Operation, OperationResult } from "../../model/operations.js";
-import { pause } from "../../recipes/waiting-line.js";
+import { pause } from "../../recipes/leased-keys.js";
 import type { QueueContext } from "../context.js";
 import { isOutage } from "../failures.js";
 

@@ -6,7 +6,7 @@ import type { JobOperation, Operation } from "../../model/operations.js";
 import { encodeJson } from "../../model/schema.js";
 import { toOperation, txn } from "../../model/txn.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";
-import { pause } from "../../recipes/waiting-line.js";
+import { pause } from "../../recipes/leased-keys.js";
 import { found } from "../context.js";
 import { errorText, isOutage, stackOf } from "../failures.js";
 import { NO_DATA, damagedJob, decodeJob, encodeJob } from "../layout.js";

@@ -6,7 +6,7 @@ import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
 import { invalid } from "../../base/invalid.js";
 import { toCallback, toTtlMs } from "../../options/options.js";
 import { tolerateUnknownFields } from "../../options/refusal.js";
-import { leaveLine } from "../../recipes/waiting-line.js";
+import { endLease } from "../../recipes/leased-keys.js";
 import { backoffMs } from "../../base/backoff.js";
 import { whenAborted } from "../../base/when-aborted.js";
 import type { Schema } from "../../model/schema.js";
@@ -116,7 +116,7 @@ export class Worker {
     if (this.#runs.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 
-  /** Takes a lease, registers the worker under it, and works until the epoch ends. `leaveLine` revokes the lease. */
+  /** Takes a lease, registers the worker under it, and works until the epoch ends. `endLease` revokes the lease. */
   async #workEpoch(ttlSeconds: number): Promise<void> {
     const { signal } = this.#closing;
     const { client, layout } = this.#config.context;
@@ -129,7 +129,7 @@ export class Worker {
       if (rate !== null)
         await client.put(layout.quota + name, `${rate.max}/${rate.perMs}`, { lease, signal });
     } catch (error) {
-      await leaveLine(lease, {}).catch(() => {});
+      await endLease(lease, {}).catch(() => {});
       throw error;
     }
     const running = { runs: this.#runs, onEnded: () => this.#runEnded() };
@@ -138,7 +138,7 @@ export class Worker {
     if (signal.aborted) epoch.drain({ isOutOfGrace: this.#isOutOfGrace });
     await epoch.ended;
     // The epoch holds no job any more, so it does no harm if the revocation fails.
-    if (epoch.isDrained) await leaveLine(lease, {}).catch(() => {});
+    if (epoch.isDrained) await endLease(lease, {}).catch(() => {});
   }
 
   #runEnded(): void {

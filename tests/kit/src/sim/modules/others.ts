@@ -78,6 +78,13 @@ export class AsyncLocalStorage<T> {
   }
 }
 
+/** No context outlasts a synchronous call here, so there is none to restore. */
+export class AsyncResource {
+  runInAsyncScope<R>(callback: (...values: unknown[]) => R, self: unknown, ...values: unknown[]): R {
+    return callback.apply(self, values);
+  }
+}
+
 /** Returns a stand-in for the one worker thread that a node starts, which hashes passwords with `hash`. */
 export function workerThreads(hash: (setting: string, password: Uint8Array) => string): object {
   class Worker extends EventEmitter {

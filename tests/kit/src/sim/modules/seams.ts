@@ -6,7 +6,7 @@ import * as fs from "./fs.js";
 import * as http from "./http.js";
 import * as http2 from "./http2.js";
 import { Level } from "./level.js";
-import { AsyncLocalStorage, SimulatedDate, crypto, os, pino, simulatedProcess } from "./others.js";
+import { AsyncLocalStorage, AsyncResource, SimulatedDate, crypto, os, pino, simulatedProcess } from "./others.js";
 import * as timers from "./timers.js";
 import * as ws from "./ws.js";
 
@@ -38,7 +38,7 @@ function connect({ host, port }: { readonly host: string; readonly port: number 
 }
 
 export const STAND_INS: Readonly<Record<string, object>> = {
-  "node:async_hooks": { AsyncLocalStorage },
+  "node:async_hooks": { AsyncLocalStorage, AsyncResource },
   "node:child_process": {},
   "node:crypto": crypto,
   "node:fs": fs,

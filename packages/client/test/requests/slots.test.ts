@@ -1,16 +1,16 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
-import { Declarations } from "../../dist/queue/declarations.js";
+import { Slots } from "../../dist/requests/slots.js";
 
-// `Declarations` limits how many `queue.schedule()` calls of a client run at once. Here 70 calls are made, and the
+// `Slots` limits how many calls, such as those of `queue.schedule()`, run at once. Here 70 calls are made, and the
 // last is aborted while it waits. `started` has a function for each started call, which makes it fail.
-describe("Declarations (C19)", () => {
+describe("Slots (C19)", () => {
   it("runs 64 at once, gives an aborted one no place, and admits all in an outage", async () => {
-    const [declarations, aborting] = [new Declarations(), new AbortController()];
+    const [slots, aborting] = [new Slots(64), new AbortController()];
     const started: ((error: Error) => void)[] = [];
     for (let at = 0; at < 70; at += 1)
-      declarations
+      slots
         .run(
           () => new Promise((_, reject) => void started.push(reject)),
           at === 69 ? { signal: aborting.signal } : {},

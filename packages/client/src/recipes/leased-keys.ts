@@ -1,0 +1,63 @@
+// Locks, elections and registrations all keep a key on a lease, and retry through outages in the same way.
+import { RaftKvError } from "@raftkv/protocol";
+import type { ErrorCode } from "@raftkv/protocol";
+import { delay } from "@raftkv/protocol/timers";
+import { backoffMs } from "../base/backoff.js";
+import type { Lease, LeaseOptions } from "../model/lease.js";
+import type { RequestOptions } from "../options/options.js";
+import type { RecipeClient } from "./recipe-client.js";
+
+export const TTL_SECONDS = 10;
+/** How long a caller that gives up waits for its lease to be revoked. */
+export const LEAVE_MS = 500;
+const BACKOFF_MS = { first: 10, last: 500 };
+
+/** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
+const FIXED_BY_RETRY: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
+
+/**
+ * Returns a live lease: `previous` if the cluster still has it, and otherwise a new one. A lease that the client has
+ * given up often outlasts an outage, because a new Raft leader renews every lease (F5). Its keys then stay as they are.
+ */
+export async function liveLease(
+  client: RecipeClient,
+  previous: Lease | null,
+  options: LeaseOptions,
+): Promise<Lease> {
+  if (previous !== null) {
+    if (previous.remainingMs > 0) return previous;
+    // Stop the old Lease object, or a late keep-alive reply would make it go on renewing forever.
+    previous.stop();
+    try {
+      return await client.attachLease(previous.id, options);
+    } catch (error) {
+      if (!isLeaseGone(error)) throw error;
+    }
+  }
+  return client.lease(options);
+}
+
+/** Revokes the lease, which deletes its keys. It succeeds if the lease is already gone. */
+export async function endLease(lease: Lease, options: RequestOptions): Promise<void> {
+  try {
+    await lease.revoke(options);
+  } catch (error) {
+    if (!isLeaseGone(error)) throw error;
+  }
+}
+
+export function isLeaseGone(error: unknown): boolean {
+  return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND";
+}
+
+/** Returns whether to retry. Every request about a leased key is safe to repeat, even after an unknown outcome. */
+export function isTransient(error: unknown): error is RaftKvError {
+  if (!(error instanceof RaftKvError)) return false;
+  return error.retryable || !error.outcomeKnown || FIXED_BY_RETRY.has(error.code);
+}
+
+/** Sleeps before a retry, and throws if the signal aborts. The timer keeps the process alive only with a signal. */
+export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
+  const options = signal === null ? { ref: false } : { signal };
+  await delay(backoffMs(tries, BACKOFF_MS), options).catch(() => signal?.throwIfAborted());
+}
