@@ -87,6 +87,7 @@ export class Frontend {
   readonly #protocols: readonly Protocol[];
   readonly #findings: FindingsLog;
   readonly #rootReset: RootReset;
+  readonly #kvRoutes: KvRoutes;
   #metricsListener: MetricsListener | null = null;
 
   constructor(frontend: FrontendOptions) {
@@ -188,6 +189,7 @@ export class Frontend {
       isBehind: (unsentBytes) => address.isBehind(unsentBytes),
     });
     this.service = service;
+    this.#kvRoutes = new KvRoutes(service, authority, address);
     const { lendTo, protocols = [] } = frontend.parts;
     const borrowers = lendTo === undefined ? [] : [protocolOf(lendTo(service))];
     this.#protocols = [...borrowers, ...protocols.map((create) => create(service))];
@@ -199,7 +201,7 @@ export class Frontend {
     const bound = await address.listen(
       this.native,
       this.#protocols.flatMap(({ handler }) => handler ?? []),
-      new KvRoutes(this.service, this.#options.authority, address),
+      this.#kvRoutes,
     );
     if (listenMetrics !== null) {
       this.#metricsListener = new MetricsListener(address.limits, {
@@ -221,6 +223,7 @@ export class Frontend {
     this.native.reportLeader(leader);
     if (!leads) this.admission.leadershipLost(leader);
     this.forwarding.forwarder.leaderChanged(leader);
+    if (leader === null) this.#kvRoutes.leaderLost();
     for (const protocol of this.#protocols) protocol.leaderChanged?.();
   }
 

@@ -43,7 +43,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
   ],
   "TLS for clients:": ["certFile", "keyFile", "clientCertAuth", "trustedCaFile"],
   "TLS between members:": ["peerCertFile", "peerKeyFile", "peerTrustedCaFile"],
-  "Clients:": ["etcdApi", "console", "statusAccess", "maxValueBytes"],
+  "Clients:": ["etcdApi", "kvApi", "console", "statusAccess", "maxValueBytes"],
   "Timing:": ["heartbeatMs", "electionTimeoutMs"],
   "Storage:": ["fsmSyncMode", "historyKeepMs", "memoryBytes"],
   "Backup:": ["backupTo", "backupKeyFile"],

@@ -22,6 +22,7 @@ const SETTINGS = Object.keys({
   authWithoutPeerTls: true,
   statusAccess: true,
   etcdApi: true,
+  kvApi: true,
   console: true,
   consoleHosts: true,
   fsmSyncMode: true,

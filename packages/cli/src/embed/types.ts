@@ -31,6 +31,7 @@ export type EmbedSettings = Pick<
   | "authWithoutPeerTls"
   | "statusAccess"
   | "etcdApi"
+  | "kvApi"
   | "console"
   | "consoleHosts"
   | "fsmSyncMode"

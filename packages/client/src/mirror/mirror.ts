@@ -13,7 +13,8 @@ import {
   toMilliseconds,
   toSize,
 } from "../options/options.js";
-import type { RequestOptions } from "../options/options.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
+import { warnOfOption } from "../options/refusal.js";
 import { backoffMs } from "../base/backoff.js";
 import { closedError } from "../requests/outcome.js";
 import { waitWithin } from "../requests/wait-within.js";
@@ -28,13 +29,15 @@ import type { Applied, MirrorChange, Write } from "./contents.js";
 /** `timeoutMs` and `signal` apply to each request of the first read. */
 export interface MirrorOptions<Value = string> extends RequestOptions {
   /** Parses the values as JSON and checks them. Without a schema, the values are strings. */
-  readonly schema?: Schema<unknown, Value>;
+  readonly schema?: Schema<unknown, Value> | undefined;
   /** Called after the mirror has applied a transaction, but not for the keys of the first read. */
-  readonly onChange?: (changes: readonly MirrorChange<Value>[], revision: number) => void;
+  readonly onChange?: ((changes: readonly MirrorChange<Value>[], revision: number) => void) | undefined;
   /** Called for a value that counts as missing because it is invalid. The default emits a process warning. */
-  readonly onInvalid?: (key: string, error: RaftKvError) => void;
+  readonly onInvalid?: ((key: string, error: RaftKvError) => void) | undefined;
   /** The limit on the total size of the keys and values. Defaults to 64 MiB. */
-  readonly maxBytes?: number;
+  readonly maxBytes?: number | undefined;
+  /** With `serializable`, the first read needs no majority. The mirror may then start stale, and catches up later. */
+  readonly consistency?: "linearizable" | "serializable" | undefined;
 }
 
 interface MirrorContext {
@@ -44,13 +47,10 @@ interface MirrorContext {
   readonly timeoutMs: number;
 }
 
-const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>({
-  ...REQUEST_NAMES,
-  schema: true,
-  onChange: true,
-  onInvalid: true,
-  maxBytes: true,
-});
+const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>(
+  { ...REQUEST_NAMES, schema: true, onChange: true, onInvalid: true, maxBytes: true, consistency: true },
+  { recent: ["consistency"] },
+);
 const MAX_BYTES = 64 * 1024 * 1024;
 const BACKOFF_MS = { first: 10, last: 1_000 };
 
@@ -102,7 +102,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     const mirror = new Mirror(context, keys, options);
     const { signal, timeoutMs = context.timeoutMs } = options;
     try {
-      await mirror.#load(signal === undefined ? { timeoutMs } : { timeoutMs, signal });
+      await mirror.#load({ timeoutMs, consistency: consistencyOf(options), ...(signal && { signal }) });
     } catch (error) {
       mirror.close();
       throw error;
@@ -176,18 +176,22 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     return this.#contents.values;
   }
 
-  /** Reads the whole range. A compaction between two of the requests only means that the read starts again. */
-  async #load(options: RequestOptions): Promise<void> {
+  /**
+   * Reads the whole range. The read starts again after a compaction between two of its requests, or if a serializable
+   * one has moved to a member that lags behind.
+   */
+  async #load(options: GetOptions): Promise<void> {
     for (;;) {
       try {
         return await this.#loadOnce(options);
       } catch (error) {
-        if (!isCompacted(error)) throw error;
+        const hasMoved = options.consistency === "serializable" && hasCode(error, "FUTURE_REVISION");
+        if (!isCompacted(error) && !hasMoved) throw error;
       }
     }
   }
 
-  async #loadOnce(options: RequestOptions): Promise<void> {
+  async #loadOnce(options: GetOptions): Promise<void> {
     const writes: Write[] = [];
     let [revision, size] = [0, 0];
     for await (const page of this.#client.rangePages(this.#range, { ...options, skipStreams: true })) {
@@ -319,8 +323,21 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   }
 }
 
+/** A wrong value only causes a warning, because programs could pass any `consistency` before mirrors obeyed it. */
+function consistencyOf({ consistency = "linearizable" }: Pick<MirrorOptions, "consistency">) {
+  if (consistency === "linearizable" || consistency === "serializable") return consistency;
+  warnOfOption(
+    `mirror() ignores consistency ${JSON.stringify(consistency)}: use "linearizable" or "serializable"`,
+  );
+  return "linearizable";
+}
+
 function isCompacted(error: unknown): boolean {
-  return error instanceof RaftKvError && error.code === "COMPACTED";
+  return hasCode(error, "COMPACTED");
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof RaftKvError && error.code === code;
 }
 
 function warn({ code, message }: RaftKvError): void {

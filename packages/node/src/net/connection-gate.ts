@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { drainAfterReply } from "./drain-upload.js";
 import { HttpThrottle } from "./http-throttle.js";
 import type { CombinedHandler, ProtocolHost } from "./protocol-handler.js";
 import { divertHttp2 } from "./preface.js";
@@ -18,7 +19,7 @@ export interface ConnectionGateOptions {
   /** The limit on connections that are still in their handshake or are idle between HTTP requests. */
   readonly waitingMax: number;
   readonly requestsMax: number;
-  /** How long a response may stay unread before its connection is closed. */
+  /** How long a response may stay unread, or a refused upload go on, before its connection is closed. */
   readonly unreadMs: number;
   readonly lines: RepeatedLines;
   /** Called when a connection or request is rejected or evicted. */
@@ -138,6 +139,7 @@ export class ConnectionGate {
   #request(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     if (!this.#admitPipelined(socket, response)) return;
+    if (hasBody(request, socket)) drainAfterReply(request, response, this.#options.unreadMs);
     const refusal = this.#certificateRefusal(socket);
     if (refusal !== null) {
       response.writeHead(403, refusal, { "content-type": "text/plain", connection: "close" });

@@ -50,7 +50,12 @@ export class RequestBodies {
     const body = new Body(req, bytesMax, null);
     // Appending nothing runs the check of Content-Length.
     body.append(Buffer.alloc(0));
-    if (body.refusal === null) await this.#receive(req, sender, body);
+    if (body.refusal === null)
+      await new Promise<void>((resolve) => {
+        // An early answer over HTTP/2 resets the stream, which some clients report in place of the answer.
+        if (req.httpVersionMajor === 1) body.onRefused = resolve;
+        void this.#receive(req, sender, body).then(resolve);
+      });
     return body.refusal ?? (req.readableEnded ? body.raw.view() : CUT_OFF);
   }
 
@@ -87,6 +92,7 @@ class Body implements MonitoredConnection, ThrottledSocket {
   turn = 0;
   turnBytes = 0;
   refusal: BodyRefusal | null = null;
+  onRefused: (() => void) | null = null;
   /** The bytes go here if there is no reader of JSON. */
   readonly raw = new ByteQueue();
   readonly #request: IncomingMessage;
@@ -154,5 +160,6 @@ class Body implements MonitoredConnection, ThrottledSocket {
   #refuse(refusal: BodyRefusal): void {
     this.refusal ??= refusal;
     (this.#reader ?? this.raw).clear();
+    this.onRefused?.();
   }
 }

@@ -60,6 +60,8 @@ export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   readonly logStyle?: LogStyle;
   /** Defaults to `on`. */
   readonly etcdApi?: "on" | "off";
+  /** Defaults to `on`. */
+  readonly kvApi?: "on" | "off";
   /** By default the console is read-only if the address is not loopback and users are off, and otherwise on. */
   readonly console?: "off" | "read-only" | "on" | null;
   /** Further host names under which browsers may reach the node. */
@@ -348,6 +350,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     logLevel,
     logStyle: settings.parsed("logStyle", LOG_STYLES.join(", "), parseLogStyle) ?? "auto",
     etcdApi: settings.parsed("etcdApi", "on or off", parseOnOff) ?? "on",
+    kvApi: settings.parsed("kvApi", "on or off", parseOnOff) ?? "on",
     console: settings.parsed("console", "off, read-only or on", parseConsole),
     consoleHosts: settings.parsed("consoleHosts", "host names, separated by commas", parseHostNames) ?? [],
     statusAccess: settings.parsed("statusAccess", STATUS_ACCESSES.join(", "), parseStatusAccess) ?? "anybody",

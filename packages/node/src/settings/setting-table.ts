@@ -68,6 +68,7 @@ export const SETTINGS = {
     },
   ),
   etcdApi: text("serve etcd's v3 API on the client address: on or off", { fallback: "on" }),
+  kvApi: text("serve keys over plain HTTP, under /kv: on or off", { fallback: "on" }),
   console: text(
     "serve the web console: off, read-only or on; the default is read-only if the address is not loopback and users are off, otherwise on",
   ),

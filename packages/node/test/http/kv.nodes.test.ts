@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import { request } from "node:http";
 import { connect } from "node:net";
+import { promisify } from "node:util";
+import { del, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { Protocol } from "@raftkv/node";
@@ -37,6 +39,7 @@ describe("/kv", () => {
     return {
       status: response.statusCode as number,
       etag: response.headers.etag as string,
+      type: response.headers["content-type"] as string,
       bytes,
       text: String(bytes),
     };
@@ -55,6 +58,46 @@ describe("/kv", () => {
     expect(await ask(`GET ${path}`)).to.include({ status: 404 });
   });
 
+  it("names the charset of a value only if it is UTF-8", async () => {
+    await ask("PUT /kv/text", "£");
+    await ask("PUT /kv/latin1", Buffer.of(0xa3));
+    expect(await ask("GET /kv/text")).to.include({ type: "application/octet-stream; charset=utf-8" });
+    expect(await ask("GET /kv/latin1")).to.include({ type: "application/octet-stream" });
+  });
+
+  it("gives a list a tag that follows all of its pages, and nothing outside it", async () => {
+    for (const key of ["tag/a", "tag/b", "tag/c"]) await client.put(key, "v");
+    const line = "GET /kv/tag/?prefix&limit=1";
+    const tags = [(await ask(line)).etag];
+    await client.put("tag0", "outside");
+    expect(await ask(line)).to.include({ etag: tags[0] });
+    for (const change of [
+      () => client.delete("tag/b"),
+      () => client.put("tag/c", "v"),
+      () => client.txn().then(del("tag/c"), put("tag/d", "v")).commit(),
+      () => client.delete({ prefix: "tag/" }),
+    ]) {
+      const headers = { "if-none-match": tags.join(", ") };
+      expect(await ask(line, "", headers)).to.include({ status: 304, etag: tags.at(-1) });
+      await change();
+      const { etag, status } = await ask(line, "", headers);
+      expect(status).to.equal(200);
+      tags.push(etag);
+    }
+  });
+
+  it("tags a list of more than ten pages only for a request that uses tags", async () => {
+    const puts = Array.from({ length: 11 }, (_, at) => put(`long/${at}`, ""));
+    const { revision } = await client
+      .txn()
+      .then(...puts)
+      .commit();
+    const [line, etag] = ["GET /kv/long/?prefix&limit=1", `W/"11-${revision}"`];
+    expect(await ask(line)).to.include({ etag: undefined });
+    expect(await ask(`${line}&wait=30s`)).to.include({ status: 200, etag });
+    expect(await ask(line, "", { "if-none-match": '""' })).to.include({ status: 200, etag });
+  });
+
   // A row has If-Match and If-None-Match, where R stands for the present key's revision, and the expected statuses.
   for (const { match, noneMatch, get, putPresent, putAbsent } of [
     { match: '"R"', noneMatch: null, get: 200, putPresent: 200, putAbsent: 412 },
@@ -67,6 +110,8 @@ describe("/kv", () => {
     { match: null, noneMatch: "*", get: 304, putPresent: 412, putAbsent: 201 },
     { match: null, noneMatch: '"*"', get: 400, putPresent: 400, putAbsent: 400 },
     { match: null, noneMatch: '"1", W/"R"', get: 304, putPresent: 412, putAbsent: 200 },
+    { match: null, noneMatch: '""', get: 200, putPresent: 200, putAbsent: 200 },
+    { match: '""', noneMatch: null, get: 412, putPresent: 412, putAbsent: 412 },
     { match: null, noneMatch: '"other"', get: 200, putPresent: 200, putAbsent: 200 },
     { match: '"R"', noneMatch: '"R"', get: 304, putPresent: 412, putAbsent: 412 },
     { match: "*", noneMatch: '"1"', get: 200, putPresent: 200, putAbsent: 412 },
@@ -129,6 +174,12 @@ describe("/kv", () => {
       "GET /kv?prefix=k",
       "GET /kv/k?prefix&limit=0",
       "GET /kv/k?prefix&from=a",
+      "GET /kv/k?wait",
+      "GET /kv/k?wait=2h",
+      "GET /kv/k?wait=-1",
+      "GET /kv/k?prefix&revision=1&wait=1s",
+      "GET /kv/k?consistency=stale",
+      "PUT /kv/k?wait=1s",
     ];
     for (const line of wrong) expect((await ask(line)).text, line).to.contain("INVALID_ARGUMENT");
     expect(await ask("POST /kv/k")).to.include({ status: 405 });
@@ -148,6 +199,43 @@ describe("/kv", () => {
       await until("the node has closed it", () => socket.destroyed);
     }
     expect(await client.get("cut")).to.equal(null);
+  });
+
+  // A row has the request line, a further header, and whether the body is sent in chunks.
+  for (const [status, line, header, isChunked] of [
+    [413, "PUT /kv/big", "accept: */*", false],
+    [413, "PUT /kv/big", "expect: 100-continue", false],
+    [413, "PUT /kv/big", "accept: */*", true],
+    [400, "PUT /kv/big?tll=1", "accept: */*", true],
+    [403, "PUT /kv/big", "origin: https://other.test", false],
+    [405, "POST /kv/big", "accept: */*", false],
+    [405, "PUT /health", "accept: */*", false],
+  ] as const)
+    it(`lets an upload finish after its ${status}: ${line}, ${header}, chunked: ${isChunked}`, async () => {
+      const socket = connect({ ...address(), allowHalfOpen: true });
+      let answer = "";
+      socket.on("data", (bytes) => (answer += String(bytes))).on("error", () => undefined);
+      const send = (text: string) => promisify<string, void>(socket.write.bind(socket))(text);
+      const piece = "x".repeat(2 ** 21);
+      const framed = isChunked ? `200000\r\n${piece}\r\n` : piece;
+      const length = isChunked ? "transfer-encoding: chunked" : `content-length: ${5 * piece.length}`;
+      await send(
+        `${line} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n${header}\r\n${length}\r\n\r\n${framed}`,
+      );
+      await until("the answer has come", () => socket.readableEnded);
+      expect(answer).to.include(`HTTP/1.1 ${status} `);
+      for (let count = 0; count < 4; count += 1) await send(framed);
+      socket.end(isChunked ? "0\r\n\r\n" : "");
+      expect(await once(socket, "close")).to.deep.equal([false]);
+    });
+
+  itLong("cuts a refused upload that never ends (C7)", async () => {
+    const socket = connect({ ...address(), allowHalfOpen: true }).on("error", () => undefined);
+    socket.resume().write("PUT /kv/big HTTP/1.1\r\nhost: a\r\ncontent-length: 999999999999\r\n\r\n");
+    await until("the node has closed it", () => {
+      socket.write("more");
+      return socket.destroyed;
+    });
   });
 
   it("closes the connection without a status or a write if garbage follows the body (C1)", async () => {

@@ -21,6 +21,8 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   isClosing = false;
   /** The number of requests that the service has not answered, including cancelled ones. */
   unanswered = 0;
+  /** A callback for each request that waits for a change. It makes the request read again. */
+  readonly waiters = new Set<() => void>();
   /** The latest request over HTTP/1.1, and the end of its reply. Pipelined requests must take effect in order. */
   latest: { readonly request: IncomingMessage; readonly ended: Promise<unknown> } | null = null;
   readonly #socket: Socket;
@@ -79,7 +81,12 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   /** Closes an HTTP/1.1 connection once it is idle. An HTTP/2 connection is closed by its own server. */
   goAway(): void {
     this.isClosing = true;
+    this.wake();
     if (this.latest !== null && this.requests === 0) this.#socket.destroySoon();
+  }
+
+  wake(): void {
+    for (const wake of this.waiters) wake();
   }
 
   drop(): void {

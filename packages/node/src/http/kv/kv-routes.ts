@@ -10,9 +10,11 @@ import { ElectionWait } from "../../service/reads/election-wait.js";
 import { refusalOf } from "../../service/refusals.js";
 import type { Read, ServiceConnection } from "../../service/service.js";
 import { NOT_EMBEDDABLE, guardKeys } from "../browsers.js";
+import { awaitChange } from "./await-change.js";
 import { HttpClient } from "./http-client.js";
 import { answer } from "./methods.js";
 import type { Access } from "./methods.js";
+import type { Reading } from "./reads.js";
 import { Refusal } from "./replies.js";
 import type { Reply } from "./replies.js";
 import { KV_PATH } from "./target.js";
@@ -23,6 +25,8 @@ const HEADERS = {
   "content-security-policy": "default-src 'none'; sandbox",
   "cache-control": "no-store",
 };
+
+const CLOSED = { code: "ROUTE_CLOSED", message: "this node does not serve /kv: it runs with --kv-api off" };
 
 /** Serves `/kv/KEY` through the service, over either version of HTTP. */
 export class KvRoutes implements ProtocolHandler {
@@ -63,7 +67,12 @@ export class KvRoutes implements ProtocolHandler {
   }
 
   get isAnswering(): boolean {
-    return [...this.#clients.values()].some(({ requests }) => requests > 0);
+    return [...this.#clients.values()].some(({ requests, waiters }) => requests > waiters.size);
+  }
+
+  /** A member without a leader learns of no change, so the waiting requests must await an election or fail. */
+  leaderLost(): void {
+    for (const client of this.#clients.values()) client.wake();
   }
 
   goAway(): void {
@@ -99,14 +108,16 @@ export class KvRoutes implements ProtocolHandler {
     // Other pages of such a program are tried only for a GET by a user with root's rights.
     const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
     if (mayBePage && handler.page(request, response)) return;
-    if (client.unanswered >= this.#service.options.maxInflightRequests)
+    if (options.kvApi === "off") throw new Refusal(CLOSED);
+    // The requests that wait for a change count against the limit on watches instead.
+    if (client.unanswered - client.waiters.size >= options.maxInflightRequests)
       throw new Refusal(overloaded("this connection has too many requests in progress"));
     // The body is read only if the method asks for it, and counts against the client's memory until the reply.
     let retainedBody: Buffer | undefined;
     const body = async (): Promise<Buffer> => (retainedBody = await this.#readBody(client, response));
     client.unanswered += 1;
     try {
-      const access = { ...this.#accessOf(client.connection.as(login), response), body };
+      const access = { ...this.#accessOf(client, client.connection.as(login), response), body };
       this.#send(response, await answer(request, access, this.#service.limits.keyBytes));
     } finally {
       client.unanswered -= 1;
@@ -115,19 +126,25 @@ export class KvRoutes implements ProtocolHandler {
   }
 
   /** Wraps the connection's reads and writes in promises. A read that is refused during an election is retried. */
-  #accessOf(connection: ServiceConnection, response: ServerResponse): Omit<Access, "body"> {
+  #accessOf(
+    client: HttpClient,
+    connection: ServiceConnection,
+    response: ServerResponse,
+  ): Omit<Access, "body"> {
     return {
-      read: (needs, isLarge, run) =>
+      awaitChange: (range, fromRevision, withinMs) =>
+        awaitChange({ client, connection, response }, { range, fromRevision }, withinMs),
+      read: ({ isLarge, linearizable, needs, run }) =>
         new Promise((resolve, reject) => {
-          const read: Read<Reply> = {
+          const read: Read<Reading> = {
             needs,
-            linearizable: true,
+            linearizable,
             deadlineMs: 0,
             isLarge,
             run,
-            send(reply) {
-              resolve(reply);
-              return reply.body.length;
+            send(reading) {
+              resolve(reading);
+              return reading.reply.body.length;
             },
             refused: (refusal) => {
               if (

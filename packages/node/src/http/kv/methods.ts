@@ -1,32 +1,18 @@
-// Implements GET, HEAD, PUT and DELETE for `/kv/KEY` (docs/reference/configuration.md).
-import { isUtf8 } from "node:buffer";
+// Chooses the method of a request to `/kv/KEY`, and implements PUT and DELETE (docs/reference/kv.md).
 import type { IncomingMessage } from "node:http";
 import type { Command, CommandResult } from "@raftkv/fsm";
-import { TTL_MS_MAX, prefixRange, singleKey } from "@raftkv/protocol";
-import type { KeyRange, TxnOp } from "@raftkv/protocol";
-import { millisecondsOf } from "../../base/duration.js";
-import type { ServiceData } from "../../service/service.js";
-import { guarded, includes, preconditionsOf } from "./preconditions.js";
+import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
+import type { TxnOp } from "@raftkv/protocol";
+import { guarded, preconditionsOf } from "./preconditions.js";
 import type { Preconditions } from "./preconditions.js";
-import { Refusal, invalid, jsonReply } from "./replies.js";
+import { get, list } from "./reads.js";
+import type { ReadAccess } from "./reads.js";
+import { NOT_FOUND, PRECONDITION_FAILED, Refusal, invalid, jsonReply } from "./replies.js";
 import type { Reply } from "./replies.js";
-import { Target, percentEncoded } from "./target.js";
-
-const PAGE_KEYS = 1_000;
-const PAGE_BYTES = 512 * 1024;
-
-const NOT_FOUND = new Refusal({
-  code: "KEY_NOT_FOUND",
-  message: "there is no such key; GET with ?prefix lists those that begin so",
-}).reply;
-const PRECONDITION_FAILED = new Refusal({
-  code: "PRECONDITION_FAILED",
-  message: "the key is not as If-Match or If-None-Match demands, and was not changed: read it again",
-}).reply;
+import { Target } from "./target.js";
 
 /** Reads and writes with the permissions of the request's user. Each method rejects with a `Refusal`. */
-export interface Access {
-  read(range: KeyRange, isLarge: boolean, run: (data: ServiceData) => Reply | Promise<Reply>): Promise<Reply>;
+export interface Access extends ReadAccess {
   write(command: Command): Promise<CommandResult>;
   body(): Promise<Buffer>;
 }
@@ -45,7 +31,7 @@ export function answer(
   const target = new Target(url);
   if (target.key.length > keyBytesMax)
     throw new Refusal({ code: "TOO_LARGE", message: `the key has more than ${keyBytesMax} bytes` });
-  if (isRead && target.parameters.has("prefix")) return list(target, access);
+  if (isRead && target.parameters.has("prefix")) return list(target, headers["if-none-match"], access);
   if (target.key.length === 0)
     throw invalid("the key is missing: use /kv/KEY, or /kv/PREFIX?prefix for a list");
   const conditions = preconditionsOf(headers);
@@ -56,55 +42,9 @@ export function answer(
   return put(target, conditions, access);
 }
 
-/** `target.allow` refuses every query parameter that it is not given. A GET with `prefix` goes to `list` instead. */
-function get(target: Target, { match, noneMatch }: Preconditions, access: Access): Promise<Reply> {
-  target.allow("prefix");
-  return access.read(singleKey(target.key), false, ({ store }) => {
-    const entry = store.get(target.key);
-    if (entry === null) return NOT_FOUND;
-    if (!includes(match ?? "*", entry.modRevision)) return PRECONDITION_FAILED;
-    const headers = { etag: `"${entry.modRevision}"`, "content-type": "application/octet-stream" };
-    return { status: includes(noneMatch, entry.modRevision) ? 304 : 200, headers, body: entry.value };
-  });
-}
-
-function list(target: Target, access: Access): Promise<Reply> {
-  target.allow("prefix", "limit", "from", "revision");
-  if (!["", "true"].includes(target.text("prefix") ?? ""))
-    throw invalid("prefix takes no value: write the prefix in the path, as in /kv/app/?prefix");
-  const limit = Math.min(target.count("limit") ?? PAGE_KEYS, PAGE_KEYS);
-  const requestedRevision = target.count("revision");
-  const start = target.parameters.get("from") ?? target.key;
-  if (!start.subarray(0, target.key.length).equals(target.key))
-    throw invalid("from must begin with the prefix");
-  const range = { start, end: prefixRange(target.key).end };
-  return access.read(range, true, async ({ store }) => {
-    const revision = requestedRevision ?? store.revision;
-    const { entries, more } = await store.range({ range, revision, limit, maxBytes: PAGE_BYTES });
-    // The next page starts at the last key plus a zero byte, which is the smallest key after it.
-    const from = `${percentEncoded(entries.at(-1)?.key ?? start)}%00`;
-    return jsonReply(200, {
-      revision,
-      entries: entries.map(({ key, modRevision, value }) => ({
-        ...textOrBase64Field("key", key),
-        ...textOrBase64Field("value", value),
-        modRevision,
-      })),
-      next: more
-        ? `/kv/${percentEncoded(target.key)}?prefix&limit=${limit}&revision=${revision}&from=${from}`
-        : null,
-    });
-  });
-}
-
-function textOrBase64Field(name: string, bytes: Uint8Array): Record<string, string> {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return isUtf8(bytes) ? { [name]: buffer.toString() } : { [`${name}Base64`]: buffer.toString("base64") };
-}
-
 async function put(target: Target, conditions: Preconditions, access: Access): Promise<Reply> {
   target.allow("ttl");
-  const extra = { ttlMs: ttlMsOf(target.text("ttl")), keepValue: false, keepLease: false, anyKey: false };
+  const extra = { ttlMs: ttlMsOf(target), keepValue: false, keepLease: false, anyKey: false };
   const plainPut = {
     kind: "put",
     key: target.key,
@@ -122,11 +62,12 @@ async function put(target: Target, conditions: Preconditions, access: Access): P
   return jsonReply(conditions.noneMatch === "*" ? 201 : 200, { revision }, { etag: `"${revision}"` });
 }
 
-function ttlMsOf(text: string | undefined): number {
-  if (text === undefined) return 0;
-  const ttlMs = millisecondsOf(/^[\d.]+$/.test(text) ? `${text}s` : text);
+function ttlMsOf(target: Target): number {
+  const ttlMs = target.milliseconds("ttl");
+  if (ttlMs === undefined) return 0;
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
-  throw invalid(`ttl is ${JSON.stringify(text)}, but must be a time from 1ms to 3650d, as in 30s, 1.5h, 7d`);
+  const text = JSON.stringify(target.text("ttl"));
+  throw invalid(`ttl is ${text}, but must be a time from 1ms to 3650d, as in 30s, 1.5h, 7d`);
 }
 
 async function remove(target: Target, conditions: Preconditions, access: Access): Promise<Reply> {

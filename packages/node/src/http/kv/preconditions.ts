@@ -21,8 +21,8 @@ function tagsOf(headers: IncomingHttpHeaders, name: "if-match" | "if-none-match"
   const text = headers[name]?.trim() ?? null;
   if (text === null || text === "*") return text;
   return text.split(",").flatMap((tag) => {
-    // A bare number counts, because shells remove quotes.
-    const [whole, weak, quoted, bare] = /^(W\/)?(?:"([^"*]+)"|(\d+))$/.exec(tag.trim()) ?? [];
+    // A bare number counts, because shells remove quotes. curl sends the empty tag until it has saved one.
+    const [whole, weak, quoted, bare] = /^(W\/)?(?:"([^"*]*)"|(\d+))$/.exec(tag.trim()) ?? [];
     if (whole === undefined)
       throw invalid(`${name} is ${JSON.stringify(text)}, but must be * or a key's ETag, as in "42"`);
     const digits = quoted ?? bare ?? "";

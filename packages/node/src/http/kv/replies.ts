@@ -16,6 +16,7 @@ const STATUSES: Readonly<Record<string, number>> = {
   PERMISSION_DENIED: 403,
   FOREIGN_ORIGIN: 403,
   UNKNOWN_HOST: 403,
+  ROUTE_CLOSED: 403,
   KEY_NOT_FOUND: 404,
   METHOD_NOT_ALLOWED: 405,
   NOT_UPGRADED: 409,
@@ -43,6 +44,15 @@ export class Refusal extends Error {
     this.reply = jsonReply(status, { code, error: message }, HEADERS[status]);
   }
 }
+
+export const NOT_FOUND = new Refusal({
+  code: "KEY_NOT_FOUND",
+  message: "there is no such key; GET with ?prefix lists those that begin so",
+}).reply;
+export const PRECONDITION_FAILED = new Refusal({
+  code: "PRECONDITION_FAILED",
+  message: "the key is not as If-Match or If-None-Match demands, and was not changed: read it again",
+}).reply;
 
 export const invalid = (message: string): Refusal => new Refusal({ code: "INVALID_ARGUMENT", message });
 

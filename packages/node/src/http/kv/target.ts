@@ -1,4 +1,5 @@
 // The target is parsed here, because `URL` would remove `..` from a key, and replace bytes that are not UTF-8.
+import { millisecondsOf } from "../../base/duration.js";
 import { invalid } from "./replies.js";
 
 export const KV_PATH = /^\/kv(?:\/([^?]*))?(?:\?(.*))?$/s;
@@ -27,6 +28,12 @@ export class Target {
 
   text(name: string): string | undefined {
     return this.parameters.get(name)?.toString();
+  }
+
+  /** A bare number means seconds. Returns NaN for a text that is no time. */
+  milliseconds(name: string): number | undefined {
+    const text = this.text(name);
+    return text === undefined ? undefined : millisecondsOf(/^[\d.]+$/.test(text) ? `${text}s` : text);
   }
 
   count(name: string): number | undefined {

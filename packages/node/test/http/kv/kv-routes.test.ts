@@ -57,7 +57,7 @@ function setUp() {
     return response;
   }
   async function answerRead(position: number, reply: object = FOUND) {
-    reads[position]?.send(reply);
+    reads[position]?.send({ reply, revision: 1 });
     await nextTurn();
   }
   return { account, address, answerRead, authority, call, reads, routes, service, writes };

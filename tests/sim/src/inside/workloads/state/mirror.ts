@@ -85,6 +85,7 @@ async function open({ cluster, ledger, random }: Stage, client: Client): Promise
       {
         ...(isChecked && { schema: SCHEMA }),
         maxBytes: BYTES_MAX,
+        consistency: random.pick(["linearizable", "serializable"] as const),
         onInvalid(key) {
           const wasInvalid = ledger.steps.some(
             ({ keys }) => keys.get(Buffer.from(key))?.value.toString() === "3",
