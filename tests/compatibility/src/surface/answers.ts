@@ -94,6 +94,18 @@ const PAST_COMMANDS = [
   "admin history",
   "queue list",
 ];
+/** The commands and routes that exist since 0.5.0. */
+const REVERT_COMMANDS = ["kv history past --all", "kv revert past --from-revision 4 --dry-run"];
+const KEY_ROUTES = [
+  "PUT /kv/plain?ttl=1h 1",
+  "GET /kv/plain",
+  "HEAD /kv/plain",
+  "GET /kv/pl?prefix&limit=1",
+  "GET /kv/plain?unknown",
+  "POST /kv/plain",
+  "DELETE /kv/plain",
+  "DELETE /kv/missing",
+];
 /** "YQ==" is the key `a`. */
 const LATER_ROUTES = [
   "GET /version",
@@ -119,11 +131,16 @@ export async function answerFacts(build: Build): Promise<Facts> {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-answers-"));
   try {
     const commands = build.hasStreams ? [...COMMANDS, ...LATER_COMMANDS] : [...COMMANDS];
-    if ("history" in (await build.load("@raftkv/client")).Client.prototype) commands.push(...PAST_COMMANDS);
+    const routes = build.hasStreams ? [...ROUTES, ...LATER_ROUTES] : [...ROUTES];
+    const calls = (await build.load("@raftkv/client")).Client.prototype;
+    if ("history" in calls) commands.push(...PAST_COMMANDS);
+    if ("revert" in calls) {
+      commands.push(...REVERT_COMMANDS);
+      routes.push(...KEY_ROUTES);
+    }
     await askCommands(facts, build, { commands, endpoint: node.endpoint, file: join(folder, "saved.snap") });
     await askVariables(facts, build, { endpoint: node.endpoint, folder });
-    for (const route of build.hasStreams ? [...ROUTES, ...LATER_ROUTES] : ROUTES)
-      await askRoute(facts, node.endpoint, route);
+    for (const route of routes) await askRoute(facts, node.endpoint, route);
     return facts;
   } finally {
     await node.close();
