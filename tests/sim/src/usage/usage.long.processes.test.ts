@@ -28,6 +28,8 @@ const RUNS = [
   ["consumer", "wipe", 10],
   ["keeper", "none", 10],
   ["lock", "none", 5],
+  ["holders", "none", 5],
+  ["registry", "none", 5],
   ["appender", "none", 3],
   ["stream", "member", 10],
   ["queue", "none", 20],

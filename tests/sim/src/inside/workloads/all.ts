@@ -3,7 +3,6 @@ import { appender } from "@raftkv/jepsen-lite/run/workloads/appender";
 import { lock } from "@raftkv/jepsen-lite/run/workloads/lock";
 import { queue } from "@raftkv/jepsen-lite/run/workloads/queue";
 import { startDeadJobs } from "./dead-jobs.js";
-import { startElection } from "./election.js";
 import { startHandlerRuns } from "./handler-runs.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
@@ -11,6 +10,9 @@ import { past, pastJobs, pastUsers } from "./past/past.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
 import { space } from "./space.js";
+import { startElection } from "./uses/election.js";
+import { holders } from "./uses/holders.js";
+import { registry } from "./uses/registry.js";
 import { users } from "./users/users.js";
 import { consumer } from "./state/consumer.js";
 import { history } from "./state/history.js";
@@ -49,6 +51,8 @@ export const WORKLOADS: readonly Workload[] = [
   reads,
   users,
   keeper,
+  holders,
+  registry,
   consumer,
   history,
   retention,

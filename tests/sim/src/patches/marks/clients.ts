@@ -53,8 +53,8 @@ export const CLIENT_MARKS: readonly Mark[] = [
   },
   {
     name: "a waiter for a lock takes up its old lease",
-    file: "client/src/recipes/candidate.ts",
-    before: "return this.#lease;\n      } catch",
+    file: "client/src/recipes/leased-keys.ts",
+    before: "return await client.attachLease(",
   },
   {
     name: "a client renews its ticket",

@@ -4,10 +4,10 @@ import type { Client, Lock } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { KeyValue } from "@raftkv/protocol";
-import { agrees, shown } from "../ledger/agrees.js";
-import { Examiner } from "../ledger/examiner.js";
-import type { Step } from "../ledger/ledger.js";
-import type { Stage } from "./workload.js";
+import { agrees, shown } from "../../ledger/agrees.js";
+import { Examiner } from "../../ledger/examiner.js";
+import type { Step } from "../../ledger/ledger.js";
+import type { Stage } from "../workload.js";
 
 const NAME = "election";
 const LINE = { start: Buffer.from(`${NAME}/`), end: Buffer.from(`${NAME}0`) };
