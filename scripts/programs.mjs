@@ -25,6 +25,8 @@ export const PROGRAMS = {
     "exactly-once": [2, "a retried request is applied once, despite lost replies and killed leaders", check("exactly-once/main")],
     appender: [1, "pipelined batches are faster on a slow link, and none is lost or reordered", check("appender/main")],
     watches: [1, "10,000 watches deliver every change once and in order across failovers", check("watches/main")],
+    waiters: [1, "a turn in a line of 5,000 costs what one in a line of 40 does", check("uses/waiters-main")],
+    discovery: [2, "a mirror misses none of 200 registered instances through an outage and restarts", check("uses/discovery-main")],
     schedules: [2, "10,000 schedules that are due together neither block nor fill their worker", check("schedules/main")],
     members: [1, "no request fails while the cluster grows and shrinks", check("members/members-main")],
     rolling: [1, "no request fails during a rolling restart", check("members/rolling-main")],

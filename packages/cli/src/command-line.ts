@@ -166,8 +166,10 @@ function argumentsForParser(typed: readonly string[], doubleDashAt: number): rea
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));
-  // For `lock`, the words after `--` are another program's command line.
-  const ownWords = command === "lock" ? typed.slice(0, doubleDashAt) : typed;
+  // For these commands, the words after `--` are another program's command line.
+  const ownWords = ["lock", "register", "config"].includes(command ?? "")
+    ? typed.slice(0, doubleDashAt)
+    : typed;
   return escapePositionals(hideKeyOption(ownWords));
 }
 

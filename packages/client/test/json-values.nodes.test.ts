@@ -24,6 +24,29 @@ describe("client.json()", () => {
     return { prefix, users: real.client.json({ prefix, schema }) };
   };
 
+  it("leaves the entries of locks out of its listings, but no value that is named after its lease", async () => {
+    const { prefix, users } = fresh();
+    for (const name of ["6", "7", "8"]) await users.put(name, { name });
+    const lease = await real.client.lease({ ttlSeconds: 600 });
+    const own = `9/${lease.id.toString(16)}`;
+    await users.put(own, { name: own }, { lease });
+    await real.client.put(`${prefix}6/${lease.id.toString(16)}`, "", { lease });
+    await real.client.lock(`${prefix}7`);
+    await real.client.election(`${prefix}z`).campaign("a leader");
+    const namesOf = (entries: readonly (readonly [string, unknown])[]) => entries.map(([name]) => name);
+    expect(namesOf(await all(users.entries()))).to.deep.equal(["6", "7", "8", own]);
+    expect(namesOf(await all(users.entries({ limit: 3 })))).to.deep.equal(["6", "7", "8"]);
+    const first = await users.page({ limit: 2 });
+    const second = await users.page({ limit: 2, after: first.next });
+    expect([namesOf(first.entries), namesOf(second.entries), second.next]).to.deep.equal([
+      ["6", "7"],
+      ["8", own],
+      null,
+    ]);
+    await real.client.put(`${prefix}7/00000000000001`, "");
+    expect(await codeOf(users.page())).to.equal("INVALID_VALUE");
+  });
+
   it("reads values back with the schema's type, defaults and transformations", async () => {
     const { prefix, users } = fresh();
     await users.put("7", { name: "Alice", at: new Date(5) });

@@ -21,7 +21,9 @@ export interface DurableStreamsOptions<Original = IncomingMessage | Request> {
 }
 
 /** The validated options. `basePath` ends with a slash. */
-export type Settings = { readonly [Name in keyof DurableStreamsOptions]-?: NonNullable<DurableStreamsOptions<unknown>[Name]> };
+export type Settings = {
+  readonly [Name in keyof DurableStreamsOptions]-?: NonNullable<DurableStreamsOptions<unknown>[Name]>;
+};
 
 const NAMES = ["authorize", "basePath", "origins", "idleMs"];
 const IDLE_MS = 15_000;

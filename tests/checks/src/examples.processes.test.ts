@@ -25,6 +25,10 @@ describe("the examples", () => {
     ["leader-election", /anna crashes\n(?:.*\n)*.*wakes up too late, and writes nothing\n/],
     ["work-queue", /30 jobs finished, 30 results, 0 jobs left\n$/],
     ["config-watcher", /the last one of \d+ is color=green\n$/],
+    [
+      "discovery",
+      /three: anna bert cleo anna bert cleo\n.*stopped:( bert| cleo){6}\n.*crashed:( cleo){6}\n$/,
+    ],
     ["transfer", /together they have 300, as they had at first\n$/],
     ["outbox", /crashes behind mail 4\nmail 4 was sent before\n10 orders paid, 10 mails sent, 10 counted\n$/],
   ];

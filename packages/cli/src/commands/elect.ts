@@ -89,8 +89,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           "Once elected, the command prints the fencing token and the value, separated by a tab, and leads " +
             "until Ctrl-C. If it loses the leadership, it exits with 5 (LEASE_NOT_FOUND).",
         )
-        .example("$0 elect scheduler 10.0.0.7:9000", "wait to be elected, then lead until Ctrl-C")
-        .example("$0 elect scheduler --listen", "follow the current leader"),
+        .example("$0 elect locks/scheduler 10.0.0.7:9000", "wait to be elected, then lead until Ctrl-C")
+        .example("$0 elect locks/scheduler --listen", "follow the current leader"),
     chosen.runs(run),
   );
 }

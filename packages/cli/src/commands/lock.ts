@@ -83,10 +83,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             "SIGTERM and raftkv exits with 5 (LOCK_LOST). Otherwise the exit code is the command's own: 128 plus " +
             "the signal number if it was killed, 127 if it was not found, or 126 if it could not be run.",
         )
-        .example("$0 lock backup -- ./backup.sh --full", "run one backup at a time across all machines")
-        .example("$0 lock job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "print the fencing token")
+        .example("$0 lock locks/backup -- ./backup.sh --full", "run one backup at a time across all machines")
+        .example("$0 lock locks/job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "print the fencing token")
         .example(
-          "$0 lock nightly --no-wait -- ./nightly.sh",
+          "$0 lock locks/nightly --no-wait -- ./nightly.sh",
           "skip the job if another machine is running it",
         ),
     chosen.runs((context, argv) => run(context, argv, chosen.afterDashes)),

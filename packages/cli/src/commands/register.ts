@@ -30,7 +30,11 @@ async function withdraw(context: Context, registration: Registration): Promise<v
   });
 }
 
-async function run(context: Context, argv: RegisterArguments, afterDashes: readonly string[]): Promise<number> {
+async function run(
+  context: Context,
+  argv: RegisterArguments,
+  afterDashes: readonly string[],
+): Promise<number> {
   const key = textArgument("KEY", argv.key);
   if (key === "") throw usageError("KEY is empty");
   const value = textArgument("VALUE", argv.value);
@@ -72,8 +76,15 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
       clusterOptions(command, "how long to try to connect; later outages are waited out")
         .usage("$0 register <key> <value> [-- COMMAND…]\n\nKeeps a key present while a program is alive.")
         .positional("key", { type: "string", demandOption: true, describe: "this instance's own key" })
-        .positional("value", { type: "string", demandOption: true, describe: "its value, such as an address" })
-        .option("check", textOption("withdraw the key while this URL does not answer with 2xx or 3xx", "none"))
+        .positional("value", {
+          type: "string",
+          demandOption: true,
+          describe: "its value, such as an address",
+        })
+        .option(
+          "check",
+          textOption("withdraw the key while this URL does not answer with 2xx or 3xx", "none"),
+        )
         .option("ttl", timeoutOption("10s", "how long the key outlasts a dead or frozen raftkv"))
         .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL"))
         .epilogue(

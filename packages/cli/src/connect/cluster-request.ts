@@ -48,7 +48,9 @@ export async function withClient<T>(
   const { RaftKvError, connect } = await import("@raftkv/client");
   const { connectOnly } = await import("@raftkv/client/internal");
   const whyForeign = (node: { readonly clusterId: string }): string | null =>
-    followsRestore && (localId() ?? node.clusterId) !== node.clusterId ? "it is not of the local cluster" : null;
+    followsRestore && (localId() ?? node.clusterId) !== node.clusterId
+      ? "it is not of the local cluster"
+      : null;
   const deadline = performance.now() + timeoutMs;
   let leftMs = timeoutMs;
   let client: Client | null = null;
@@ -65,7 +67,10 @@ export async function withClient<T>(
   const passwords = login === null ? null : new PasswordSource(options, context, login);
   try {
     const onMixedClusters = ({ message }: Error) => context.err.write(`warning: ${inFlags(message)}\n`);
-    client = await connectOnly({ ...connectOptions, ...session, ...passwords?.options, onMixedClusters }, whyForeign);
+    client = await connectOnly(
+      { ...connectOptions, ...session, ...passwords?.options, onMixedClusters },
+      whyForeign,
+    );
     // The password has worked, so a later refusal may mean that it was rotated. `passwords` tests for a refusal with
     // this throwaway connection, because a failed login would cost `client` its watches and locks.
     passwords?.hasWorked(async (candidateLogin) =>

@@ -21,13 +21,16 @@ export function checkOf(text: string, context: Context): (signal: AbortSignal) =
   // People leave the scheme out, as curl lets them.
   const url = URL.parse(text.includes("://") ? text.trim() : `http://${text.trim()}`);
   if (url === null || !["http:", "https:"].includes(url.protocol) || text.trim().startsWith("/"))
-    throw usageError(`--check is ${JSON.stringify(text)}, but must be a URL such as http://127.0.0.1:8080/health`);
+    throw usageError(
+      `--check is ${JSON.stringify(text)}, but must be a URL such as http://127.0.0.1:8080/health`,
+    );
   const shown = url.origin + url.pathname;
   let lastFault: string | null = null;
   return async (signal) => {
     const fault = await statusOf(url, signal).then(
       (status) => (status >= 200 && status < 400 ? null : `it answers ${status}`),
-      (error: NodeJS.ErrnoException) => (signal.aborted ? "it does not answer" : (error.code ?? error.message)),
+      (error: NodeJS.ErrnoException) =>
+        signal.aborted ? "it does not answer" : (error.code ?? error.message),
     );
     if (fault !== lastFault) {
       const news = fault === null ? "passes" : `fails, so the key is withheld: ${fault}`;

@@ -72,7 +72,9 @@ class Batch {
 
   constructor(call: TxnCall, callback: AppendCallback, onAnswer: AppendCallback | null) {
     this.call = call;
-    this.report = inCallersContext((scope, result, error) => callbackScope.run(scope, callback, result, error));
+    this.report = inCallersContext((scope, result, error) =>
+      callbackScope.run(scope, callback, result, error),
+    );
     this.onAnswer = onAnswer;
   }
 }

@@ -7,7 +7,15 @@ import type { Lease } from "../model/lease.js";
 import { compare, get, put } from "../model/operations.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, isTransient, liveLease, pause } from "./leased-keys.js";
+import {
+  LEAVE_MS,
+  TTL_SECONDS,
+  endLease,
+  isLeaseGone,
+  isTransient,
+  liveLease,
+  pause,
+} from "./leased-keys.js";
 import { LocalWaiters } from "./local-waiters.js";
 import { isInLine } from "./waiting-line.js";
 import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
@@ -126,7 +134,12 @@ class Candidate {
     return queue.isEntry(result.kv) ? { key, token: result.kv.createRevision, lease } : null;
   }
 
-  async #waitForTurn(entry: LineEntry, first: Ahead, signal: AbortSignal, waiters: LocalWaiters): Promise<void> {
+  async #waitForTurn(
+    entry: LineEntry,
+    first: Ahead,
+    signal: AbortSignal,
+    waiters: LocalWaiters,
+  ): Promise<void> {
     for (let ahead = first; ahead.before !== null; ahead = await this.#lookAhead(entry, ahead.end, signal)) {
       this.#longWaitTimer ??= setTimeout(() => void this.#warnOfLongWait(waiters), LONG_WAIT_MS);
       const watch = this.#client.watch(ahead.before, { fromRevision: ahead.revision + 1, signal });
@@ -170,7 +183,11 @@ class Candidate {
 }
 
 function lostError({ key, lease }: LineEntry): RaftKvError {
-  return new RaftKvError("LEASE_NOT_FOUND", `the key ${key} is lost: it was deleted or overwritten, or its lease has ended`, { lease: lease.id });
+  return new RaftKvError(
+    "LEASE_NOT_FOUND",
+    `the key ${key} is lost: it was deleted or overwritten, or its lease has ended`,
+    { lease: lease.id },
+  );
 }
 
 /**

@@ -8,7 +8,14 @@ import type { KeyValue } from "../model/key-value.js";
 import type { MarginOption } from "../model/lease.js";
 import { put } from "../model/operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
-import { GET_NAMES, HOLDER_OPTIONS, ACQUIRE_NAMES, REQUEST_NAMES, toCallback, toSignal } from "../options/options.js";
+import {
+  GET_NAMES,
+  HOLDER_OPTIONS,
+  ACQUIRE_NAMES,
+  REQUEST_NAMES,
+  toCallback,
+  toSignal,
+} from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import { warnOfOption } from "../options/refusal.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
@@ -33,7 +40,10 @@ const ELECTION_OPTIONS = new OptionNames<ElectionOptions>(
 const CAMPAIGN_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, { ignores: ELECTION_OPTIONS.names });
 const LEADER_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, { ignores: ACQUIRE_NAMES });
 const OBSERVE_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { ignores: ACQUIRE_NAMES });
-const RUN_OPTIONS = new OptionNames<ObserveOptions>({ signal: true }, { isStrict: true, hints: new Map(ELECTION_OPTIONS.names.map((name) => [name, "election() takes it"])) });
+const RUN_OPTIONS = new OptionNames<ObserveOptions>(
+  { signal: true },
+  { isStrict: true, hints: new Map(ELECTION_OPTIONS.names.map((name) => [name, "election() takes it"])) },
+);
 
 /** The result of winning an election. */
 export interface Leadership {
@@ -104,7 +114,8 @@ export class Election {
     options: ObserveOptions = NO_OPTIONS,
   ): Promise<void> {
     RUN_OPTIONS.check("run", options);
-    if (toCallback("the task", task) === null) throw invalid("run() takes a value and a task: run(value, task)");
+    if (toCallback("the task", task) === null)
+      throw invalid("run() takes a value and a task: run(value, task)");
     const stoppers = [toSignal(options.signal), this.#closed].filter((signal) => signal !== null);
     if (this.#isClosed()) throw closedError();
     this.#refuseSecondCampaign();

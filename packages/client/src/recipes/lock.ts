@@ -110,7 +110,13 @@ function candidacyFor(
   const longWaitMessage = (holder: string): string =>
     `still waiting for the lock ${JSON.stringify(name)}, whose holder has the key ${JSON.stringify(holder)}. ` +
     "Locks are not re-entrant, so a holder that takes its lock again waits for itself";
-  return { queue: new WaitingLine(client, "lock", name), value: "", ttlSeconds, marginPercent, longWaitMessage };
+  return {
+    queue: new WaitingLine(client, "lock", name),
+    value: "",
+    ttlSeconds,
+    marginPercent,
+    longWaitMessage,
+  };
 }
 
 export async function withLock<T>(

@@ -6,13 +6,28 @@ import { whenAborted } from "../base/when-aborted.js";
 import type { Lease } from "../model/lease.js";
 import { compare, put } from "../model/operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
-import { REQUEST_NAMES, REQUEST_OPTIONS, toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/options.js";
+import {
+  REQUEST_NAMES,
+  REQUEST_OPTIONS,
+  toCallback,
+  toMilliseconds,
+  toSignal,
+  toTtlMs,
+} from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
 import { waitWithin } from "../requests/wait-within.js";
 import { checkHealth } from "./health-checks.js";
 import type { Health } from "./health-checks.js";
-import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, isTransient, liveLease, pause } from "./leased-keys.js";
+import {
+  LEAVE_MS,
+  TTL_SECONDS,
+  endLease,
+  isLeaseGone,
+  isTransient,
+  liveLease,
+  pause,
+} from "./leased-keys.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { keyAfter } from "./waiting-line.js";
 
@@ -102,7 +117,8 @@ export class Registration {
     const forgetClient = whenAborted(closed, () => registration.#end());
     const isPresent = registration.#nextPass();
     registration.#loop = registration.#keepPresent().finally(forgetClient);
-    if (options.health) void checkHealth(options.health, { intervalMs, stop }, (is) => registration.#noteHealth(is));
+    if (options.health)
+      void checkHealth(options.health, { intervalMs, stop }, (is) => registration.#noteHealth(is));
     try {
       await waitWithin(isPresent, options, (ms) => {
         const why = registration.#lastFailure === null ? "" : `: ${registration.#lastFailure.message}`;
@@ -164,13 +180,14 @@ export class Registration {
 
   async #keepPresent(): Promise<void> {
     const stop = this.#stop.signal;
-    for (let tries = 0; !stop.aborted; ) {
+    for (let tries = 0; !stop.aborted;) {
       const wake = (this.#wake = new AbortController());
       const value = this.#value;
       let callerCount = this.#callers.length;
       try {
         const isKnown = this.#isHealthy !== null;
-        const revision = this.#isHealthy === true ? await this.#mend(value) : await this.#withdraw({ signal: stop });
+        const revision =
+          this.#isHealthy === true ? await this.#mend(value) : await this.#withdraw({ signal: stop });
         this.#outageWarning.passed();
         this.#lastFailure = null;
         tries = 0;

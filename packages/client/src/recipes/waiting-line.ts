@@ -121,7 +121,9 @@ export class WaitingLine {
     }
     const [highest] = found;
     found.sort((left, right) => right.createRevision - left.createRevision);
-    const hasOwn = found.some(({ key, createRevision }) => ownKey.equals(key) && createRevision === own?.token);
+    const hasOwn = found.some(
+      ({ key, createRevision }) => ownKey.equals(key) && createRevision === own?.token,
+    );
     const before = found.find(({ key }) => !ownKey.equals(key))?.key ?? null;
     this.#liesAmongData ||= dataKeys >= DATA_KEYS_MIN;
     if (before === null && (own === null || hasOwn)) this.#rememberEmptyBefore(own?.token ?? revision);

@@ -29,7 +29,11 @@ export class Slots {
       return await call();
     } catch (error) {
       // An outage starts all waiting calls, or each would sit through the timeouts of all the calls before it.
-      if (signal?.aborted !== true && error instanceof RaftKvError && (error.retryable || !error.outcomeKnown))
+      if (
+        signal?.aborted !== true &&
+        error instanceof RaftKvError &&
+        (error.retryable || !error.outcomeKnown)
+      )
         limit = Infinity;
       throw error;
     } finally {

@@ -8,7 +8,15 @@ import { expect } from "chai";
 const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
 /** The generated program lies inside the package, so that its import of `@raftkv/client` resolves. */
 const PROGRAM = fileURLToPath(new URL("../../dist-test/client-doc-programs.mts", import.meta.url));
-const PAGES = ["getting-started", "client", "streams", "users", "reference/client", "reference/streams"];
+const PAGES = [
+  "getting-started",
+  "client",
+  "discovery",
+  "streams",
+  "users",
+  "reference/client",
+  "reference/streams",
+];
 const FS_IMPORT = 'import { readFileSync } from "node:fs";';
 const OPTIONS =
   "--ignoreConfig --noEmit --strict --target es2023 --module nodenext --types node --skipLibCheck".split(" ");

@@ -36,7 +36,7 @@ describe("the manual of the client and its streams", () => {
     const methods = sources.flatMap((source) =>
       namesIn(
         source,
-        /^export class (?:Client|KeyValueClient|JsonValues|Mirror|Members|Appender|Lease|Lock|Election|Watch|Txn|KeyValue|Comparison|Stream|StreamWriter|StreamReading|StreamRecord|Queue|Worker)\b/,
+        /^export class (?:Client|KeyValueClient|JsonValues|Mirror|Members|Appender|Lease|Lock|Election|Registration|Watch|Txn|KeyValue|Comparison|Stream|StreamWriter|StreamReading|StreamRecord|Queue|Worker)\b/,
         /^ {2}(?:async |get |\*|async \*)*(?!constructor)([a-z]\w*)(?:<[^(]*>)?\(/gm,
       ),
     );

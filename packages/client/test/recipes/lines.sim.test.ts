@@ -78,7 +78,10 @@ describe("data under a lock's name (C22)", () => {
     alone(async (client) => {
       const { id } = await client.lease({ ttlSeconds: 600 });
       const keys = Array.from({ length: 9 }, (_, at) => `m/${(id + at).toString(16).padStart(14, "0")}`);
-      await client.txn().then(...keys.map((key) => put(key, "data"))).commit();
+      await client
+        .txn()
+        .then(...keys.map((key) => put(key, "data")))
+        .commit();
       await client.withLock("m", ({ key }) => expect(keys).to.not.include(key));
       const { entries } = await client.getRange({ prefix: "m/" });
       expect(entries.map((kv) => `${kv.key}=${kv.text()}`)).to.deep.equal(keys.map((key) => `${key}=data`));
@@ -116,11 +119,19 @@ describe("a long line", () => {
       // Some waiters leave from the middle of the line.
       const ask = (): Promise<string> => {
         const timeoutMs = random.chance(0.2) ? random.between(1, 300) : undefined;
-        return random.pick(clients).withLock("l", work, { timeoutMs }).then(() => "held", ({ code }: RaftKvError) => code);
+        return random
+          .pick(clients)
+          .withLock("l", work, { timeoutMs })
+          .then(
+            () => "held",
+            ({ code }: RaftKvError) => code,
+          );
       };
       const outcomes = await Promise.all(Array.from({ length: 120 }, ask));
       expect(outcomes.filter((outcome) => outcome !== "TIMEOUT")).to.deep.equal(tokens.map(() => "held"));
-      expect(tokens).to.have.length.above(60).and.deep.equal(tokens.toSorted((a, b) => a - b));
+      expect(tokens)
+        .to.have.length.above(60)
+        .and.deep.equal(tokens.toSorted((a, b) => a - b));
     }));
 
   it("warns once of a long wait for a lock, with the holder's key, and never of a wait for an election", () =>
@@ -216,7 +227,9 @@ describe("election.run", () => {
       await election.resign();
       await run;
       const error = new Error("a bug");
-      expect(await election.run("a", () => Promise.reject(error)).catch((thrown: unknown) => thrown)).to.equal(error);
+      expect(
+        await election.run("a", () => Promise.reject(error)).catch((thrown: unknown) => thrown),
+      ).to.equal(error);
       expect(await election.leader()).to.equal(null);
     }));
 

@@ -55,7 +55,10 @@ describe("a registration (C24)", () => {
       }
       await registration.close();
       expect([await client.get("key"), await client.leases()]).to.deep.equal([null, []]);
-      expect([registration.registered, await codeOf(registration.update("late"))]).to.deep.equal([false, "CLOSED"]);
+      expect([registration.registered, await codeOf(registration.update("late"))]).to.deep.equal([
+        false,
+        "CLOSED",
+      ]);
     }));
 
   it("gives way to a younger instance for as long as that lives, even with a newer lease", () =>
@@ -91,7 +94,11 @@ describe("a registration (C24)", () => {
       let check = (): unknown => false;
       const registration = await client.register("key", "up", { ...TTL, health: () => check() });
       expect([registration.registered, await client.get("key")]).to.deep.equal([false, null]);
-      for (const failing of [() => false, () => Promise.reject(new Error("down")), () => new Promise(() => {})]) {
+      for (const failing of [
+        () => false,
+        () => Promise.reject(new Error("down")),
+        () => new Promise(() => {}),
+      ]) {
         check = () => Promise.resolve();
         await becomes(client, "up");
         check = failing;
@@ -113,7 +120,11 @@ describe("a registration (C24)", () => {
         const fresh = await cluster.connect();
         await becomes(fresh.namespace("app/"), "value");
         await pause(10_000);
-        expect([await fresh.count({ prefix: "" }), moving.registered, staying.registered]).to.deep.equal([1, true, false]);
+        expect([await fresh.count({ prefix: "" }), moving.registered, staying.registered]).to.deep.equal([
+          1,
+          true,
+          false,
+        ]);
       }
       await client.close();
       await becomes((await cluster.connect()).namespace("app/"), undefined);

@@ -34,7 +34,11 @@ const SET_BY_THE_CLUSTER = new Set([
  * @throws {ConfigurationError} if an option or setting is misspelled or has the wrong type.
  * @throws {RangeError} if `nodes` is not a positive integer.
  */
-export function readTestClusterOptions(options: TestClusterOptions): { nodes: number; settings: RawNodeOptions; timeoutMs: number } {
+export function readTestClusterOptions(options: TestClusterOptions): {
+  nodes: number;
+  settings: RawNodeOptions;
+  timeoutMs: number;
+} {
   checkObject("the argument of startTestCluster", options, "{ nodes: 3 }");
   checkNames("an option of startTestCluster", options, OPTIONS, (name) => {
     const setting = mistakenName(name, SETTING_NAMES);

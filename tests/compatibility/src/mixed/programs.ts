@@ -72,6 +72,13 @@ async function useLeases(client: Client): Promise<void> {
   await election.campaign("me", { timeoutMs: TIMEOUT_MS });
   expect((await election.leader())?.text()).to.equal("me");
   await election.resign();
+  // Only a client since 0.6.0 has registrations, but they need nothing new from a node.
+  if (!("register" in client)) return;
+  const registration = await client.register("instance", "address", { ttlSeconds: 600 });
+  await registration.update("moved");
+  expect((await client.get("instance"))?.text()).to.equal("moved");
+  await registration.close();
+  expect(await client.get("instance")).to.equal(null);
 }
 
 async function useCluster(client: Client): Promise<void> {

@@ -150,6 +150,10 @@ export class NodeProcesses extends Cluster {
     return this.#process(name).ended;
   }
 
+  pid(name: string): number {
+    return this.#process(name).pid;
+  }
+
   /** Sends SIGKILL, and resolves when the process has exited. */
   kill(name: string): Promise<Ended> {
     return this.#process(name).kill();

@@ -9,8 +9,8 @@ import type { Library } from "@raftkv/jepsen-lite/run/load";
 const LATE_MS_MAX = 20;
 /** A lock request that gives up waits half a second for its lease to be revoked. */
 const LEAVING_MS = 500;
-/** These calls have a deadline for each page or attempt, or run the caller's code. */
-const UNTIMED = new Set(["getRange", "history", "revert", "stm", "undelete", "undo", "withLock"]);
+/** These calls have a deadline for each page or attempt or none at all, or run the caller's code. */
+const UNTIMED = new Set(["getRange", "history", "register", "revert", "stm", "undelete", "undo", "withLock"]);
 /** In this share of the seeds, the client library gets the address of a load balancer and no other (C13). */
 const ONE_ADDRESS_SHARE = 0.25;
 

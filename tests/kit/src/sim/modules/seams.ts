@@ -6,7 +6,15 @@ import * as fs from "./fs.js";
 import * as http from "./http.js";
 import * as http2 from "./http2.js";
 import { Level } from "./level.js";
-import { AsyncLocalStorage, AsyncResource, SimulatedDate, crypto, os, pino, simulatedProcess } from "./others.js";
+import {
+  AsyncLocalStorage,
+  AsyncResource,
+  SimulatedDate,
+  crypto,
+  os,
+  pino,
+  simulatedProcess,
+} from "./others.js";
 import * as timers from "./timers.js";
 import * as ws from "./ws.js";
 

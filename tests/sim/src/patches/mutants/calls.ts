@@ -2,6 +2,10 @@
 import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
+const CANDIDATE = "client/src/recipes/candidate.ts";
+const LINE = "client/src/recipes/waiting-line.ts";
+const REGISTRATION = "client/src/recipes/registration.ts";
+
 export const CALL_MUTANTS: readonly Mutant[] = [
   mutant("F9", "a touch empties the value", "client/src/model/operations.ts", [
     "toTtlMs(ttlSeconds), keepValue: true }",
@@ -26,6 +30,30 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   mutant("A3", "the permission to append allows a change of the stream", "fsm/src/auth/rights.ts", [
     "this.writable.covers(streamRange(name))",
     "this.#appendable.covers(streamRange(name))",
+  ]),
+  mutant("C22", "a candidate overlooks older entries with higher keys", LINE, [
+    "end: keyAfter(highest?.key ?? ownKey)",
+    "end: keyAfter(ownKey)",
+  ]),
+  mutant("C22", "a data key counts as an entry", LINE, [
+    "return namesLease(text.slice(this.prefix.length), lease);",
+    "return ENTRY_SUFFIX.test(text.slice(this.prefix.length));",
+  ]),
+  mutant("C23", "a holder does not check its entry", CANDIDATE, [
+    "    checkWithRenewals(client, place);\n",
+    "",
+  ]),
+  mutant("C23", "a waiter sleeps through a put over its predecessor", CANDIDATE, [
+    "kv !== null && this.#candidacy.queue.isEntry(kv)",
+    "kv !== null",
+  ]),
+  mutant("C24", "two instances fight over their key", REGISTRATION, [
+    "      this.#takesBelow = Math.min(this.#takesBelow, lease.id);\n",
+    "",
+  ]),
+  mutant("C24", "a registration leaves its key to a put without a lease", REGISTRATION, [
+    "kv.lease !== 0 && kv.lease !== lease.id && kv.lease >= this.#takesBelow",
+    "kv.lease !== lease.id && (kv.lease === 0 || kv.lease >= this.#takesBelow)",
   ]),
   mutant("F6", "an observer misses the revision after its read", "client/src/recipes/election.ts", [
     "fromRevision: revision + 1",

@@ -60,7 +60,11 @@ function intrude({ ledger }: Stage, client: Client, random: Random): Promise<unk
     () => client.put(`${NAME}/20260131094107`, "data"),
     // A lease's id is an index of the log, so a candidate may soon want this name.
     () => client.put(keyOf(ledger.last.index + random.between(2, 12)), "data"),
-    () => client.txn().then(...data).commit(),
+    () =>
+      client
+        .txn()
+        .then(...data)
+        .commit(),
   ])();
 }
 
@@ -80,7 +84,9 @@ async function lead(stage: Stage, client: Client): Promise<void> {
   const task = async (leadership: Leadership): Promise<void> => {
     if (signals.some(({ aborted }) => !aborted)) throw new Error("a run has two live leaderships");
     signals.push(leadership.signal);
-    await checkHolder(stage, leadership, index, () => 0).catch((error: unknown) => stage.cluster.world.fail(error));
+    await checkHolder(stage, leadership, index, () => 0).catch((error: unknown) =>
+      stage.cluster.world.fail(error),
+    );
     ({ index } = ledger.last);
     if (leadership.signal.aborted) return;
     if (random.chance(0.5)) stop.abort();
@@ -104,7 +110,8 @@ async function checkHolder(
 ): Promise<void> {
   const isOwn = (entry: KeyValue | undefined): boolean => entry?.createRevision === token;
   const won = ledger.steps.slice(sinceIndex).find((step) => isOwn(lineAt(step)[0]));
-  if (won === undefined) throw new Error(`${key} holds with token ${token}, but has never been the first in line`);
+  if (won === undefined)
+    throw new Error(`${key} holds with token ${token}, but has never been the first in line`);
   const heldFromMs = world.nowMs;
   const endMs = heldFromMs + (load.isEnding || random.chance(0.7) ? random.magnitude(1, 100) : 3 * TTL_MS);
   let [index, goneMs] = [won.index, Infinity];
@@ -114,7 +121,9 @@ async function checkHolder(
     goneMs = Math.min(goneMs, Math.max(gone?.atMs ?? Infinity, heldFromMs));
     const nextRenewalMs = goneMs + TTL_MS / 3;
     if (world.nowMs + remainingMs() > nextRenewalMs + TTL_MS * (1 + DRIFT_RATIO))
-      throw new Error(`${key} is gone since ${Math.round(world.nowMs - goneMs)} ms, and its holder is not told`);
+      throw new Error(
+        `${key} is gone since ${Math.round(world.nowMs - goneMs)} ms, and its holder is not told`,
+      );
     await pause(Math.min(TTL_MS / 20, endMs - world.nowMs));
   }
 }

@@ -57,7 +57,9 @@ export const registry: Workload = {
       const kv = stored(key);
       if (healthy.length === 0) return owners.length === 0 && (kv?.lease ?? 0) === 0;
       const value = Buffer.from(kv?.value ?? []).toString();
-      return owners.length === 1 && owners[0]?.isHealthy === true && owners[0].value === value && kv?.lease !== 0;
+      return (
+        owners.length === 1 && owners[0]?.isHealthy === true && owners[0].value === value && kv?.lease !== 0
+      );
     };
     const revisions = (): string => KEYS.map((key) => stored(key)?.modRevision).join();
     await until("every live instance has its key, and nobody fights over one", async () => {
@@ -66,10 +68,13 @@ export const registry: Workload = {
       return live.every(isRight) && revisions() === before;
     });
     // An instance that has given way leaves first, and must not take the other one's key with it.
-    for (const { key, registration } of live.toSorted((a, b) => Number(a.registration?.registered) - Number(b.registration?.registered))) {
+    for (const { key, registration } of live.toSorted(
+      (a, b) => Number(a.registration?.registered) - Number(b.registration?.registered),
+    )) {
       const [before, wasOwner] = [stored(key), registration?.registered === true];
       await registration?.[Symbol.asyncDispose]();
-      if (!wasOwner && before !== null && stored(key) === null) throw new Error(`an idle instance deletes ${key}`);
+      if (!wasOwner && before !== null && stored(key) === null)
+        throw new Error(`an idle instance deletes ${key}`);
     }
     await until("the keys are gone", () => KEYS.every((key) => (stored(key)?.lease ?? 0) === 0));
   },
