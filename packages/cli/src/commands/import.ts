@@ -130,8 +130,7 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     return await importLines(context, argv, lines, keysMax);
   } catch (error) {
     const isBadInput = error instanceof CliError && error.code === "BAD_INPUT";
-    if (isBadInput && argv.format === undefined && isUnrecognized(input))
-      error.message += formatHint(input.head);
+    if (isBadInput && argv.format === undefined && isUnrecognized(input)) error.message += formatHint(input);
     throw error;
   } finally {
     input.close();

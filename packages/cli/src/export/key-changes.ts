@@ -26,6 +26,14 @@ export function ifAbsent(
   return { operation: toOperation(all), key, bytes, line, weight: 1 + compares.length + entries.length };
 }
 
+/**
+ * Wraps a change in the `else` branch of a transaction without compares, where the cluster checks it but never runs it.
+ * A change's `weight` counts its operations and compares, so the wrapping transaction adds one.
+ */
+export function inUnusedBranch({ operation, weight = 1, ...rest }: KeyChange): KeyChange {
+  return { ...rest, operation: toOperation(txn().else(operation)), weight: weight + 1 };
+}
+
 function putOf({ key, line, ttlMs, value }: ExportEntry): Operation<Uint8Array> {
   try {
     // A version without streams may have written an ordinary key that looks like a stream's internal key. `put` rejects

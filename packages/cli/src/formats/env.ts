@@ -85,9 +85,14 @@ function closingQuote(text: string, start: number): number | null {
   return canClose(unescaped) ? unescaped : null;
 }
 
-/** Dialects of .env disagree on `$`, `#` and backslash escapes, except in single quotes. Returns the first of these. */
+/**
+ * Dialects of .env disagree on `$`, `#` and backslash escapes, except in single quotes. Returns the first of these. In
+ * a bare value, only the escapes of Java's properties count, since others are common in paths.
+ */
 function doubtfulPartOf(typed: string): string | null {
   if (typed.startsWith("'")) return null;
-  const doubtful = typed.startsWith('"') ? /\$(?=[{a-z_])|\\["\\$t]/i : /\$(?=[{a-z_])|#/i;
+  const doubtful = typed.startsWith('"')
+    ? /\$(?=[{a-z_])|\\["\\$t]/i
+    : /\$(?=[{a-z_])|#|\\(?:[:=]|u[\da-f]{4})/i;
   return doubtful.exec(typed)?.[0] ?? null;
 }

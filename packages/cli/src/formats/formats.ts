@@ -1,4 +1,6 @@
-// Lists the formats of `import --format`, and guesses a file's format so that a failed import can suggest it.
+// Lists the formats of configuration files, and guesses a file's format from its name or its beginning.
+import { basename } from "node:path";
+import type { NamedInput } from "../input/named-input.js";
 import { encodingOf } from "../input/text.js";
 
 /** How a file of each format begins, after its comments, and what it is called. The first match counts. */
@@ -16,11 +18,24 @@ const BEGINNINGS = {
   yaml: [/^(?:---|%YAML|[\w"'/][^:\r\n]*:\s)/, "YAML"],
 } as const;
 
-export type Format = keyof typeof BEGINNINGS;
-export const FORMATS: readonly Format[] = ["env", "json", "yaml", "consul", "lines"];
+export const FORMATS = ["env", "json", "yaml", "properties", "consul", "lines"] as const;
+export type Format = (typeof FORMATS)[number];
 
-/** Guesses the format from a file's first bytes. Returns a suffix for an error, or "" if it is `tried` or unknown. */
-export function formatHint(head: Buffer, tried?: Format): string {
+/** The first match counts, so `.env.json` is JSON and `.env.production` is not. */
+const FILE_NAMES = [
+  ["json", /\.jsonc?$/],
+  ["yaml", /\.ya?ml$/],
+  ["properties", /\.properties$/],
+  ["env", /(?:^|\.)env(?:\.[^.]+)*$/],
+] as const;
+
+export function formatOfName(path: string): (typeof FILE_NAMES)[number][0] | null {
+  const name = basename(path).toLowerCase().replace(/\.gz$/, "");
+  return FILE_NAMES.find(([, pattern]) => pattern.test(name))?.[0] ?? null;
+}
+
+/** Returns a suffix for an error that suggests the file's format, or "" if it is `tried` or unknown. */
+export function formatHint({ head, name: file }: NamedInput, tried?: Format): string {
   const encoding = encodingOf(head);
   if (encoding === "UTF-32") return "";
   const text = new TextDecoder(encoding)
@@ -29,7 +44,11 @@ export function formatHint(head: Buffer, tried?: Format): string {
     .trimStart()
     .slice(0, 4_096);
   if (text.startsWith("```")) return "; remove the lines with ``` around the text";
-  const [format, [, name] = []] = Object.entries(BEGINNINGS).find(([, [start]]) => start.test(text)) ?? [];
+  // Java's properties look like a .env file or like YAML, so only the file's name tells them apart.
+  const [format, [, name] = []] =
+    formatOfName(file) === "properties"
+      ? ["properties", [null, "Java's properties"]]
+      : (Object.entries(BEGINNINGS).find(([, [start]]) => start.test(text)) ?? []);
   return format === undefined || format === tried
     ? ""
     : `; the file seems to be ${name}: import it with --format ${format}`;

@@ -1,4 +1,5 @@
 import { streamOfKey } from "@raftkv/client";
+import type { Output } from "../base/context.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExportEntry } from "../export/export-reader.js";
@@ -10,33 +11,47 @@ import { assignmentsOf } from "./env.js";
 import { formatHint } from "./formats.js";
 import type { Format } from "./formats.js";
 import { parseJson } from "./json.js";
+import { propertiesOf } from "./properties.js";
 import { consulPairs, linePairs } from "./records.js";
 import { BYTES_MAX, Extent, badLine, beyond, pathsOf } from "./tree.js";
-import type { Pair } from "./tree.js";
+import type { Pair, Warn } from "./tree.js";
 import { parseYaml } from "./yaml.js";
 
+const WARNINGS_MAX = 20;
 const KEYS_MAX = 1_000_000;
 /** YAML's parser needs over a hundred times the file's size in memory. */
 const YAML_BYTES_MAX = 8 * 1024 * 1024;
 
-type Warn = (text: string) => void;
-
-const READERS: Readonly<Record<Format, (text: string, warn: Warn) => Iterable<Pair>>> = {
+const READERS: Readonly<
+  Record<Format, (text: string, warn: Warn, document: number | null) => Iterable<Pair>>
+> = {
   env: assignmentsOf,
-  json: (text) => pathsOf(parseJson(text)),
-  yaml: (text, warn) => pathsOf(parseYaml(text, warn)),
+  json: (text, warn) => pathsOf(parseJson(text), warn),
+  yaml: (text, warn, document) => pathsOf(parseYaml(text, warn, document), warn),
+  properties: (text, _warn, document) => propertiesOf(text, document),
   consul: consulPairs,
   lines: linePairs,
 };
 
-/** Reads and checks a whole file, and prefixes each key with `into`. @throws {CliError} BAD_INPUT, TOO_LARGE. */
+interface Reading {
+  readonly format: Format;
+  /** Each key gets this prefix. */
+  readonly into: Buffer;
+  /** The document to read, counted from 1. Null refuses a file with several. */
+  readonly document: number | null;
+}
+
+/** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE. */
 export async function readEntries(
+  { err }: Output,
   input: NamedInput,
-  format: Format,
-  into: Buffer,
-  warn: Warn,
+  { document, format, into }: Reading,
 ): Promise<ExportEntry[]> {
-  const { chunks, head, kind, name } = input;
+  const { chunks, kind, name } = input;
+  let warnings = 0;
+  const warn = (text: string): void => {
+    if ((warnings += 1) <= WARNINGS_MAX) err.write(`warning: ${text}\n`);
+  };
   if (kind?.id === "export" || kind?.id === "etcd-json")
     throw usageError(`${name} is ${kind.says}, without --format`, "BAD_INPUT");
   const bytesMax = format === "yaml" ? YAML_BYTES_MAX : BYTES_MAX;
@@ -45,15 +60,17 @@ export async function readEntries(
     throw (error as CliError).code === "TOO_LARGE" ? new CliError("TOO_LARGE", EXIT.refused, message) : error;
   });
   try {
-    const pairs = READERS[format](textOf(bytes), warn);
-    const mayRepeatKeys = format === "env" || format === "lines";
+    const pairs = READERS[format](plainTextOf(bytes), warn, document);
+    const mayRepeatKeys = format === "env" || format === "properties" || format === "lines";
     const entries = entriesOf(pairs, into, mayRepeatKeys ? warn : null);
     if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
+    if (warnings > WARNINGS_MAX)
+      err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
     return entries;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const hint =
-      kind === null || kind.id === "text" ? formatHint(head, format) : `; the file seems to be ${kind.says}`;
+      kind === null || kind.id === "text" ? formatHint(input, format) : `; the file seems to be ${kind.says}`;
     throw new CliError(
       error.code,
       error.exitCode,
@@ -63,7 +80,7 @@ export async function readEntries(
 }
 
 /** Returns the text with plain line ends, so that a value of several lines is the same from every editor. */
-function textOf(bytes: Buffer): string {
+export function plainTextOf(bytes: Buffer): string {
   const encoding = encodingOf(bytes);
   const text = decodeText(bytes, encoding)?.replaceAll(/\r{0,2}\n\uFEFF?|\r/g, "\n");
   // Windows' `copy` ends the files that it joins with Ctrl-Z.

@@ -10,10 +10,19 @@ export const BYTES_MAX = 128 * 1024 * 1024;
 
 /** A "literal" is a number, `true`, `false` or `null`. Unlike a string, it gets no quotes when written as JSON. */
 export type Tree = { readonly line: number } & (
-  | { readonly kind: "string" | "literal"; readonly text: string }
+  | {
+      readonly kind: "string" | "literal";
+      readonly text: string;
+      /** This is the JSON for a word that only YAML knows, such as `False`. Null means that readers disagree on it. */
+      readonly json?: string | null;
+    }
   | { readonly kind: "list"; readonly items: Tree[] }
   | { readonly kind: "object"; readonly members: Map<string, Tree> }
 );
+
+export type Warn = (text: string) => void;
+
+export const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 
 /** No message quotes a value, because configuration holds passwords. */
 export const badLine = (line: number, what: string): CliError =>
@@ -50,12 +59,33 @@ export function addMember(members: Map<string, Tree>, name: string, value: Tree)
 }
 
 /** Returns a scalar as typed, and anything else as JSON whose numbers are as typed. */
-export const valueOf = (tree: Tree): string => (tree.kind === "string" ? tree.text : jsonOf(tree));
+export const valueOf = (tree: Tree, warn?: Warn): string => ("text" in tree ? tree.text : jsonOf(tree, warn));
 
-function jsonOf(tree: Tree): string {
-  if (tree.kind === "list") return `[${tree.items.map(jsonOf).join()}]`;
-  if (tree.kind !== "object") return tree.kind === "string" ? JSON.stringify(tree.text) : tree.text;
-  return `{${[...tree.members].map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value)}`).join()}}`;
+function jsonOf(tree: Tree, warn: Warn | undefined): string {
+  if (tree.kind === "list") return `[${tree.items.map((item) => jsonOf(item, warn)).join()}]`;
+  if (tree.kind === "object")
+    return `{${[...tree.members].map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value, warn)}`).join()}}`;
+  if (tree.json === null)
+    warn?.(
+      `line ${tree.line} has a value in a list that is stored as text, but may mean a number or a boolean: put it in quotes, or write it as in JSON`,
+    );
+  return tree.json ?? (tree.kind === "string" ? JSON.stringify(tree.text) : tree.text);
+}
+
+/** Picks one of a file's documents, of which Spring has one for each profile. @param wanted counts from 1. */
+export function chosenDocument<Document extends { readonly line: number }>(
+  documents: readonly Document[],
+  wanted: number | null,
+): Document | undefined {
+  const [, second] = documents;
+  if (wanted === null && second !== undefined)
+    throw badLine(
+      second.line,
+      `begins a second document of ${documents.length}: \`config apply\` chooses one with --document N`,
+    );
+  if (wanted !== null && wanted > documents.length)
+    throw usageError(`--document is ${wanted}, but it has only ${documents.length}`, "BAD_INPUT");
+  return documents[(wanted ?? 1) - 1];
 }
 
 /** A key and its value, as the reader of any format yields them. */
@@ -70,14 +100,14 @@ export interface Pair {
  * Turns nested objects into keys such as `a/b`. A list stays one value, because with a key for each item, importing a
  * shorter list later would leave old items behind.
  */
-export function* pathsOf(tree: Tree, path = ""): Generator<Pair> {
+export function* pathsOf(tree: Tree, warn: Warn, path = ""): Generator<Pair> {
   if (tree.kind !== "object")
     throw badLine(
       tree.line,
       `begins a ${tree.kind === "list" ? "list" : "single value"}, not an object of names and values`,
     );
   for (const [name, value] of tree.members) {
-    if (value.kind === "object" && value.members.size > 0) yield* pathsOf(value, `${path}${name}/`);
-    else yield { line: value.line, key: path + name, value: valueOf(value) };
+    if (value.kind === "object" && value.members.size > 0) yield* pathsOf(value, warn, `${path}${name}/`);
+    else yield { line: value.line, key: path + name, value: valueOf(value, warn) };
   }
 }

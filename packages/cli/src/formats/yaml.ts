@@ -1,18 +1,33 @@
 import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar } from "yaml";
 import type { Alias, CST, ParsedNode, Scalar, YAMLMap } from "yaml";
-import { DEPTH_MAX, Extent, addMember, badLine, looksEmptied, tooDeep } from "./tree.js";
+import {
+  DEPTH_MAX,
+  Extent,
+  JSON_LITERAL,
+  addMember,
+  badLine,
+  chosenDocument,
+  looksEmptied,
+  tooDeep,
+} from "./tree.js";
 import type { Tree } from "./tree.js";
 
 const NO_BREAK_SPACE_MESSAGE = "has a no-break space, as if copied from a page: type a plain one";
-const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+const BOOLEAN = /^(?:True|TRUE|False|FALSE)$/;
+const NULL = /^(?:~|Null|NULL|)$/;
+/** Some or all YAML readers take these for a boolean or a number, such as `no`, `0755` and `.5`, but JSON has no such form. */
+const DOUBTFUL =
+  /^(?:yes|no|on|off|[+-]?(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|0[xob][\da-f]+|[+-]?\.inf|\.nan)$/i;
+/** These tags make a scalar mean what it would mean without quotes. */
+const LITERAL_TAG = /:(?:int|float|bool|null)$/;
 /** Any other tag, such as `!vault` or `!include`, means that the text is not the value. */
 const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq|merge))$/;
 
 /** Parses one document with the failsafe schema, in which `no` and `01234` are text. */
-export function parseYaml(text: string, warn: (text: string) => void): Tree {
+export function parseYaml(text: string, warn: (text: string) => void, document: number | null = null): Tree {
   const lines = new LineCounter();
   const lineAt = (at: number): number => lines.linePos(at).line;
-  let root: Tree | null = null;
+  const documents: { line: number; contents: ParsedNode }[] = [];
   // The library's own search for repeated keys takes quadratic time.
   const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
   for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
@@ -23,11 +38,11 @@ export function parseYaml(text: string, warn: (text: string) => void): Tree {
       throw badLine(lineAt(error.pos[0]), what);
     }
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
-    const line = lineAt(contents.range[0]);
-    if (root !== null) throw badLine(line, "begins a second document: import one at a time");
-    root = new Converter(lineAt, warn).tree(contents, line, 1);
+    documents.push({ line: lineAt(contents.range[0]), contents });
   }
-  return root ?? { kind: "object", line: 1, members: new Map() };
+  const root = chosenDocument(documents, document);
+  if (root === undefined) return { kind: "object", line: 1, members: new Map() };
+  return new Converter(lineAt, warn).tree(root.contents, root.line, 1);
 }
 
 /** Drives the parser token by token, so that a file of brackets is refused at once. */
@@ -40,6 +55,14 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
     if (parser.stack.length > DEPTH_MAX + 2) throw tooDeep(lines.lineStarts.length);
   }
   yield* parser.end();
+}
+
+function untypedScalar(text: string, line: number): Tree {
+  if (JSON_LITERAL.test(text)) return { kind: "literal", line, text };
+  const scalar = { kind: "string", line, text } as const;
+  if (BOOLEAN.test(text)) return { ...scalar, json: text.toLowerCase() };
+  if (NULL.test(text)) return { ...scalar, json: "null" };
+  return DOUBTFUL.test(text) ? { ...scalar, json: null } : scalar;
 }
 
 /** Converts the library's nodes to a `Tree`. It resolves aliases and merge keys, and limits size and depth. */
@@ -59,7 +82,7 @@ class Converter {
   }
 
   tree(node: ParsedNode | null, line: number, depth: number): Tree {
-    if (node === null) return { kind: "string", line, text: "" };
+    if (node === null) return { kind: "string", line, text: "", json: "null" };
     if (isAlias(node)) return this.#resolve(node, line, depth);
     if (!PLAIN_TAG.test(node.tag ?? "!"))
       throw badLine(
@@ -103,6 +126,7 @@ class Converter {
 
   #scalar(node: Scalar.Parsed, line: number): Tree {
     const text = node.source;
+    if (LITERAL_TAG.test(node.tag ?? "")) return untypedScalar(text, line);
     if (node.type !== "PLAIN") return { kind: "string", line, text };
     // YAML takes a no-break space for a letter, so one in place of a space would silently change the paths.
     if (/^(?:-|\w[\w.-]*:)?\u00a0/.test(text))
@@ -110,8 +134,7 @@ class Converter {
     // An unquoted value that begins with & or # is read as an anchor or a comment, which leaves the value empty.
     const mayHaveLostValue = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
     if (text === "" && mayHaveLostValue) this.#warn(looksEmptied(line));
-    const isLiteral = node.tag === undefined && JSON_LITERAL.test(text);
-    return { kind: isLiteral ? "literal" : "string", line, text };
+    return node.tag === undefined ? untypedScalar(text, line) : { kind: "string", line, text };
   }
 
   #recordDepth(line: number, depth: number): void {
@@ -128,8 +151,10 @@ class Converter {
       const tree = this.tree(value, line, depth);
       if (!("text" in name))
         throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
-      if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") mergeSources.push(tree);
-      else addMember(members, name.text, tree);
+      if (name.text !== "<<" || !isScalar(key) || key.type !== "PLAIN") addMember(members, name.text, tree);
+      // The first source wins. PyYAML lets a later `<<` win, and other readers refuse it.
+      else if (mergeSources.unshift(tree) > 1)
+        this.#warn(`line ${line} repeats <<, and wins over the earlier one: write <<: [*winner, *other]`);
     }
     for (const source of mergeSources.flatMap((tree) => (tree.kind === "list" ? tree.items : [tree]))) {
       if (source.kind !== "object") throw badLine(source.line, "merges something that is not a mapping");

@@ -19,6 +19,11 @@ export function keyRangeOptions<T>(parser: Argv<T>) {
     .option("from-key", flagOption("all keys from KEY onwards, in byte order"));
 }
 
+/** A prefix of settings that ends in a letter or digit gets a slash, so that `shop` does not cover `shopping/`. */
+export function withSlash(prefix: string): string {
+  return prefix.replace(/[\p{L}\p{N}]$/u, "$&/");
+}
+
 /** A bound narrows a prefix only if it begins with that prefix. */
 export function hasPrefix(bound: Buffer, prefix: Buffer): boolean {
   return bound.subarray(0, prefix.length).equals(prefix);

@@ -81,6 +81,8 @@ const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] =
   ["yaml", "a: 1\nb: !secret\n", /line 2 has a tag/],
   ["yaml", "a: {{ b }}\n", /line 1 has a name that is not text/],
   ["yaml", " ".repeat(9_000_000), /more than 8 MiB/],
+  ["properties", "a=1\nb=secret\\users\n", /line 2 has a \\u without/],
+  ["properties", "a=1\n#---\nb=2\n", /line 3 begins a second document/],
   ["consul", '[{"key":"a",\n"value":"secret"}]', /line 2 .*base64/],
   ["lines", '{"key":"a","value":""}\n{"key":"b"}', /line 2 needs either "value"/],
   ["lines", `{"key":"a","value":""}\n{"key":"b","value":"${"x".repeat(2_000_000)}"}`, /"b" \(line 2\)/],
@@ -141,6 +143,51 @@ describe("raftkv import --format", () => {
       expect(err, text).to.contain("warning: line 1");
       expect(keysIn(String(out)), text).to.deep.equal({ a });
     }
+  });
+
+  const dryRun = async (format: string, text: string) => {
+    const { err, out } = await run(["import", "--format", format, "--dry-run"], { input: Buffer.from(text) });
+    return { keys: keysIn(String(out)), warnings: err.match(/(?<=^warning: line )\d+/gm) ?? [] };
+  };
+
+  it("gives YAML's booleans and nulls in a list their JSON, and warns of words that readers disagree on", async () => {
+    const text = "top: &no False\nl:\n- [TRUE, *no, ~, 'False', !!str ~, !!int '5']\n- a:\n- 0755\n- off\n";
+    expect(await dryRun("yaml", text)).to.deep.equal({
+      keys: { top: "False", l: '[[true,false,null,"False","~",5],{"a":null},"0755","off"]' },
+      warnings: ["5", "6"],
+    });
+  });
+
+  it("lets a second << win with a warning, and the first item of one <<", async () => {
+    const text = "a: &a {x: 1}\nb: &b {x: 2}\nc:\n  <<: *a\n  <<: *b\nd:\n  <<: [*a, *b]\n";
+    expect(await dryRun("yaml", text)).to.deep.equal({
+      keys: { "a/x": "1", "b/x": "2", "c/x": "2", "d/x": "1" },
+      warnings: ["5"],
+    });
+  });
+
+  it("reads properties as Java does, and warns of their escapes in a .env file", async () => {
+    const lines = [
+      "! a comment is not continued \\",
+      String.raw`url = jdbc\:x\=\u00FC\t#1 `,
+      String.raw`a\ b\:c:=\\`,
+      "  list one,\\",
+      "    #two",
+      "bare",
+      "last=\\",
+    ];
+    expect(await dryRun("properties", lines.join("\r\n"))).to.deep.equal({
+      keys: { url: "jdbc:x=ü\t#1 ", "a b:c": "=\\", list: "one,#two", bare: "", last: "" },
+      warnings: [],
+    });
+    expect((await dryRun("env", "a=x\\:y\nb=\\u00fc\nc=C:\\users")).warnings).to.deep.equal(["1", "2"]);
+  });
+
+  it("takes a --batch beyond the cluster's limit as that limit", async () => {
+    const input = Buffer.from(Array.from({ length: 1_100 }, (_, at) => `K${at}=1\n`).join(""));
+    await must("import --format env --into batch/ --batch 10000", { input });
+    const lines = await must("kv history batch/ --prefix --json");
+    expect(lines.match(/"puts":\d+/g)).to.deep.equal(['"puts":76', '"puts":1024']);
   });
 
   it("keeps existing keys with --if-absent, and a line's time to live", async () => {
