@@ -23,6 +23,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   cluster: group("cluster", "start, stop and test a local cluster", () => import("./commands/cluster.js")),
   node: group("node", "run one node", () => import("./commands/node.js")),
   kv: group("kv", "read, write and watch keys, and run transactions", () => import("./commands/kv.js")),
+  config: group(
+    "config",
+    "release settings from a file, and pass them to programs",
+    () => import("./commands/config.js"),
+  ),
   stream: group("stream", "append, read and follow streams of records", () => import("./commands/stream.js")),
   queue: group(
     "queue",

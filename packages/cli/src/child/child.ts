@@ -31,6 +31,8 @@ export interface ChildOptions {
   readonly graceMs: number;
   /** If true, the command's child processes are neither waited for nor signalled. */
   readonly isCommandOnly?: boolean;
+  /** If true, the processes that outlive the command are terminated. */
+  readonly endsWithCommand?: boolean;
   /** These variables are added to the context's. */
   readonly env?: Readonly<Record<string, string>>;
   /** This advice ends the first message about processes that outlive the command. */
@@ -136,6 +138,7 @@ export class Child {
     this.#work = work;
     this.#instructGuard();
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
+    if (this.#options.endsWithCommand === true && !this.#sentSigterm) this.terminate();
     await this.#waitForLeftovers(work);
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }

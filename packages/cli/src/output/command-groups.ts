@@ -1,7 +1,18 @@
 /** The top-level commands by the heading under which `raftkv --help` lists them. */
 const GROUPS = {
   "Try it:": ["cluster", "completion"],
-  "Work with data:": ["kv", "stream", "queue", "lease", "lock", "elect", "register", "export", "import"],
+  "Work with data:": [
+    "kv",
+    "config",
+    "stream",
+    "queue",
+    "lease",
+    "lock",
+    "elect",
+    "register",
+    "export",
+    "import",
+  ],
   "Deploy:": ["setup", "node"],
   "Operate:": ["member", "leader", "auth", "user", "role", "admin"],
   "Recover:": ["backup", "snapshot"],

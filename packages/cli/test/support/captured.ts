@@ -4,7 +4,17 @@ import { runCommandLine } from "../../dist/command-line.js";
 
 /** A command waits 5 s by default, which a busy machine can take. */
 export const PATIENTLY = `--timeout=${PATIENCE_MS}ms`;
-const ASKS_THE_CLUSTER = new Set(["kv", "lease", "stream", "member", "lock", "elect", "export", "import"]);
+const ASKS_THE_CLUSTER = new Set([
+  "kv",
+  "config",
+  "lease",
+  "stream",
+  "member",
+  "lock",
+  "elect",
+  "export",
+  "import",
+]);
 
 /** Adds `PATIENTLY` to a command that asks the cluster, unless the test names a time. */
 export function patient(args: readonly string[]): readonly string[] {

@@ -22,13 +22,15 @@ export function encodingOptions<T>(parser: Argv<T>) {
     .option("value-encoding", encodingOption("values"));
 }
 
+export const CONSISTENCY = {
+  choices: ["linearizable", "serializable"],
+  requiresArg: true,
+  default: "linearizable",
+  describe: "serializable reads work without a leader but may be stale",
+} as const;
+
 export function readOptions<T>(parser: Argv<T>) {
-  return readPointOptions(parser).option("consistency", {
-    choices: ["linearizable", "serializable"],
-    requiresArg: true,
-    default: "linearizable",
-    describe: "serializable reads work without a leader but may be stale",
-  } as const);
+  return readPointOptions(parser).option("consistency", CONSISTENCY);
 }
 
 export function rangeOptions<T>(parser: Argv<T>, limit?: string) {

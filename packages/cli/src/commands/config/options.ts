@@ -1,0 +1,31 @@
+import type { Argv } from "yargs";
+import type { Chosen } from "../../base/context.js";
+import { usageError } from "../../base/errors.js";
+import { textArgument } from "../../input/byte-text.js";
+import { withSlash } from "../../input/key-arguments.js";
+import { clusterOptions, timeoutOption } from "../../input/shared-options.js";
+import { CONSISTENCY } from "../kv/options.js";
+
+export const PREFIX = {
+  type: "string",
+  demandOption: true,
+  describe: "the prefix of the settings, such as shop/",
+} as const;
+
+/** An unset variable must not make a command cover the whole cluster. */
+export function prefixArgument(what: string, escaped: string): string {
+  if (escaped === "") throw usageError(`${what} is empty: settings need a prefix, such as shop/`);
+  return withSlash(textArgument(what, escaped));
+}
+
+export function commandArgument(verb: string, { afterDashes }: Chosen): string[] {
+  if ((afterDashes[0] ?? "") === "")
+    throw usageError(`COMMAND is missing: raftkv config ${verb} PREFIX -- COMMAND…`);
+  return afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
+}
+
+export function followOptions<T>(parser: Argv<T>) {
+  return clusterOptions(parser.positional("prefix", PREFIX), "the time limit for each attempt to connect")
+    .option("consistency", CONSISTENCY)
+    .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL"));
+}

@@ -1,0 +1,68 @@
+import type { Argv } from "yargs";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { readStored } from "../../config/stored.js";
+import type { FollowArguments } from "../../config/follow.js";
+import { withClient } from "../../connect/cluster-request.js";
+import { readPointOf, revisionOf } from "../../connect/read-point.js";
+import type { ReadPointArguments } from "../../connect/read-point.js";
+import { quoted } from "../../export/naming.js";
+import { WRITTEN_FORMATS, cannotHold, fileText } from "../../formats/write.js";
+import type { WrittenFormat } from "../../formats/write.js";
+import { counted } from "../../input/numbers.js";
+import { clusterOptions, textOption } from "../../input/shared-options.js";
+import { sayChunk, textOf } from "../../output/output.js";
+import { readOptions } from "../kv/options.js";
+import { PREFIX, prefixArgument } from "./options.js";
+
+interface ShowArguments extends FollowArguments, ReadPointArguments {
+  readonly prefix: string;
+  readonly format: WrittenFormat | undefined;
+}
+
+async function show(context: Context, argv: ShowArguments): Promise<ExitCode> {
+  const prefix = prefixArgument("PREFIX", argv.prefix);
+  const { consistency, format = argv.json ? "json" : "env" } = argv;
+  const point = readPointOf(argv);
+  const { keys } = await withClient(context, argv, async (client) =>
+    readStored(client, Buffer.from(prefix), {
+      consistency,
+      revision: await revisionOf(context, client, point),
+    }),
+  );
+  const settings = [...keys.values()]
+    .filter(({ kind }) => kind === "setting")
+    .map(({ kv }) => {
+      const [key, value] = [textOf(kv.key), textOf(kv.value)];
+      if (key === null || value === null)
+        throw cannotHold(format, quoted(kv.key), "it or its value is not UTF-8; use `raftkv export`");
+      return [key.slice(prefix.length), value] as const;
+    });
+  const leftOut = keys.size - settings.length;
+  if (leftOut > 0)
+    context.err.write(`left out ${counted(leftOut, "key")} with a lease, a time to live or a queue\n`);
+  if (settings.length === 0)
+    throw new CliError(
+      "KEY_NOT_FOUND",
+      EXIT.negative,
+      `there are no settings under ${JSON.stringify(prefix)}`,
+    );
+  await sayChunk(context, fileText(settings, format, prefix));
+  return EXIT.done;
+}
+
+export function showCommand(parser: Argv, chosen: Chosen): Argv {
+  return parser.command(
+    "show <prefix>",
+    "print the settings as a file, at one revision",
+    (command) =>
+      readOptions(clusterOptions(command.positional("prefix", PREFIX)))
+        .option("format", { ...textOption("the format of the file", "env"), choices: WRITTEN_FORMATS })
+        .epilogue("Applying the output changes nothing. Streams, queues and keys that expire are left out.")
+        .example("$0 config show shop/ --format yaml --at 1h", "the settings of an hour ago")
+        .example("$0 config show staging/ | $0 config apply - --format env --into live/", "copy them"),
+    chosen.runs(show),
+  );
+}

@@ -1,0 +1,101 @@
+import type { Argv } from "yargs";
+import type { Chosen, Context } from "../../base/context.js";
+import { untilSignalled } from "../../base/ending-signals.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import { Child } from "../../child/child.js";
+import { statesOf, warningOnce } from "../../config/follow.js";
+import type { FollowArguments, State } from "../../config/follow.js";
+import { replaceFile } from "../../config/replace-file.js";
+import { unlessSet, variablesOf } from "../../config/variables.js";
+import { formatOfName } from "../../formats/formats.js";
+import { upstreamsText } from "../../formats/upstreams.js";
+import { WRITTEN_FORMATS, fileText } from "../../formats/write.js";
+import { unescapeText } from "../../input/arguments.js";
+import { fileArgument } from "../../input/directory-argument.js";
+import { parseDuration } from "../../input/duration.js";
+import { textOption } from "../../input/shared-options.js";
+import { commandArgument, followOptions, prefixArgument } from "./options.js";
+
+const FORMATS = [...WRITTEN_FORMATS, "nginx"] as const;
+/** These exit codes mean that the command cannot be run or was not found. */
+const NOT_RUN = new Set([126, 127]);
+
+interface WatchArguments extends FollowArguments {
+  readonly prefix: string;
+  readonly to: string | undefined;
+  readonly format: (typeof FORMATS)[number] | undefined;
+  readonly grace: string;
+}
+
+function targetOf(context: Context, argv: WatchArguments) {
+  if (argv.to === undefined) {
+    if (argv.format !== undefined) throw usageError("--format requires --to FILE");
+    return null;
+  }
+  const path = fileArgument(context, "--to", unescapeText(argv.to));
+  const format = argv.format ?? WRITTEN_FORMATS.find((known) => known === formatOfName(path));
+  if (format === undefined)
+    throw usageError(`the format of ${path} is unknown: give --format ${FORMATS.join("|")}`);
+  return { path, format };
+}
+
+async function watch(context: Context, argv: WatchArguments, command: readonly string[]): Promise<number> {
+  const prefix = prefixArgument("PREFIX", argv.prefix);
+  const graceMs = parseDuration("--grace", argv.grace);
+  const target = targetOf(context, argv);
+  const warn = warningOnce(context);
+  const textOf = ({ values }: State, format: (typeof FORMATS)[number]): string =>
+    format === "nginx"
+      ? upstreamsText(values, (name) =>
+          warn(`${JSON.stringify(prefix + name)} is left out: its value is not HOST:PORT`),
+        )
+      : fileText([...values], format, prefix);
+  let isFirst = true;
+  return untilSignalled(async (signal) => {
+    for await (const state of statesOf(context, argv, prefix, signal)) {
+      try {
+        if (target !== null) await replaceFile(target.path, textOf(state, target.format));
+      } catch (error) {
+        if (isFirst || !(error instanceof CliError)) throw error;
+        context.err.write(
+          `warning: ${target?.path} stays as it was before revision ${state.revision}: ${error.message}\n`,
+        );
+        continue;
+      }
+      if (signal.aborted) break;
+      const env = target === null ? unlessSet(variablesOf(state.values, warn), context.env) : {};
+      // A command may start a server in the background, which must not hold up the next release.
+      const code = await new Child(command, context, { graceMs, env, isCommandOnly: true }).run();
+      if (isFirst && NOT_RUN.has(code)) return code;
+      if (code !== 0)
+        context.err.write(`warning: ${command[0]} has exited with ${code} at revision ${state.revision}\n`);
+      isFirst = false;
+    }
+    return EXIT.done;
+  });
+}
+
+export function watchCommand(parser: Argv, chosen: Chosen): Argv {
+  return parser.command(
+    "watch <prefix>",
+    "keep a file current, and run a command after each change",
+    (command) =>
+      followOptions(command)
+        .usage(
+          "$0 config watch <prefix> [--to FILE] -- COMMAND…\n\nRuns a command at the start and after each change.",
+        )
+        .option("to", textOption("replace this file atomically before the command runs"))
+        .option("format", { ...textOption("the format of the file", "by its name"), choices: FORMATS })
+        .epilogue(
+          "Without --to, the command gets the settings as its environment. It never runs twice at a time. The format " +
+            "nginx has a `server` line for each value. Outages are waited out.",
+        )
+        .example("$0 config watch shop/ --to shop.json -- systemctl reload shop", "reload a service")
+        .example(
+          "$0 config watch web/ --to web.conf --format nginx -- nginx -s reload",
+          "follow registrations",
+        ),
+    chosen.runs((context, argv) => watch(context, argv, commandArgument("watch", chosen))),
+  );
+}

@@ -1,0 +1,40 @@
+import { usageError } from "../base/errors.js";
+import type { ExportEntry } from "../export/export-reader.js";
+import { quoted } from "../export/naming.js";
+import { idOf, isOfQueue } from "./stored.js";
+import type { Stored } from "./stored.js";
+
+/** A null `value` deletes the key, and a null `previous` means that it is new. */
+export interface Change {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | null;
+  readonly previous: Uint8Array | null;
+}
+
+/** What makes the stored keys agree with a file. */
+export interface Plan {
+  /** The puts come first, so that a release in steps removes no setting before its successor exists. */
+  readonly changes: readonly Change[];
+  /** The file's keys that need no change. */
+  readonly kept: readonly Change[];
+}
+
+/** @throws {CliError} BAD_INPUT if the file has a key that belongs to a lease or a queue, which no undo restores. */
+export function planOf(entries: readonly ExportEntry[], stored: Stored, isPruning: boolean): Plan {
+  const changes: Change[] = [];
+  const kept: Change[] = [];
+  const unnamed = new Map(stored.keys);
+  for (const { key, line, value } of entries) {
+    const id = idOf(key);
+    const { kind, kv } = stored.keys.get(id) ?? { kind: isOfQueue(id) ? "queue" : null, kv: null };
+    if (kind === "lease" || kind === "queue")
+      throw usageError(`line ${line} has the key ${quoted(key)}, which belongs to a ${kind}`, "BAD_INPUT");
+    // A key that expires is written again, since a setting must stay.
+    const isKept = kind === "setting" && kv !== null && value.equals(kv.value);
+    (isKept ? kept : changes).push({ key, value, previous: kv?.value ?? null });
+    unnamed.delete(id);
+  }
+  for (const { kind, kv } of isPruning ? unnamed.values() : [])
+    if (kind === "setting") changes.push({ key: kv.key, value: null, previous: kv.value });
+  return { changes, kept };
+}

@@ -1,0 +1,48 @@
+// Reads the keys under a prefix, and tells the settings from the keys that programs keep there.
+import type { Client, KeyValue, RangeOptions } from "@raftkv/client";
+import { expiringKeysAt } from "@raftkv/client/internal";
+import { spanOf, unlessTooOld } from "../export/chunks.js";
+
+const KEY_OF_QUEUE =
+  /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
+
+export const isOfQueue = (key: string): boolean => KEY_OF_QUEUE.test(key);
+
+/** A key as a Latin-1 string can index a Map, and sorts in byte order. */
+export const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
+export const keyOf = (id: string): Buffer => Buffer.from(id, "latin1");
+
+export interface StoredKey {
+  readonly kv: KeyValue<Uint8Array>;
+  readonly kind: "setting" | "ttl" | "lease" | "queue";
+}
+
+/** The keys under a prefix at one revision, by `idOf` and in order, without the records of streams. */
+export interface Stored {
+  readonly revision: number;
+  readonly keys: ReadonlyMap<string, StoredKey>;
+}
+
+export async function readStored(
+  client: Client,
+  prefix: Buffer,
+  options: Pick<RangeOptions, "revision" | "consistency"> = {},
+): Promise<Stored> {
+  const { entries, revision } = await client.getRange({ prefix }, { ...options, skipStreams: true });
+  // Only a leader lists the keys that expire, and a serializable read must work without one.
+  const expiring = new Set<string>();
+  const listExpiring = async (): Promise<void> => {
+    for await (const { key } of expiringKeysAt(client, spanOf({ prefix }), { revision }))
+      expiring.add(idOf(key));
+  };
+  if (options.consistency !== "serializable") await unlessTooOld(listExpiring(), undefined);
+  const keys = new Map<string, StoredKey>();
+  for (const kv of entries) {
+    const id = idOf(kv.key);
+    keys.set(id, {
+      kv,
+      kind: isOfQueue(id) ? "queue" : kv.lease !== 0 ? "lease" : expiring.has(id) ? "ttl" : "setting",
+    });
+  }
+  return { revision, keys };
+}

@@ -1,0 +1,192 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Client } from "@raftkv/client";
+import { startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { guarded } from "../../dist/config/guard.js";
+import { planOf } from "../../dist/config/plan.js";
+import { readStored } from "../../dist/config/stored.js";
+import { patient, raftkv } from "../support/captured.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+const OPERATIONS_MAX = 20;
+const numbered = (count: number, value = "1", from = 0): string =>
+  Array.from({ length: count }, (_, at) => `K${from + at}=${value}\n`).join("");
+
+describe("raftkv config apply and show", () => {
+  const cwd = temporaryDirectory();
+  let client: Client;
+  let endpoint = "";
+  before(async () => {
+    const cluster = await startCluster({ nodes: 1, settings: { maxTxnOperations: OPERATIONS_MAX } });
+    [client, endpoint] = [await cluster.connect(), cluster.endpoint("n1")];
+  });
+  const run = async (line: string | readonly string[], input = "") => {
+    const args = patient(typeof line === "string" ? line.split(" ") : line);
+    const { code, err, out } = await raftkv(args, {
+      env: { RAFTKV_ENDPOINTS: endpoint },
+      cwd: cwd(),
+      input: Buffer.from(input),
+    });
+    return { code, err, out: String(out) };
+  };
+  const must = async (line: string | readonly string[], input = ""): Promise<string> => {
+    const { code, err, out } = await run(line, input);
+    expect(code, err).to.equal(0);
+    return out;
+  };
+  const undo = (output: string): Promise<string> => {
+    const words = /^to undo this: raftkv (.*)$/m.exec(output)?.[1]?.match(/'[^']*'|\S+/g) ?? [];
+    return must(words.map((word) => word.replaceAll("'", "")));
+  };
+  const revision = async (): Promise<number> =>
+    (await client.getRange({ prefix: "" }, { limit: 1 })).revision;
+
+  it("writes only the differences, in one revision that the printed command undoes", async () => {
+    await client.put("shopping/A", "other");
+    await must("config apply - --format env --into shop", "A=1\nB=1\nC=1\n");
+    const [file, first] = ["A=1\nB=2\nD=3\n", await revision()];
+    const diff = "~ shop/B: 1 -> 2\n+ shop/D: 3\n- shop/C: 1\n1 added, 1 changed, 1 deleted; ";
+    expect(await must("config apply - --format env --into shop --prune --dry-run", file)).to.equal(
+      `${diff}nothing was written\n`,
+    );
+    const output = await must("config apply - --format env --into shop --prune", file);
+    expect(output).to.equal(`${diff}revision ${first + 1}\nto undo this: raftkv kv undo ${first + 1}\n`);
+    expect(await must("config apply - --format env --into shop --prune", file)).to.equal(
+      "nothing to change\n",
+    );
+    expect([await revision(), (await client.get("shop/A"))?.modRevision]).to.deep.equal([first + 1, first]);
+    await undo(output);
+    expect(await must("config show shop")).to.equal("A=1\nB=1\nC=1\n");
+    expect(await must(`config show shop --revision ${first + 1}`)).to.equal(file);
+  });
+
+  it("hides values, also in JSON", async () => {
+    expect(await must("config apply - --format env --into hide --hide-values", "A=secret")).to.match(
+      /^\+ hide\/A\n/,
+    );
+    const next = (await revision()) + 1;
+    expect(
+      JSON.parse(await must("config apply - --format env --into hide --hide-values --json", "A=other")),
+    ).to.deep.equal({
+      changes: [{ kind: "changed", key: "hide/A", keyBase64: null }],
+      revision: next,
+      undo: `raftkv kv undo ${next}`,
+    });
+  });
+
+  it("prunes and shows no lease, time to live, stream or queue, however busy", async () => {
+    const app = client.namespace("app/");
+    const lease = await client.lease({ ttlSeconds: 600 });
+    await app.put("LEASED", "1", { lease });
+    await app.put("TTL", "1", { ttlSeconds: 600 });
+    const work = { isOver: false };
+    const busy = [
+      () => app.stream("log").append([{ body: "x" }]),
+      () => app.queue("mail").add({}),
+      async () => (await app.lock("locks/a")).release(),
+    ].map(async (step) => {
+      do await step();
+      while (!work.isOver);
+    });
+    try {
+      for (const value of [1, 2, 3])
+        expect(await must("config apply - --format env --into app --prune", `A=${value}`)).to.contain(
+          " 0 deleted",
+        );
+    } finally {
+      work.isOver = true;
+      await Promise.all(busy);
+    }
+    expect(await must("config show app")).to.equal("A=3\n");
+    expect((await run("config apply - --format env --into app", "LEASED=2")).err).to.contain(
+      '"app/LEASED", which belongs to a lease',
+    );
+    expect(await must("config apply - --format env --into app", "TTL=1")).to.contain(
+      "~ app/TTL no longer expires",
+    );
+    expect(await app.timeToLive("TTL")).to.deep.equal({ remainingMs: null });
+  });
+
+  for (const size of [5, 2 * OPERATIONS_MAX])
+    for (const [what, other] of [
+      ["adds a key", numbered(size + 1)],
+      ["changes a key that it keeps", numbered(size - 1) + numbered(1, "2", size - 1)],
+      ["deletes a key that it keeps", numbered(size - 1)],
+    ])
+      it(`commits nothing if another release of ${size} keys ${what} after its plan`, async () => {
+        const into = `race/${size}/${what?.replaceAll(" ", "-")}/`;
+        const prefix = Buffer.from(into);
+        await must(`config apply - --format env --into ${into} --in-steps`, numbered(size));
+        const stored = await readStored(client, prefix);
+        const entries = Array.from({ length: size }, (_, line) => {
+          const [key, value] = [Buffer.from(`${into}K${line}`), Buffer.from(line === 0 ? "new" : "1")];
+          return { kind: "entry", key, value, line, ttlMs: 0, isRepeated: false } as const;
+        });
+        const { compares } = guarded(planOf(entries, stored, true), {
+          prefix,
+          stored,
+          busyKeys: new Set(),
+          operationsMax: OPERATIONS_MAX,
+        });
+        const holds = async (): Promise<boolean> =>
+          (
+            await client
+              .txn()
+              .if(...compares)
+              .commit()
+          ).succeeded;
+        expect(await holds()).to.equal(true);
+        await must(`config apply - --format env --into ${into} --prune`, other);
+        expect(await holds()).to.equal(false);
+      });
+
+  it("refuses too large a change, or writes it in steps that one command undoes", async () => {
+    await must("config apply - --format env --into big", "OLD=1");
+    for (const flag of ["--prune", "--dry-run"])
+      expect((await run(`config apply - --format env --into big ${flag}`, numbered(50))).err).to.match(
+        /--in-steps.*TOO_LARGE/,
+      );
+    const output = await must("config apply - --format env --into big --prune --in-steps", numbered(50));
+    expect(output).to.match(/50 added, 0 changed, 1 deleted; revisions/);
+    expect(await client.count({ prefix: "big/" })).to.equal(50);
+    await undo(output);
+    expect(await must("config show big")).to.equal("OLD=1\n");
+  });
+
+  it("takes the format from the name, and one document of several", async () => {
+    writeFileSync(join(cwd(), "app.YML"), "# shop\n---\na: {b: 1}\n---\na: {b: 2}\n");
+    writeFileSync(join(cwd(), "app.properties"), "#\n#---\na.b=1\n#---\na.b=\\u0033\n");
+    expect((await run("config apply app.YML --into doc")).err).to.contain("--document N");
+    expect(await must("config apply app.YML --into doc --document 2")).to.contain("+ doc/a/b: 2");
+    expect(await must("config apply app.properties --into doc --document 2")).to.contain("+ doc/a.b: 3");
+    expect((await run("config apply app.YML --into doc --document 3")).err).to.contain("only 2");
+  });
+
+  it("writes nothing for bad input, and names the cause", async () => {
+    writeFileSync(join(cwd(), "settings"), "A=1");
+    await client.put("bytes/A", Uint8Array.of(0xff));
+    await client.put("nested/a/b", "1");
+    const before = await revision();
+    for (const [line, input, cause] of [
+      ["apply - --format env --into bad --prune", "", "standard input is empty"],
+      ["apply - --format env --into bad --prune", "# gone\n", "holds no keys"],
+      ["apply - --format json --into bad --prune", '{\n"a": 1,', "ends too early"],
+      ["apply - --format env --into=", "A=1", "--into"],
+      ["apply - --into bad", "404: Not Found", "give --format"],
+      ["run shop ./shop.sh", "", "COMMAND goes after --"],
+      ["apply settings --into bad", "", "give --format"],
+      ["apply - --format env --into bad --in-steps", `${numbered(30)}Z=${"x".repeat(2_000_000)}`, '"bad/Z"'],
+      ["apply - --format env --into bad", `A=1\nZ=${"x".repeat(2_000_000)}`, '"bad/Z"'],
+      ["apply - --format json --into bad", '{"queues/q/v1/job/1": ""}', "belongs to a queue"],
+      ["show bad", "", "no settings"],
+      ["show bytes --format json", "", '"bytes/A"'],
+      ["show nested", "", '"nested/a/b"'],
+    ] as const) {
+      const { code, err, out } = await run(`config ${line}`, input);
+      expect(err, line).to.contain(cause);
+      expect([code === 0, out], line).to.deep.equal([false, ""]);
+    }
+    expect(await revision()).to.equal(before);
+  });
+});

@@ -1,0 +1,161 @@
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { patient, raftkv } from "../support/captured.js";
+import { startCommand } from "../support/process.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+/** It fails for POOL=0, and leaves a worker behind. Otherwise the file named $1 has its pid and its POOL. */
+const PROGRAM = 'sleep 600 & echo "start $POOL"; [ "$POOL" != 0 ] || exit 3; echo "$$ $POOL" > "$1"; wait';
+
+describe("raftkv config watch and run", () => {
+  const cwd = temporaryDirectory();
+  const read = (name: string): string => readFileSync(join(cwd(), name), "utf8");
+
+  async function world(nodes: number) {
+    const cluster = await startCluster({ nodes });
+    const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join() };
+    const start = (line: string, command: readonly string[], more: Record<string, string> = {}) => {
+      const started = startCommand(["config", ...line.split(" "), "--", ...command], cwd(), {
+        ...env,
+        ...more,
+      });
+      const close = (): Promise<number | null> => {
+        started.child.kill("SIGTERM");
+        return started.ended();
+      };
+      closeWithTest({ close: async () => void (await close()) });
+      return { ...started, close };
+    };
+    const must = async (line: string, input = ""): Promise<string> => {
+      const { code, err, out } = await raftkv(patient(line.split(" ")), { env, input: Buffer.from(input) });
+      expect(code, err).to.equal(0);
+      return String(out);
+    };
+    const apply = (text: string): Promise<string> =>
+      must(`config apply - --format ${text.startsWith("{") ? "json" : "env"} --into shop --prune`, text);
+    return { cluster, client: await cluster.connect(), start, must, apply };
+  }
+
+  /** Returns the pid and the POOL of a copy's program, or null if it does not run. */
+  function served(name: string): { pid: number; pool: string } | null {
+    try {
+      const [pid = "", pool = ""] = read(name).trim().split(" ");
+      process.kill(Number.parseInt(pid), 0);
+      return { pid: Number(pid), pool };
+    } catch {
+      return null;
+    }
+  }
+
+  it("watch runs its command once for each release, one at a time, and keeps the file's mode", async () => {
+    const { apply, client, start } = await world(1);
+    await apply("A=1\nB=1");
+    symlinkSync("real.env", join(cwd(), "shop.env"));
+    const script =
+      "mkdir busy || exit; cat shop.env >> log; while [ -e hold ]; do sleep 0.05; done; rmdir busy; echo done";
+    const watch = start("watch shop --to shop.env", ["sh", "-c", script]);
+    await watch.printed(/done/);
+    expect(statSync(join(cwd(), "real.env")).mode & 0o777).to.equal(0o600);
+    chmodSync(join(cwd(), "real.env"), 0o640);
+    writeFileSync(join(cwd(), "hold"), "");
+    await (await client.lock("shop/lock")).release();
+    await apply("A=2\nB=2");
+    await apply('{"a/b": 1}');
+    await apply("A=$(id)");
+    rmSync(join(cwd(), "hold"));
+    await watch.printed(/done.*done.*done/s);
+    expect(read("log")).to.equal("A=1\nB=1\nA=2\nB=2\nA='$(id)'\n");
+    expect(watch.output()).to.match(/^done\ndone\nwarning: .*"shop\/a\/b".*\ndone\n$/);
+    expect(statSync(join(cwd(), "real.env")).mode & 0o777).to.equal(0o640);
+    expect(lstatSync(join(cwd(), "shop.env")).isSymbolicLink()).to.equal(true);
+    expect(await start("watch shop", ["no-such-program"]).ended()).to.equal(127);
+  });
+
+  it("both wait for a majority at their start, unless stale settings will do", async () => {
+    const { apply, cluster, start } = await world(3);
+    await apply("POOL=1");
+    await cluster.settled();
+    for (const name of ["n2", "n3"]) await cluster.kill(name);
+    await until("n1 has no leader", async () => (await cluster.status("n1")).leader === null);
+    const print = ["printenv", "POOL"];
+    const waiting = start("watch shop --timeout 500ms", print);
+    const stale = start("run shop --consistency serializable", print);
+    expect([await stale.ended(), stale.output()]).to.deep.equal([0, "1\n"]);
+    await waiting.printed(/keeps trying/);
+    await cluster.start("n2");
+    await waiting.printed(/^1$/m);
+  });
+
+  it("run restarts only for a change of its variables, and passes on signals and the exit code", async () => {
+    const { apply, client, start } = await world(1);
+    await apply('{"db": {"host": "$(touch run)"}, "SET": 1}');
+    const script = 'trap "exit 7" TERM; sleep 600 & echo "$db_host $SET ${instance-none}"; wait';
+    const copy = start("run shop", ["sh", "-c", script], { SET: "mine" });
+    await copy.printed(/mine/);
+    await client.put("shop/instance", "a", { lease: await client.lease({ ttlSeconds: 600 }) });
+    await client.put("shop/SET", "2");
+    await client.put("shop/db/host", "b");
+    await copy.printed(/^b /m);
+    expect(await copy.close()).to.equal(7);
+    expect(copy.output()).to.equal("$(touch run) mine none\nrestarting sh with new settings\nb mine none\n");
+    expect(existsSync(join(cwd(), "run"))).to.equal(false);
+    expect(await start("run shop --lock l", ["sh", "-c", "exit 9"]).ended()).to.equal(9);
+  });
+
+  it("a setting that crashes the program takes down one of five copies, and the printed undo heals it", async () => {
+    const { apply, client, must, start } = await world(1);
+    await apply("POOL=20");
+    const names = ["a", "b", "c", "d", "e"];
+    const copies = names.map((name) => ({
+      name,
+      ...start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", name]),
+    }));
+    const pools = (): string =>
+      names
+        .map((name) => served(name)?.pool ?? "down")
+        .toSorted()
+        .join();
+    const release = async (text: string) => {
+      const before = copies.map((copy) => copy.output().length);
+      const undo = /raftkv (kv undo \d+)/.exec(await apply(text))?.[1] ?? "";
+      const failsTwice = (copy: (typeof copies)[number], at: number): boolean =>
+        /keeps the turn.*keeps the turn/s.test(copy.output().slice(before[at]));
+      return { undo, failed: await until("a copy has failed twice", () => copies.find(failsTwice) ?? null) };
+    };
+    await until("all serve", () => pools() === "20,20,20,20,20");
+    const pids = names.map((name) => served(name)?.pid);
+
+    const { failed, undo } = await release("POOL=0");
+    expect(pools()).to.equal("20,20,20,20,down");
+    await must(undo);
+    await until("all serve again", () => pools() === "20,20,20,20,20");
+    expect(names.filter((name, at) => served(name)?.pid !== pids[at])).to.deep.equal([failed.name]);
+
+    // Neither an unrelated crash nor the end of the failing copy spreads the setting.
+    const second = await release("POOL=0");
+    const [other] = copies.filter((copy) => copy !== second.failed);
+    process.kill(served(other?.name ?? "")?.pid as number, "SIGKILL");
+    await other?.printed(/with its old settings\nstart 20/);
+    expect(await second.failed.close()).to.equal(3);
+    await until("the next copy is warned", () =>
+      copies.some((copy) => copy.output().includes("another copy has failed")),
+    );
+    await until("four serve", () => pools() === "20,20,20,20,down");
+
+    await apply("POOL=30");
+    await until("the good release is through", () => pools() === "30,30,30,30,down");
+    await until("the turn is free", async () => (await client.count({ prefix: "shop/lock/" })) === 1);
+  });
+});
