@@ -9,7 +9,14 @@ import { sumUp } from "./test.mjs";
 
 const COUNTING = [TEST_COMMAND, "npm run test:tools", "npm run check readme"];
 /** The Debian packages of the programs that some checks need. */
-const PACKAGES = { strace: "strace", etcd: "etcd-server", etcdctl: "etcd-client", chromium: "chromium" };
+const PACKAGES = {
+  strace: "strace",
+  curl: "curl",
+  nginx: "nginx",
+  etcd: "etcd-server",
+  etcdctl: "etcd-client",
+  chromium: "chromium",
+};
 const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<failed>\d+) failed\n*$(?![^])/m;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));

@@ -1,19 +1,14 @@
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
+import { BIN, Reader, SHELL_BLOCKS } from "./reader.js";
 
-const inRepository = (path: string): string => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
-const BIN = inRepository("packages/cli/bin/raftkv.cjs");
-const GUIDE = readFileSync(inRepository("docs/configuration.md"), "utf8");
-const SHELL_BLOCKS = [...GUIDE.matchAll(/```sh\n(.*?)```/gs)].map(([, block = ""]) => block);
 /** Only the guide's last block needs TLS and users. */
-const PLAIN_SCRIPT = SHELL_BLOCKS.slice(0, -1).join("");
 const TLS_SCRIPT = SHELL_BLOCKS.at(-1) ?? "";
 
 /** Returns a function that runs a bash script, in which `raftkv` is this build's command, and returns its output. */
@@ -61,18 +56,78 @@ describe("the guide to configuration", () => {
     this.skip();
   });
 
-  it("runs as printed, and its If-Match loses no update when the leader is killed", async () => {
-    const cluster = await startCluster({ nodes: 3, processes: true });
-    const shell = shellIn(temporaryDirectory(), { RAFTKV_ENDPOINTS: cluster.endpoints.join() });
-    const script = PLAIN_SCRIPT.replaceAll(/127\.0\.0\.1:740(\d)/g, (_, at) => cluster.endpoint(`n${at}`));
-    expect(await shell(script)).to.contain('{"key":"shop/sale","value":"on"');
-    const client = await cluster.connect();
-    expect((await client.getRange({ prefix: "shop/" })).entries.map((entry) => entry.text())).to.deep.equal([
-      "db.internal",
-      "04109",
-      "EUR",
-    ]);
+  it("releases a file to a shell program, and takes a bad release back", async () => {
+    const cluster = await startCluster({ nodes: 3 });
+    const reader = await Reader.of(cluster);
+    expect(await reader.types("POOL=20")).to.match(
+      /^\+ shop\/DB_HOST: db.internal\n\+ shop\/POOL: 20\n2 added/,
+    );
+    const program = reader.starts("config run");
+    await program.prints(/serving with 20 connections to db.internal/);
+    const [undo = ""] = /raftkv kv undo \d+/.exec(await reader.types("POOL=0")) ?? [];
+    await program.prints(/exited with 1, so this copy keeps the turn/);
+    await reader.runs(undo);
+    await program.prints(/keeps the turn.*serving with 20 /s);
+    expect(await reader.types("config show")).to.match(
+      /^DB_HOST: db.internal\nPOOL: 20\n\+ staging\/DB_HOST/,
+    );
+    await reader.starts("--to shop.json").prints(/"POOL": 20/);
+    expect(await reader.types("?ttl=2h")).to.contain('{"key":"offers/sale","value":"on"');
+    await reader.types("If-Match");
+    expect(await reader.runs("raftkv kv get offers/currency")).to.equal("CHF");
+  });
 
+  it("has nginx follow its upstreams, and curl a key, across a killed leader", async function () {
+    if (spawnSync("nginx", ["-v"]).status !== 0) {
+      console.log("      skipped: nginx is not installed");
+      this.skip();
+    }
+    const cluster = await startCluster({ nodes: 3, processes: true });
+    const reader = await Reader.of(cluster);
+    const [proxy, a, b, c] = ["8080", "8081", "8082", "8083"].map((port) => reader.local(port));
+    const answer = async (): Promise<string> => {
+      const reply = await fetch(`http://127.0.0.1:${proxy}`, { headers: { connection: "close" } });
+      return reply.ok ? reply.text() : `${reply.status}`;
+    };
+    const servedBy = (...wanted: unknown[]) =>
+      until(`nginx is served by ${wanted.join()}`, async () => {
+        const answers = new Set(await Promise.all(Array.from({ length: 8 }, answer)));
+        return answers.size === wanted.length && wanted.every((one) => answers.has(String(one)));
+      });
+    await reader.types("POOL=20");
+    const loop = reader.starts("?wait=30s");
+    const watcher = reader.starts("nginx.conf");
+    // nginx leaves the reader's process group, so it is stopped by its own pid.
+    const pid = await until(
+      "nginx runs",
+      () => Number(readFileSync(`${reader.cwd}/nginx.pid`, "utf8")) || null,
+    );
+    closeWithTest({ close: () => void process.kill(pid, "SIGTERM") });
+    await servedBy(502);
+    const instances = reader.starts("raftkv register");
+    await servedBy(a, b);
+    await loop.prints(/POOL is 20/);
+
+    await cluster.kill((await cluster.leader()).name);
+    await cluster.leader();
+    await reader.types("POOL=0");
+    const third = reader.startsScript(
+      "raftkv register services/web/c 127.0.0.1:8083 --check http://127.0.0.1:8083 -- node web.cjs 8083",
+    );
+    await servedBy(a, b, c);
+    await instances.close();
+    await servedBy(c);
+    await third.close();
+    await until("no upstream is left", () => readFileSync(`${reader.cwd}/web.conf`, "utf8").includes("down"));
+    await loop.prints(/POOL is 0/);
+    expect(loop.output).to.equal("POOL is 20\nPOOL is 0\n");
+    await reader.runs('nginx -p "$PWD" -c nginx.conf -e error.log -t');
+    expect(watcher.output).not.to.contain("has exited");
+  });
+
+  it("loses no update with If-Match when the leader is killed", async () => {
+    const cluster = await startCluster({ nodes: 3, processes: true });
+    const client = await cluster.connect();
     await client.put("list", "start");
     const list = new ListWriters();
     const writers = Array.from({ length: 6 }, () => list.runWriter(cluster.endpoints));
