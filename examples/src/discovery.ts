@@ -35,7 +35,7 @@ async function startInstance(name: string) {
 let turn = 0;
 
 /** Asks the instances in turn. One may have died a moment ago, so a request that is safe to repeat tries the next. */
-async function ask(instances: Mirror<string>): Promise<string> {
+async function ask(instances: Mirror): Promise<string> {
   const addresses = [...instances].map(([, address]) => address);
   for (let left = addresses.length; left > 0; left -= 1) {
     const address = addresses[turn++ % addresses.length];
@@ -47,7 +47,7 @@ async function ask(instances: Mirror<string>): Promise<string> {
   throw new Error(`none of ${addresses.length} instances answers`);
 }
 
-async function askSixTimes(instances: Mirror<string>, when: string): Promise<void> {
+async function askSixTimes(instances: Mirror, when: string): Promise<void> {
   const answers: string[] = [];
   while (answers.length < 6) answers.push(await ask(instances));
   console.log(`${when}: ${answers.join(" ")}`);

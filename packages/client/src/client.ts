@@ -287,11 +287,12 @@ export class Client extends KeyValueClient {
 
   /** A restore gives the cluster a new id, which this client refuses for good. A client with `clusterId` stays put. */
   #registrar(): Registrar {
-    const successor = (): Registrar => {
-      const client = (this.#shared.successor ??= new Client(new Channel(this.#settings, () => {})));
+    const successor = (): Registrar | null => {
+      if (this.#settings.clusterId !== null || !this.#channel.finder.otherClusters.seemsReplaced) return null;
+      const client = (this.#shared.successor ??= new Client(Channel.unconnected(this.#settings)));
       return (this.#namespace === null ? client : client.namespace(this.#namespace.prefix)).#registrar();
     };
-    return { client: this, successor: this.#settings.clusterId === null ? successor : null };
+    return { client: this, successor };
   }
 
   /**

@@ -47,10 +47,9 @@ export async function withClient<T>(
   // The client is loaded lazily, so that help texts and usage errors stay fast.
   const { RaftKvError, connect } = await import("@raftkv/client");
   const { connectOnly } = await import("@raftkv/client/internal");
+  const isLocal = followsRestore && localId() !== null;
   const whyForeign = (node: { readonly clusterId: string }): string | null =>
-    followsRestore && (localId() ?? node.clusterId) !== node.clusterId
-      ? "it is not of the local cluster"
-      : null;
+    isLocal && localId() !== node.clusterId ? "it is not of the local cluster" : null;
   const deadline = performance.now() + timeoutMs;
   let leftMs = timeoutMs;
   let client: Client | null = null;

@@ -8,5 +8,7 @@ export function inCallersContext<Args extends unknown[]>(
   callback: (...args: Args) => unknown,
 ): (...args: Args) => unknown {
   const context = new AsyncResource("raftkv");
-  return (...args) => context.runInAsyncScope(callback, undefined, ...args);
+  return function (this: unknown, ...args) {
+    return context.runInAsyncScope(callback, this, ...args);
+  };
 }

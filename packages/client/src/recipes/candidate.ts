@@ -83,6 +83,7 @@ class Candidate {
       }
     } finally {
       clearTimeout(this.#longWaitTimer);
+      this.#longWaitTimer = undefined;
       waiters.exit();
     }
   }
@@ -141,7 +142,7 @@ class Candidate {
     waiters: LocalWaiters,
   ): Promise<void> {
     for (let ahead = first; ahead.before !== null; ahead = await this.#lookAhead(entry, ahead.end, signal)) {
-      this.#longWaitTimer ??= setTimeout(() => void this.#warnOfLongWait(waiters), LONG_WAIT_MS);
+      if (this.#longWaitTimer === undefined) this.#armWarning(waiters);
       const watch = this.#client.watch(ahead.before, { fromRevision: ahead.revision + 1, signal });
       for await (const { kv, revision } of watch) {
         // A put without the lease turns an entry into data, which nobody will delete.
@@ -170,12 +171,17 @@ class Candidate {
     return view;
   }
 
+  #armWarning(waiters: LocalWaiters): void {
+    this.#longWaitTimer = setTimeout(() => void this.#warnOfLongWait(waiters), LONG_WAIT_MS);
+  }
+
   async #warnOfLongWait(waiters: LocalWaiters): Promise<void> {
     const { longWaitMessage, queue } = this.#candidacy;
     if (longWaitMessage === null || waiters.hasWarned) return;
     waiters.hasWarned = true;
-    // An outage has a warning of its own.
     const line = await queue.entries({ keysOnly: true, signal: this.#cancellation }).catch(() => null);
+    // The read has failed in an outage, so it is tried again later, unless the wait is over.
+    if (line === null && this.#longWaitTimer !== undefined) this.#armWarning(waiters);
     const holder = line?.entries[0];
     if (holder === undefined || holder.lease === this.#lease?.id) waiters.hasWarned = false;
     else process.emitWarning(longWaitMessage(holder.key), { code: "RAFTKV_LONG_WAIT" });

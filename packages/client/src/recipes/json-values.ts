@@ -162,8 +162,9 @@ export class JsonValues<Input = unknown, Output = Input> {
     options: Omit<RangeOptions, "keysOnly" | "skipStreams"> = NO_OPTIONS,
   ): AsyncGenerator<[name: string, value: Output], void, undefined> {
     // The limit counts values, so it is applied here. It still bounds each request.
-    const limit = toCount("limit", options.limit, 0);
-    const pageSize = limit > 0 ? Math.min(limit, options.pageSize || limit) : options.pageSize;
+    const given = { ...options };
+    const limit = toCount("limit", given.limit, 0);
+    const pageSize = limit > 0 ? Math.min(limit, given.pageSize || limit) : given.pageSize;
     const query = { ...options, limit: 0, pageSize, skipStreams: true };
     let count = 0;
     for await (const kv of this.#client.range({ prefix: this.#prefix }, query)) {

@@ -4,7 +4,7 @@ import { Slots } from "../requests/slots.js";
  * A waiter's first read makes the node pass over all who have joined since. Only this many of a client's waiters join
  * a line at a time, so that a burst does not cost the square of its size.
  */
-const JOINING_AT_ONCE = 16;
+const JOINING_AT_ONCE = 8;
 
 const byClient = new WeakMap<object, Map<string, LocalWaiters>>();
 

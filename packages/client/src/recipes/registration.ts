@@ -44,7 +44,8 @@ export interface RegisterOptions extends RequestOptions {
 /** The client that a registration uses, and the way to a cluster that has replaced that client's. */
 export interface Registrar {
   readonly client: RecipeClient;
-  readonly successor: (() => Registrar) | null;
+  /** Returns null while the cluster has not been replaced. */
+  readonly successor: () => Registrar | null;
 }
 
 /** A `register` or `update` call that waits for the cluster to have its value. */
@@ -264,14 +265,14 @@ export class Registration {
     this.#lastFailure = error;
     this.#outageWarning.failed(error);
     if (isLeaseGone(error)) this.#lease?.stop();
-    const { successor } = this.#registrar;
-    if (error.code === "WRONG_CLUSTER" && successor !== null) {
+    const successor = this.#registrar.successor();
+    if (successor !== null) {
       // Lease ids mean nothing in the new cluster. The key's last owner claims it there, and the others keep waiting.
       this.#lease?.stop();
       this.#lease = null;
       this.#takesBelow = this.#owner === "another" ? 0 : Infinity;
-      this.#registrar = successor();
-    } else if (!isTransient(error) && callerCount > 0) {
+      this.#registrar = successor;
+    } else if (error.code === "TOO_LARGE" || (!isTransient(error) && callerCount > 0)) {
       if (this.#value === value) this.#value = this.#acceptedValue;
       for (const { reject } of this.#callers.splice(0, callerCount)) reject(error);
     }

@@ -15,7 +15,9 @@ const LEASE_DIGITS = 14;
 const ENTRY_SUFFIX = new RegExp(`^(?:([0-9a-f]{${LEASE_DIGITS}})|(-?)([1-9a-f][0-9a-f]{0,15}))$`);
 
 /** A search for entries begins with a small page, and reads larger ones while it finds only data. */
-const PAGE_KEYS = { first: 4, factor: 8, last: 16_384 };
+const PAGE_KEYS = { first: 3, factor: 8, last: 16_384 };
+/** These bounds keep the search for an exact predecessor cheap for the node. */
+const NEARBY = { leases: 2_048, revisions: 3 };
 /** A client remembers up to `LINES_MAX` lines whose prefix holds at least `DATA_KEYS_MIN` other keys. */
 const DATA_KEYS_MIN = 32;
 const LINES_MAX = 1_000;
@@ -66,7 +68,7 @@ export class WaitingLine {
     this.#client = client;
   }
 
-  keyOf({ id }: Lease): string {
+  keyOf({ id }: Pick<Lease, "id">): string {
     return `${this.prefix}${id.toString(16).padStart(LEASE_DIGITS, "0")}`;
   }
 
@@ -120,6 +122,9 @@ export class WaitingLine {
       if (!hasOlder) limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.last);
     }
     const [highest] = found;
+    const isMixedUp = own !== null && highest !== undefined && Buffer.compare(highest.key, ownKey) > 0;
+    if (isMixedUp && !found.some(({ createRevision }) => createRevision === own.token - 1))
+      found.push(...(await this.#justBefore(own, keyAfter(highest.key), { ...options, revision })));
     found.sort((left, right) => right.createRevision - left.createRevision);
     const hasOwn = found.some(
       ({ key, createRevision }) => ownKey.equals(key) && createRevision === own?.token,
@@ -128,6 +133,20 @@ export class WaitingLine {
     this.#liesAmongData ||= dataKeys >= DATA_KEYS_MIN;
     if (before === null && (own === null || hasOwn)) this.#rememberEmptyBefore(own?.token ?? revision);
     return { before, end: keyAfter(highest?.key ?? ownKey), hasOwn, revision };
+  }
+
+  /** Finds the entries that joined just before `own`. A burst from many clients scatters them among nearby keys. */
+  async #justBefore({ lease, token }: LineEntry, end: Uint8Array, options: RangeOptions) {
+    const start = Buffer.from(this.keyOf({ id: Math.max(0, lease.id - NEARBY.leases) }));
+    const created = {
+      minCreateRevision: Math.max(0, token - NEARBY.revisions),
+      maxCreateRevision: token - 1,
+    };
+    const { entries } = await this.#client.getRange(
+      { start, end },
+      { ...options, ...created, keysOnly: true },
+    );
+    return entries.filter((kv) => this.isEntry(kv));
   }
 
   /** Lets later searches skip the data that has not changed since, if that is worth remembering. */

@@ -30,6 +30,16 @@ export class OtherClusters {
     return new RaftKvError("WRONG_CLUSTER", message, { endpoints: pool.endpoints.reports() });
   }
 
+  /**
+   * Whether the client's cluster is gone, or is out of reach while an endpoint has turned to another cluster, as when
+   * only one machine has survived. An endpoint that was foreign while the own cluster answered is merely a mistake.
+   */
+  get seemsReplaced(): boolean {
+    if (this.#pool.firstOpen(() => true) !== null) return false;
+    const hasTurned = ({ address }: Endpoint): boolean => this.#reported?.has(address) !== true;
+    return this.gone !== null || this.#pool.endpoints.foreign().some(hasTurned);
+  }
+
   /** A MIXED_CLUSTERS error if the endpoints span several clusters and `clusterId` is not set, and null otherwise. */
   get mixture(): RaftKvError | null {
     return this.#mixedClustersError(this.#pool.endpoints.foreign());

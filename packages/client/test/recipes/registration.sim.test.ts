@@ -1,6 +1,6 @@
 import type { Client } from "@raftkv/client";
 import { codeOf, until } from "@raftkv/kit";
-import { pause, simulate } from "@raftkv/kit/sim";
+import { deadAddress, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
@@ -130,6 +130,18 @@ describe("a registration (C24)", () => {
       await becomes((await cluster.connect()).namespace("app/"), undefined);
     }));
 
+  it("moves on although one of its endpoints stays down", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const client = await cluster.connect({
+        endpoints: [...cluster.endpoints, deadAddress(cluster, false)],
+      });
+      await client.register("key", "value", TTL);
+      await cluster.stop("n1");
+      cluster.wipe("n1");
+      await cluster.start();
+      await becomes(await cluster.connect(), "value");
+    }));
+
   it("reports a refusal to its caller, keeps the earlier value, and leaves nothing behind", () =>
     simulate({ nodes: 1, settings: { maxValueBytes: 1024 } }, async (cluster) => {
       const [client, large] = [await cluster.connect(), "x".repeat(2_000)];
@@ -139,6 +151,11 @@ describe("a registration (C24)", () => {
       const registration = await client.register("key", "small");
       expect(await codeOf(registration.update(large))).to.equal("TOO_LARGE");
       await client.delete("key");
+      await becomes(client, "small");
+      const younger = await client.register("key", "younger");
+      await until("it has given way", () => !registration.registered);
+      await registration.update(large);
+      await younger.close();
       await becomes(client, "small");
       await cluster.stop("n1");
       expect(await codeOf(client.register("late", "", { timeoutMs: 8_000 }))).to.equal("TIMEOUT");

@@ -154,7 +154,7 @@ export function warnOfMisuse(queue: string, mistake: string): void {
 
 function timeLimitOf(queue: string, options: WorkerOptions): number | null {
   const timeLimitMs = ifValid("work", options.timeLimitMs, (ms) => toTimerMs("timeLimitMs", ms, 1)) ?? null;
-  if ("timeoutMs" in Object(options) && timeLimitMs === null)
+  if (Reflect.get(Object(options), "timeoutMs") !== undefined && timeLimitMs === null)
     warnOfMisuse(queue, 'work() ignores "timeoutMs": a job\'s time limit is "timeLimitMs"');
   return timeLimitMs;
 }
