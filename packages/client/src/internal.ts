@@ -20,7 +20,7 @@ export type { Compare } from "@raftkv/protocol";
 export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
 export { lacksChanges, tooEarly } from "./past/past.js";
-export { runUndo, stopsRevert } from "./past/undo.js";
+export { QUEUE_KEY, runUndo, stopsRevert } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
 export { TTL_MS_MAX } from "@raftkv/protocol";
 export { WORDING } from "@raftkv/protocol/internal";

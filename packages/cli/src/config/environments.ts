@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import type { Context } from "../base/context.js";
 import { isRefusal } from "../export/naming.js";
 import { RETRY_MS, pause, statesOf, warningOnce } from "./follow.js";
@@ -23,8 +22,7 @@ export async function* environmentsOf(
     const settings = [...state.values].filter(([name]) => !leased.has(prefix + name));
     if (settings.length === 0) warn(`there are no settings under ${JSON.stringify(prefix)}`);
     const variables = variablesOf(settings, warn);
-    const digest = createHash("sha256").update(JSON.stringify(variables)).digest("base64url").slice(0, 12);
-    yield { client: state.client, digest, env: unlessSet(variables, context.env) };
+    yield { client: state.client, env: unlessSet(variables, context.env) };
   }
 }
 

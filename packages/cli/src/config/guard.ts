@@ -7,11 +7,13 @@ import { compare } from "@raftkv/client";
 import type { Compare } from "@raftkv/client/internal";
 import { spanOf } from "../export/chunks.js";
 import type { Change, Plan } from "./plan.js";
-import { idOf, keyOf } from "./stored.js";
+import { idOf, isOfQueue, keyOf } from "./stored.js";
 import type { Stored } from "./stored.js";
 
 /** More parts would take the room of the writes, and are rather the work of another release. */
 const BUSY_PARTS_MAX = 100;
+/** This matches a stream's name with its zero byte, or a lock's name with the digits that its lease ids share. */
+const STREAM_OR_LOCK = /^[^\0]*\0|^.*\/0[\da-f]{6}(?=[\da-f]{7}$)/s;
 
 export interface Guarded {
   readonly compares: readonly Compare[];
@@ -31,7 +33,7 @@ export function guarded(plan: Plan, { busyKeys, operationsMax, prefix, stored }:
   const settings = [...stored.keys.values()].filter(({ kind }) => kind === "setting");
   const isLarge = settings.length > operationsMax / 2;
   const isUnnoticed = isLarge && changes.every(({ value }) => value === null);
-  const writes = isUnnoticed ? [...changes, ...kept.slice(0, 1)] : changes;
+  const writes = isUnnoticed ? [...changes, ...oldestOf(kept, stored)] : changes;
   const parts = busyParts(plan, prefix, busyKeys);
   const unwritten = spansAround(prefix, parts.length > BUSY_PARTS_MAX ? [] : parts).map((span) =>
     compare(span).modRevision.lessThan(stored.revision + 1),
@@ -41,16 +43,15 @@ export function guarded(plan: Plan, { busyKeys, operationsMax, prefix, stored }:
   return { compares: [...unwritten, ...undeleted], writes };
 }
 
-/** Returns the folders of an id below the prefix, the widest first. A zero byte ends the name of a stream. */
-function foldersOf(id: string, prefix: Buffer): string[] {
-  return [...id.matchAll(/[/\0]/g)]
-    .filter(({ index }) => index >= prefix.length)
-    .map(({ index }) => id.slice(0, index + 1));
+/** A rewritten key blocks the undo of its last change, so the key whose change lies furthest back is chosen. */
+function oldestOf(kept: readonly Change[], stored: Stored): Change[] {
+  const revisionOf = ({ key }: Change): number => stored.keys.get(idOf(key))?.kv.modRevision ?? 0;
+  return kept.toSorted((one, other) => revisionOf(one) - revisionOf(other)).slice(0, 1);
 }
 
 /**
- * Returns the start and end of the widest folder around each busy key that has no key of the plan, or else of the key
- * itself. A lock, a queue or a stream makes new keys all the time, so that avoiding the known ones would not help.
+ * Returns the start and end of what the compares avoid for each busy key. A stream, a queue or a lock makes new keys all
+ * the time, so their whole ranges are avoided. A wider range could hide another release's key.
  */
 function busyParts(
   { changes, kept }: Plan,
@@ -59,13 +60,13 @@ function busyParts(
 ): [string, string][] {
   if (busyKeys.size === 0) return [];
   const ids = new Set([...changes, ...kept].map(({ key }) => idOf(key)));
-  const folders = new Set([...ids].flatMap((id) => foldersOf(id, prefix)));
   const ends = new Map<string, string>();
   for (const id of busyKeys) {
-    const folder = foldersOf(id, prefix).find((candidate) => !folders.has(candidate));
-    if (folder !== undefined && !ids.has(id))
-      ends.set(folder, folder.slice(0, -1) + (folder.endsWith("/") ? "0" : "\x01"));
-    else if (!ids.has(id)) ends.set(id, `${id}\0`);
+    const common = (isOfQueue(id) ? /^.*queues\/[^/]+\/v1\//s : STREAM_OR_LOCK).exec(id)?.[0] ?? "";
+    if (ends.has(common) || ids.has(id)) continue;
+    const isOwn = common.length <= prefix.length || [...ids].some((one) => one.startsWith(common));
+    if (isOwn) ends.set(id, `${id}\0`);
+    else ends.set(common, `${common}\xff`);
   }
   return [...ends].toSorted(([one], [other]) => (one < other ? -1 : 1));
 }

@@ -1,17 +1,18 @@
 import { constants } from "node:os";
 import { isDeepStrictEqual } from "node:util";
+import type { Client } from "@raftkv/client";
 import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS } from "../base/ending-signals.js";
 import { Child } from "../child/child.js";
 import { formatDuration } from "../input/duration.js";
 import { Turn } from "./turn.js";
-import type { Candidate } from "./turn.js";
 import type { Variables } from "./variables.js";
 
 /** The pause before a failed program is started again doubles between these bounds. */
 const PAUSE_MS = { first: 1_000, last: 30_000 };
 
-export interface Wanted extends Candidate {
+export interface Wanted {
+  readonly client: Client;
   readonly env: Variables;
 }
 
@@ -52,8 +53,8 @@ export class Restarter {
   }
 
   want(wanted: Wanted): void {
-    const { client, digest } = this.#wanted;
-    if (wanted.client !== client || wanted.digest !== digest) this.#wanted = wanted;
+    const { client, env } = this.#wanted;
+    if (wanted.client !== client || !isDeepStrictEqual(wanted.env, env)) this.#wanted = wanted;
     this.#wake();
   }
 
@@ -68,6 +69,7 @@ export class Restarter {
     };
     for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
     try {
+      if (turn !== null && !(await this.#firstRunStaysUp(turn))) return this.#run.code ?? 0;
       for (;;) {
         await this.#until(() => this.#isOutdated || this.#run.code !== null);
         if (!this.#isOutdated) return this.#run.code ?? 0;
@@ -83,6 +85,16 @@ export class Restarter {
     return !this.#isEnding && !isDeepStrictEqual(this.#run.settings.env, this.#wanted.env);
   }
 
+  /** A supervisor may have replaced the copy that had the turn, so a first run renews or clears that copy's mark. */
+  async #firstRunStaysUp(turn: Turn): Promise<boolean> {
+    const run = this.#run;
+    await this.#until(() => run.code !== null, this.#options.minUptimeMs);
+    const { code } = run;
+    if (code === null) await turn.clearMark(this.#wanted.client);
+    else if (code !== 0 && !this.#isEnding) await turn.mark(this.#wanted.client);
+    return code === null;
+  }
+
   /** Keeps the program running with its old settings meanwhile. Returns false if the new ones are withdrawn. */
   async #waitFor(turn: Turn): Promise<boolean> {
     this.#say("the settings have changed; waiting for the turn to restart");
@@ -90,7 +102,7 @@ export class Restarter {
     const withdrawn = new AbortController();
     let hasTurn = false;
     const taking = turn
-      .take(wanted, withdrawn.signal)
+      .take(wanted.client, withdrawn.signal)
       .then((isTaken) => (hasTurn = isTaken))
       .finally(() => this.#wake());
     const isOver = (): boolean => hasTurn || this.#isEnding || this.#wanted !== wanted;
@@ -113,13 +125,16 @@ export class Restarter {
 
   async #restartUntilUp(turn: Turn): Promise<void> {
     const isOver = (): boolean => this.#isEnding || this.#isOutdated;
+    let hasFailed = false;
     for (let pauseMs = PAUSE_MS.first; !this.#isEnding;) {
+      // The mark comes first, because bad settings may kill this process along with the program.
+      await turn.mark(this.#wanted.client);
       await this.#restart();
       const run = this.#run;
       await this.#until(() => isOver() || run.code !== null, this.#options.minUptimeMs);
       if (isOver()) continue;
       if (run.code === null) {
-        await turn.clearFailure();
+        hasFailed = false;
         this.#say(`${run.child.program} has stayed up; passing the turn on`);
         break;
       }
@@ -127,10 +142,11 @@ export class Restarter {
       this.#say(
         `warning: ${run.child.program} has exited with ${run.code}, so this copy keeps the turn; ${again}`,
       );
-      await turn.markFailed(run.settings);
+      hasFailed = true;
       await this.#until(isOver, pauseMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS.last);
     }
+    if (!hasFailed) await turn.clearMark(this.#wanted.client);
     await turn.pass();
   }
 

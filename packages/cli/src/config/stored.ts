@@ -1,12 +1,9 @@
 // Reads the keys under a prefix, and tells the settings from the keys that programs keep there.
 import type { Client, KeyValue, RangeOptions } from "@raftkv/client";
-import { expiringKeysAt } from "@raftkv/client/internal";
+import { QUEUE_KEY, expiringKeysAt } from "@raftkv/client/internal";
 import { spanOf, unlessTooOld } from "../export/chunks.js";
 
-const KEY_OF_QUEUE =
-  /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
-
-export const isOfQueue = (key: string): boolean => KEY_OF_QUEUE.test(key);
+export const isOfQueue = (key: string): boolean => QUEUE_KEY.test(key);
 
 /** A key as a Latin-1 string can index a Map, and sorts in byte order. */
 export const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");

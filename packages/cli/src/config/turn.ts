@@ -1,41 +1,34 @@
+import { hostname } from "node:os";
 import type { Client, Lock } from "@raftkv/client";
 import { RETRY_MS, pause } from "./follow.js";
 
-/** A failure outlasts an outage or the end of its copy by this long. */
-const FAILURE_TTL_SECONDS = 300;
-
-/** A set of settings, which has the same `digest` in every copy. */
-export interface Candidate {
-  readonly client: Client;
-  readonly digest: string;
-}
+/** The mark outlasts its copy by this long, which is twice the longest pause of Kubernetes between two restarts. */
+const MARK_TTL_SECONDS = 600;
 
 /**
  * A copy's turn to restart, which is a lock. An outage or a supervisor that kills the failing copy would pass that lock
- * on, and take down the next copy. So a copy that fails also holds a slower lock that is named after the settings.
+ * on, and take down the next copy. So a key, the mark, says for longer that some copy is not up.
  */
 export class Turn {
   readonly #name: string;
   readonly #say: (line: string) => void;
   #lock: Lock | null = null;
-  #failure: Lock | null = null;
 
   constructor(name: string, say: (line: string) => void) {
     this.#name = name;
     this.#say = say;
   }
 
-  /** Waits until it is this copy's turn and no copy fails with these settings. Returns false if `signal` aborts. */
-  async take(candidate: Candidate, signal: AbortSignal): Promise<boolean> {
-    const { client } = candidate;
-    const failure = this.#failureName(candidate);
+  /** Waits until it is this copy's turn and no other copy is failing. Returns false if `signal` aborts. */
+  async take(client: Client, signal: AbortSignal): Promise<boolean> {
     for (let lastProblem = ""; !signal.aborted;) {
       try {
         this.#lock = await client.lock(this.#name, { signal });
-        const free = await client.lock(failure, { signal, wait: false });
-        if (free === null)
-          this.#say(`another copy has failed with these settings; waiting for the lock ${failure}`);
-        await release(free ?? (await client.lock(failure, { signal })));
+        for (let looks = 0; (await client.get(this.#mark, { signal })) !== null; looks += 1) {
+          if (looks === 0)
+            this.#say(`another copy has failed; waiting until it stays up, or the key ${this.#mark} is gone`);
+          await pause(RETRY_MS, signal);
+        }
         if (!this.#lock.signal.aborted && !signal.aborted) return true;
       } catch (error) {
         const { message } = error as Error;
@@ -49,32 +42,36 @@ export class Turn {
     return false;
   }
 
-  /** Keeps the other copies from these settings. A mark that cannot be set now is set after the next failure. */
-  async markFailed(candidate: Candidate): Promise<void> {
-    const name = this.#failureName(candidate);
-    if (this.#failure?.name === name && !this.#failure.signal.aborted) return;
-    await this.clearFailure();
-    this.#failure = await candidate.client
-      .lock(name, { wait: false, ttlSeconds: FAILURE_TTL_SECONDS })
-      .catch(() => null);
+  /**
+   * Keeps the other copies waiting. A lease, unlike a key's time to live, outlasts an outage. A mark that cannot be set
+   * now is set before the next try.
+   */
+  async mark(client: Client): Promise<void> {
+    const write = async (): Promise<void> => {
+      const lease = await client.lease({ ttlSeconds: MARK_TTL_SECONDS });
+      lease.stop();
+      const { previous } = await client.put(this.#mark, hostname(), { lease, previous: true });
+      if (previous?.lease) await client.revokeLease(previous.lease);
+    };
+    await write().catch(() => undefined);
   }
 
-  async clearFailure(): Promise<void> {
-    await release(this.#failure);
-    this.#failure = null;
+  /** A mark that cannot be cleared expires. */
+  async clearMark(client: Client): Promise<void> {
+    const clear = async (): Promise<void> => {
+      const mark = await client.get(this.#mark);
+      if (mark !== null) await (mark.lease === 0 ? client.delete(mark.key) : client.revokeLease(mark.lease));
+    };
+    await clear().catch(() => undefined);
   }
 
+  /** A lock that cannot be released expires. */
   async pass(): Promise<void> {
-    await release(this.#lock);
+    await this.#lock?.release().catch(() => undefined);
     this.#lock = null;
   }
 
-  #failureName({ digest }: Candidate): string {
-    return `${this.#name}/failed/${digest}`;
+  get #mark(): string {
+    return `${this.#name}/restarting`;
   }
-}
-
-/** A lock that cannot be released expires. */
-async function release(lock: Lock | null): Promise<void> {
-  await lock?.release().catch(() => undefined);
 }

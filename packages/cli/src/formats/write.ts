@@ -41,7 +41,7 @@ export function fileText(settings: readonly Setting[], format: WrittenFormat, pr
   return format === "json" ? `${jsonText(members, "")}\n` : yamlText(members, "");
 }
 
-/** Somebody may give the file to a shell, so no value is written in a way that a shell would run. */
+/** Somebody may give the file to a shell, so no value is written in a way that a shell would run or expand. */
 function envLine([name, value]: Setting, refuse: (name: string, why: string) => never): string {
   if (!/^[\w.-]+$/.test(name)) refuse(name, "a name has only letters, digits, _, . and -; use json or yaml");
   if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}\n`;
@@ -49,7 +49,7 @@ function envLine([name, value]: Setting, refuse: (name: string, why: string) => 
     succeeds(() => [...assignmentsOf(plainTextOf(Buffer.from(line)), () => undefined)][0]?.value === value);
   const candidates = [
     ...(value.includes("'") ? [] : [`'${value}'`]),
-    ...(/["`]|\$[({[]|\\$/.test(value) ? [] : [`"${value.replaceAll("\r", "\\r")}"`]),
+    ...(/["`$\\]/.test(value) ? [] : [`"${value.replaceAll("\r", "\\r")}"`]),
   ];
   const line = candidates.map((typed) => `${name}=${typed}\n`).find(readsBack);
   return line ?? refuse(name, "no quotes are safe for its value; use json or yaml");

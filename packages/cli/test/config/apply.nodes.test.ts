@@ -141,6 +141,39 @@ describe("raftkv config apply and show", () => {
         expect(await holds()).to.equal(false);
       });
 
+  it("notices another release's key beside a busy one", async () => {
+    const prefix = Buffer.from("beside/");
+    const lease = await client.lease({ ttlSeconds: 600 });
+    await client.put("beside/cache/heartbeat", "", { lease });
+    const stored = await readStored(client, prefix);
+    const entry = {
+      kind: "entry",
+      key: Buffer.from("beside/x"),
+      value: Buffer.from("1"),
+      line: 1,
+      ttlMs: 0,
+      isRepeated: false,
+    } as const;
+    const busyKeys = new Set(["beside/cache/heartbeat"]);
+    const { compares } = guarded(planOf([entry], stored, true), {
+      prefix,
+      stored,
+      busyKeys,
+      operationsMax: OPERATIONS_MAX,
+    });
+    const holds = async (): Promise<boolean> =>
+      (
+        await client
+          .txn()
+          .if(...compares)
+          .commit()
+      ).succeeded;
+    await client.put("beside/cache/heartbeat", "", { lease });
+    expect(await holds()).to.equal(true);
+    await client.put("beside/cache/size", "1");
+    expect(await holds()).to.equal(false);
+  });
+
   it("refuses too large a change, or writes it in steps that one command undoes", async () => {
     await must("config apply - --format env --into big", "OLD=1");
     for (const flag of ["--prune", "--dry-run"])

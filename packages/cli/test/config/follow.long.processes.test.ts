@@ -154,8 +154,22 @@ describe("raftkv config watch and run", () => {
     );
     await until("four serve", () => pools() === "20,20,20,20,down");
 
+    // The supervisor's new copy fails too, which renews the mark. Another change does not spread the setting either.
+    const replace = () =>
+      start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", second.failed.name]);
+    const markedAt = async () => (await client.get("shop/lock/restarting"))?.modRevision ?? 0;
+    const [markBefore, printedBefore] = [await markedAt(), copies.map((copy) => copy.output().length)];
+    expect(await replace().ended()).to.equal(3);
+    expect(await markedAt()).to.be.above(markBefore);
+    await apply("POOL=0\nOTHER=1");
+    await until("a copy is warned again", () =>
+      copies.some((copy, at) => copy.output().slice(printedBefore[at]).includes("another copy has failed")),
+    );
+    expect(pools()).to.equal("20,20,20,20,down");
+
     await apply("POOL=30");
-    await until("the good release is through", () => pools() === "30,30,30,30,down");
-    await until("the turn is free", async () => (await client.count({ prefix: "shop/lock/" })) === 1);
+    replace();
+    await until("the good release is through", () => pools() === "30,30,30,30,30");
+    await until("the turn is free", async () => (await client.count({ prefix: "shop/lock/" })) === 0);
   });
 });

@@ -56,7 +56,7 @@ describe("a file that is written from settings", () => {
         "",
       ),
     ).to.equal(`A='$(id)'\nB="it's"\n`);
-    for (const value of ["'$(id)", "'`id`", "'\";id"])
+    for (const value of ["'$(id)", "'`id`", "'\";id", "'$\\\n(id)", "pa'ss$word"])
       expect(() => fileText([["A", value]], "env", "p/")).to.throw('"p/A"');
   });
 

@@ -19,7 +19,7 @@ const STEP_CHANGES_MAX = 1_000;
 const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 const STEP_KEY_BYTES_MAX = 256 * 1024;
 /** Matches the keys of a queue in any namespace, as docs/reference/queues.md describes them. */
-const QUEUE_KEY =
+export const QUEUE_KEY =
   /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
 
 /**
