@@ -70,7 +70,8 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     const done = await shell(suggestion("to do exactly this", dry));
     expect(done.code, done.err).to.equal(0);
     expect(await contents("p/")).to.equal(right);
-    expect(done.out).to.contain("skipped p/later: it has changed since\nreverted 5 keys");
+    expect(done.out).to.contain("skipped p/later: it has changed since\n");
+    expect(done.out).to.match(/may remain in p\/between: .*\nreverted 5 keys/);
     expect((await shell(line)).out).to.contain("reverted 0 keys, 5 needed no change, 1 skipped");
 
     await shell(suggestion("to undo this", done));
@@ -202,6 +203,14 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     expect(goodHistory.match(/put ./g)).to.deep.equal(["put d", "put a"]);
   });
 
+  it("refuses to undo a write once the undo of a later, equal one has been undone", async () => {
+    const first = await good.put("reinstated", "on");
+    await good.put("reinstated", "off");
+    const { revisions } = await good.undo((await good.put("reinstated", "on")).revision);
+    await must(`kv undo ${revisions[0]}`);
+    expect((await shell(`kv undo ${first.revision}`)).code).to.equal(EXIT_REFUSED);
+  });
+
   it("refuses to undo a write that the same client has repeated, even after the undo of a later one", async () => {
     await good.put("repeated", "open");
     const first = await bad.put("repeated", "paid");
@@ -305,6 +314,51 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
       expect(ranTwice).to.deep.equal([]);
     },
   );
+
+  it("passes over touches, and names a key in which an earlier change may remain", async () => {
+    await good.put("mixed/session", "good", { ttlSeconds: 600 });
+    const { revision } = await bad.put("mixed/session", "bad", { keepTtl: true });
+    await good.touch("mixed/session", { ttlSeconds: 700 });
+    await bad.put("mixed/session", "worse", { keepTtl: true });
+    await good.touch("mixed/session", { ttlSeconds: 800 });
+    await bad.increment("mixed/sum", 1_000);
+    await good.increment("mixed/sum");
+    await bad.increment("mixed/sum", 1_000);
+
+    const line = `kv revert mixed/ --prefix --by bad --from-revision ${revision}`;
+    const preview = JSON.parse((await shell(`${line} --dry-run --json`)).out);
+    expect(preview).to.deep.include({
+      restored: 2,
+      skipped: [],
+      partlyReverted: [{ key: "mixed/sum", keyBase64: null }],
+    });
+    const { code, out } = await shell(line);
+    expect([code, await contents("mixed/")]).to.deep.equal([0, "session=good sum=1001"]);
+    expect(out).to.match(/^an earlier change may remain in mixed\/sum: .*\nreverted 2 keys/);
+    expect((await shell(line)).out).to.include("may remain in mixed/sum");
+  });
+
+  it("does not delete a key that touches have kept alive", async () => {
+    const { revision } = await good
+      .txn()
+      .then(put("alive/session", "good", { ttlSeconds: 0.3 }), put("alive/clock", "", { ttlSeconds: 0.3 }))
+      .commit();
+    await bad.put("alive/session", "bad", { ttlSeconds: 600 });
+    await good.touch("alive/session", { ttlSeconds: 600 });
+    await untilExpired("alive/clock");
+    const { out } = await shell(`kv revert alive/session --by bad --from-revision ${revision + 1}`);
+    expect([out, await contents("alive/")]).to.deep.equal([
+      "skipped alive/session: it has changed since\n",
+      "session=bad",
+    ]);
+  });
+
+  it("advises an import that overwrites once the history is compacted", async () => {
+    const { revision } = await bad.put("gone", "");
+    await good.compact((await good.put("probe", "")).revision);
+    for (const line of [`kv revert gone --from-revision ${revision}`, `kv undo ${revision}`])
+      expect((await shell(line)).err).to.include("`import` them over the current values");
+  });
 
   it("refuses a period that begins before the history", async () => {
     await good.compact((await bad.put("compacted", "1")).revision);

@@ -9,49 +9,49 @@ import type { UndoProgress } from "./undo.js";
 /** A long call takes several requests, and `timeoutMs` applies to each. */
 export interface HistoryOptions extends RequestOptions {
   /** Lists only the changes after this time. */
-  readonly since?: Date;
+  readonly since?: Date | undefined;
   /** The newest revision to list. To get the next page, give the oldest revision of the last page minus 1. */
-  readonly toRevision?: number;
+  readonly toRevision?: number | undefined;
   /** The most revisions to list, up to 1,000. The default is 100. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** Lists only the deletions of keys that are still deleted. */
-  readonly deleted?: boolean;
+  readonly deleted?: boolean | undefined;
   /** Lists only the changes by this user, client name or address. */
-  readonly by?: string;
+  readonly by?: string | undefined;
   /** Leaves out the keys of queues, locks and elections. A node of 0.4.0 lists them all the same. */
-  readonly fold?: boolean;
+  readonly fold?: boolean | undefined;
 }
 
 export interface UndoOptions extends RequestOptions {
   /** Reverts the keys that can be reverted, even if others must be skipped. */
-  readonly partial?: boolean;
+  readonly partial?: boolean | undefined;
   /** Only checks what would happen. */
-  readonly dryRun?: boolean;
-  readonly onProgress?: (progress: UndoProgress) => void;
+  readonly dryRun?: boolean | undefined;
+  readonly onProgress?: ((progress: UndoProgress) => void) | undefined;
 }
 
 export interface UndoRevisionOptions extends UndoOptions {
   /** Reverts only the revision's changes to this key or range. */
-  readonly keys?: Bytes | Range;
+  readonly keys?: Bytes | Range | undefined;
 }
 
 export interface UndeleteOptions extends UndoOptions {
   /** Reverts only the deletions after this time. A range needs it, so that old deletions do not return by mistake. */
-  readonly since?: Date;
+  readonly since?: Date | undefined;
   /** Reverts only the deletions up to this time. */
-  readonly until?: Date;
+  readonly until?: Date | undefined;
   /** Reverts only the deletions by this user, client name or address. */
-  readonly by?: string;
+  readonly by?: string | undefined;
 }
 
 /** `since`, `until` and `by` select puts as well as deletions. Either `since` or `fromRevision` is required. */
 export interface RevertOptions extends UndeleteOptions {
   /** The first revision to revert, in place of `since`. */
-  readonly fromRevision?: number;
+  readonly fromRevision?: number | undefined;
   /** The last revision to revert, in place of `until`. */
-  readonly toRevision?: number;
+  readonly toRevision?: number | undefined;
   /** Selects no write of an undo, undelete or revert. */
-  readonly keepUndos?: boolean;
+  readonly keepUndos?: boolean | undefined;
 }
 
 const REQUEST = { timeoutMs: true, signal: true } as const;

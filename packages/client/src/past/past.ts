@@ -89,6 +89,11 @@ export interface HistoryResult<K extends Bytes = Bytes> {
 }
 
 export interface RevertResult<K extends Bytes = Bytes> extends UndoResult<K> {
+  /**
+   * The keys that go back only as far as somebody else's write, which may build on an earlier selected change. They
+   * count as restored or unchanged. The field is absent if there are none.
+   */
+  readonly partlyReverted?: readonly K[];
   /** In a dry run, the first keys with their current and restored values. Null means that the key does not exist. */
   readonly preview: readonly {
     readonly key: K;
@@ -268,7 +273,7 @@ async function previewOf(
   return preview;
 }
 
-function authorOf({ by }: { readonly by?: string }): string | null {
+function authorOf({ by }: { readonly by?: string | undefined }): string | null {
   return by === undefined ? null : toText("by", by);
 }
 
@@ -324,7 +329,11 @@ async function takeBack(
     write: (step) => context.submit(undoCall(step), options) as Promise<UndoOutcome>,
     limits: () => context.limits() ?? DEFAULT_LIMITS,
   };
-  const { rest, ...prefixedResult } = await runUndo(source, query, { isPartial, isDryRun, onProgress });
+  const { partlyReverted, rest, ...prefixedResult } = await runUndo(source, query, {
+    isPartial,
+    isDryRun,
+    onProgress,
+  });
   const skipped = prefixedResult.skipped.map(({ key, reason }) => ({
     key: unprefixedKey(context, key, asText),
     reason,
@@ -333,6 +342,9 @@ async function takeBack(
     ...prefixedResult,
     keys: prefixedResult.keys.map((key) => unprefixedKey(context, key, asText)),
     skipped,
+    ...(partlyReverted && {
+      partlyReverted: partlyReverted.map((key) => unprefixedKey(context, key, asText)),
+    }),
   };
   if (isPartial || isDryRun || !hasConflict(query, skipped)) return { rest, result };
   throw new UndoConflictError(

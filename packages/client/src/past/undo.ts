@@ -43,6 +43,8 @@ export interface UndoResult<K extends Bytes = Bytes> {
 /** `rest` has the changes that could be reverted, and were not, because of a dry run or a conflict. */
 export interface UndoRun extends UndoResult<Uint8Array> {
   readonly rest: readonly CheckedChange[];
+  /** See `RevertResult.partlyReverted`. */
+  readonly partlyReverted?: readonly Uint8Array[];
 }
 
 /**
@@ -120,12 +122,18 @@ class Tally {
   done = 0;
   readonly restoredKeys: Uint8Array[] = [];
   #unchanged = 0;
+  #previousKey: Uint8Array | null = null;
+  readonly #keysWithRemains: Uint8Array[] = [];
   readonly #revisions: number[] = [];
   readonly #cancelledChanges: CheckedChange[] = [];
 
   addChecked(change: CheckedChange, query: UndoQuery): void {
     const { key, verdict } = change;
-    const isOfQueue = QUEUE_KEY.test(asBuffer(key).toString("latin1"));
+    // A key comes a second time if a selected change remains before its run.
+    const isRepeated = this.#previousKey !== null && asBuffer(key).equals(this.#previousKey);
+    this.#previousKey = key;
+    if (isRepeated) return void this.#keysWithRemains.push(key);
+    const isOfQueue = QUEUE_KEY.test(nameOf(key));
     // A revert does not count the keys of a job that was added and finished within the period as unchanged keys.
     if (verdict === "done" && isOfQueue && isRevert(query)) return;
     this.checked += 1;
@@ -158,7 +166,10 @@ class Tally {
   }
 
   result(keys: readonly Uint8Array[]): UndoRun {
+    const skippedNames = new Set(this.skipped.map(({ key }) => nameOf(key)));
+    const partlyReverted = this.#keysWithRemains.filter((key) => !skippedNames.has(nameOf(key)));
     return {
+      ...(partlyReverted.length > 0 && { partlyReverted }),
       restored: keys.length,
       keys: keys.slice(0, KEYS_SHOWN),
       revisions: this.#revisions,
@@ -167,6 +178,10 @@ class Tally {
       rest: this.#cancelledChanges.concat(this.changesToRevert.slice(this.done)),
     };
   }
+}
+
+function nameOf(key: Uint8Array): string {
+  return asBuffer(key).toString("latin1");
 }
 
 async function* pages(source: UndoSource, firstQuery: UndoQuery): AsyncGenerator<UndoPage, void, void> {

@@ -12,6 +12,7 @@ type Page = (at: { from: string; writes: 0 | 1 }, signal: AbortSignal | null) =>
 
 const REASONS: Readonly<Record<Outcome["skipped"][number]["reason"], string>> = {
   changed: "has changed since",
+  partly: "in part: it goes back only to what somebody else wrote in between",
   expired: "would have expired",
   lease: "belongs to a lease",
   stream: "belongs to a stream",

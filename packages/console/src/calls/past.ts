@@ -14,7 +14,8 @@ import type { ConsoleUser } from "../console-user.js";
 
 export interface Skipped {
   readonly key: string;
-  readonly reason: SkipReason;
+  /** "partly" stands for a key of `RevertResult.partlyReverted`. */
+  readonly reason: SkipReason | "partly";
 }
 
 const DELETIONS_PAGE = 30;
@@ -71,9 +72,10 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
     { isPartial: true, isDryRun: writes === 0, onProgress: null },
   );
   // A revert does not list skipped keys of queues and streams, which would drown out those that need attention.
-  const skipped = run.skipped.filter(
-    ({ reason }) => !isRevert || (reason !== "queue" && reason !== "stream"),
-  );
+  const skipped = [
+    ...run.skipped.filter(({ reason }) => !isRevert || (reason !== "queue" && reason !== "stream")),
+    ...(run.partlyReverted ?? []).map((key) => ({ key, reason: "partly" as const })),
+  ];
   const preview = [];
   // `rest` has the changes that could be taken back but were not, as in a dry run.
   for (const { key, last, revision, verdict } of run.rest.slice(0, KEYS_SHOWN)) {

@@ -5,6 +5,8 @@ import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
+import { UNDO_TRACE_FORMAT } from "../command/log-format.js";
+import { withTrace } from "../past/stamps.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { StagedAppends } from "../stream/append.js";
@@ -107,16 +109,19 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
  * ordinary keys, and `writing` makes it forget the range in which a restored key lies.
  */
 function decideUndo(
-  { isPartial }: Undo,
+  { changes: asked, isPartial }: Undo,
   { batch, state }: DecisionContext,
   judgements: Loaded["undo"],
 ): Decision {
   if ("kind" in judgements) return { changes: [].values(), conclude: () => judgements };
   const verdicts = judgements.map(({ verdict }) => verdict);
   const goesAhead = isPartial || verdicts.every((verdict) => verdict === "restore" || verdict === "done");
-  const restorations = goesAhead ? judgements.filter(({ verdict }) => verdict === "restore") : [];
+  const restorations = goesAhead ? judgements : [];
+  const tracedStamp = state.settings.logFormat >= UNDO_TRACE_FORMAT ? batch.stamp : null;
   function* changes(): Generator<void, void, void> {
-    for (const { key, wanted } of restorations) {
+    for (const [at, { key, verdict, wanted }] of restorations.entries()) {
+      if (verdict !== "restore") continue;
+      if (tracedStamp !== null) batch.stamp = withTrace(tracedStamp, asked[at]?.revision ?? 0);
       state.streams.vacated.writing(key);
       if (wanted === null) batch.delete(key);
       else batch.put(key, wanted.value, wanted.lease);

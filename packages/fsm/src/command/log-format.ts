@@ -20,8 +20,11 @@ import { NewerFormatError } from "../errors.js";
  * - 8: setting 14 (`leaseBase`), kind 27 (`undo`), a client in the envelope, stamps, and the state pieces `authors`
  *   and `origins`.
  * - 9: kind 28 (`backupNote`), the state piece `backup`, and the changes described at `REVERT_FORMAT`.
+ * - 10: the change described at `UNDO_TRACE_FORMAT`.
  */
-export const LOG_FORMAT = 9;
+export const LOG_FORMAT = 10;
+/** Notes in the stamp of an undo's write how far back the undo went (F17). */
+export const UNDO_TRACE_FORMAT = 10;
 /** Lets an undo take back several changes of a key, and marks the stamps of undos (F17). */
 export const REVERT_FORMAT = 9;
 /** Lets a cluster that continues another one's data number its leases from a base of its own. */

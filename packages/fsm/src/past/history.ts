@@ -1,10 +1,11 @@
 import type { HistoryQuery, KeyRange } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
 import { isOneKey } from "../bytes/key-range.js";
+import type { QueryBookmarks } from "./bookmarks.js";
 
 /** A summary names this many of its revision's keys. */
 const KEYS_SHOWN = 10;
-/** A page ends at the first key after it has visited this many versions. */
+/** A page ends after it has visited this many versions, even within a key. */
 const PAGE_VERSIONS = 20_000;
 
 /** The summary of one revision's changes within the queried range. */
@@ -14,6 +15,12 @@ export interface Tally {
   readonly keys: Uint8Array[];
   puts: number;
   deletes: number;
+}
+
+/** The revisions of one key that are to be listed so far. Those up to `upTo` are yet to be visited. */
+export interface KeyListing {
+  readonly upTo: number;
+  readonly listed: readonly number[];
 }
 
 /**
@@ -26,6 +33,7 @@ export interface Tally {
 export async function tallyRevisions(
   past: Past,
   { fromRevision, isDeleted, limit, range, toRevision }: HistoryQuery,
+  bookmarks: QueryBookmarks<KeyListing>,
   choose: (change: Version) => "list" | "skip" | "skipKey",
 ): Promise<{ readonly tallies: readonly Tally[]; readonly next: Uint8Array | null }> {
   const page = await latestIn(past, range, fromRevision);
@@ -36,25 +44,35 @@ export async function tallyRevisions(
   for (const latest of page.versions) {
     const key = past.keyOf(latest);
     if (visited >= PAGE_VERSIONS) return { tallies: newest(byRevision, limit), next: key };
+    const saved = isDeleted ? undefined : bookmarks.get(latest.key);
+    // A compaction may have overtaken the bookmark.
+    const bookmark = saved !== undefined && saved.upTo >= past.floor ? saved : undefined;
+    const listed = (bookmark?.listed ?? []).flatMap((revision) => {
+      const version = past.back(latest, revision);
+      return version === null ? [] : past.withoutValue(version);
+    });
     // `back` finds the key's last change up to a revision, which must not be below the compaction floor. Below the
     // floor a key has only its live version, which is listed if it is old enough.
-    let change = past.back(latest, isDeleted ? past.revision : Math.max(toRevision, past.floor));
-    let listedCount = 0;
+    const upTo = bookmark?.upTo ?? (isDeleted ? past.revision : Math.max(toRevision, past.floor));
+    let change = past.back(latest, upTo);
     for (;;) {
       visited += 1;
       await past.pause();
       if (change === null || change.modRevision < from || change.modRevision > toRevision) break;
+      if (visited > PAGE_VERSIONS) {
+        const revisions = listed.map(({ modRevision }) => modRevision);
+        bookmarks.set(latest.key, { upTo: Math.max(change.modRevision, past.floor), listed: revisions });
+        return { tallies: newest(byRevision, limit), next: key };
+      }
       // A change whose `version` is 0 is a deletion.
       const choice = isDeleted && change.version !== 0 ? "skip" : choose(change);
-      if (choice === "list") {
-        addToTally(byRevision, past.withoutValue(change), key);
-        listedCount += 1;
-        if (listedCount === limit) break;
-      }
+      if (choice === "list") listed.push(past.withoutValue(change));
       const wantsOlderChanges = !isDeleted && choice !== "skipKey" && change.previous >= from;
-      if (!wantsOlderChanges) break;
+      if (!wantsOlderChanges || listed.length === limit) break;
       change = past.back(change, change.modRevision - 1);
     }
+    if (saved !== undefined) bookmarks.set(latest.key, null);
+    for (const one of listed) addToTally(byRevision, one, key);
     // To bound memory, keep only the newest `limit` revisions.
     if (byRevision.size < 2 * limit) continue;
     byRevision = new Map(newest(byRevision, limit).map((tally) => [tally.change.modRevision, tally]));

@@ -14,6 +14,7 @@ import type {
   Moment,
   UndoPage,
   UndoQuery,
+  UndoVerdict,
 } from "@raftkv/protocol/model";
 import type { Past, Store, Version } from "@raftkv/store";
 import type { Rights } from "../auth/rights.js";
@@ -21,8 +22,10 @@ import { REVERT_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { ClientRef } from "./authors.js";
 import { isOfLock, isOfQueue } from "./bookkeeping.js";
+import { Bookmarks } from "./bookmarks.js";
 import { latestIn, tallyRevisions } from "./history.js";
-import { lastDeletion, lastRun, runFrom } from "./selection.js";
+import type { KeyListing } from "./history.js";
+import { Walk, lastDeletion, lastRun, runFrom } from "./selection.js";
 import type { Run, Search } from "./selection.js";
 import { isBy, isOfUndo, meaningOf } from "./stamps.js";
 import type { Viewer } from "./stamps.js";
@@ -30,9 +33,14 @@ import { judge } from "./undo.js";
 
 /** A page of an undo's check ends at this many changes, or at this size of their keys and values. */
 const CHECKED_CHANGES_MAX = 2_000;
-const VISITED_CHANGES_MAX = 20_000;
 const CHECKED_KEY_BYTES_MAX = 512 * 1024;
 const CHECKED_VALUE_BYTES_MAX = 16 * 1024 * 1024;
+/** It also ends, even within a key, after this many steps back. Comparing values costs further steps by their size. */
+const VISITED_CHANGES_MAX = 20_000;
+const VALUE_BYTES_PER_STEP = 4_096;
+
+/** After these verdicts, a revert has taken back the whole run. */
+const SUCCESSES: readonly UndoVerdict[] = ["restore", "done", "expired"];
 
 type TimeAndAuthor = ReturnType<typeof meaningOf>;
 type Author = TimeAndAuthor["author"];
@@ -44,6 +52,8 @@ type Author = TimeAndAuthor["author"];
 export class PastReads {
   readonly #store: Store;
   readonly #state: MachineState;
+  readonly #listings = new Bookmarks<KeyListing>();
+  readonly #walks = new Bookmarks<Walk>();
 
   constructor(store: Store, state: MachineState) {
     this.#store = store;
@@ -66,7 +76,9 @@ export class PastReads {
       past.demand(Math.max(toRevision, past.floor));
       const { by = null, isFolded = false } = query.filter ?? {};
       let foldingFlag: Pick<HistoryPage, "hasFolded"> = {};
-      const { next, tallies } = await tallyRevisions(past, { ...query, toRevision }, (change) => {
+      const { fromRevision, limit } = query;
+      const bookmarks = this.#listings.of(by, [viewer.user, fromRevision, toRevision, limit, isFolded]);
+      const { next, tallies } = await tallyRevisions(past, { ...query, toRevision }, bookmarks, (change) => {
         if (by !== null && !isBy(this.#timeAndAuthor(past, change, viewer).author, by)) return "skip";
         if (!isFolded || !(isOfQueue(change) || isOfLock(past, change))) return "list";
         foldingFlag = { hasFolded: true };
@@ -142,6 +154,7 @@ export class PastReads {
       if (oldestRevision !== 0) past.demand(oldestRevision - 1);
       // A span's keys are found by their latest versions, from which the search walks back.
       const page = isSpan ? await latestIn(past, query.range, oldestRevision) : null;
+      const bookmarks = this.#walks.of(query.by, [viewer.user, oldestRevision, revision, query.runs]);
 
       const changes: CheckedChange[] = [];
       let keyBytes = 0;
@@ -157,22 +170,31 @@ export class PastReads {
           keyBytes >= CHECKED_KEY_BYTES_MAX ||
           valueBytes >= CHECKED_VALUE_BYTES_MAX;
         if (isPageFull) return { revision, changes, next: key };
-        const run = await this.#select(change, query, search);
+        const walk = bookmarks.get(change.key) ?? new Walk();
+        const run = await this.#select(change, query, search, walk);
         if (search.isAbandoned) return { revision, changes, next: key };
+        if (isSpan) bookmarks.set(change.key, search.isPaused ? walk : null);
+        if (search.isPaused) return { revision, changes, next: key };
         if (run === null) continue;
         const checked = this.#check(key, run, past, rights);
         changes.push(checked);
         keyBytes += key.length;
         valueBytes += checked.bytes;
+        // A second entry for the key reports the change that remains. A client of 0.5.0 shows it as skipped.
+        if (run.remaining !== undefined && SUCCESSES.includes(checked.verdict) && !isOfQueue(change))
+          changes.push({ key, revision: run.remaining, verdict: "changed", bytes: 0 });
       }
       return { revision, changes, next: page?.next ?? null };
     });
   }
 
   /** Says what taking back the run would do to the key, or that the viewer lacks the permission for it. */
-  #check(key: Uint8Array, run: Run, past: Past, rights: Rights): CheckedChange {
+  #check(key: Uint8Array, { last, revision, wasTouched }: Run, past: Past, rights: Rights): CheckedChange {
     const state = this.#state;
+    const run = { revision, ...(last !== undefined && { last }) };
     const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
+    // The touches would have kept the earlier version alive, so the key must not be deleted in its place.
+    if (verdict === "expired" && wasTouched) return { key, revision, verdict: "changed", bytes };
     // If the version before a run has expired, taking back the run deletes the key.
     const wouldWrite = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
     const isDenied = wouldWrite && rights.toUndo(key) !== null;
@@ -180,8 +202,13 @@ export class PastReads {
   }
 
   /** Picks what an undelete, a revert or an undo takes back of one key. Null means nothing. */
-  #select(change: Version, { revision, runs }: UndoQuery, search: Search): Promise<Run | null> | Run {
-    if (revision === 0) return runs === undefined ? lastDeletion(change, search) : lastRun(change, search);
+  #select(
+    change: Version,
+    { revision, runs }: UndoQuery,
+    search: Search,
+    walk: Walk,
+  ): Promise<Run | null> | Run {
+    if (revision === 0) return (runs === undefined ? lastDeletion : lastRun)(change, search, walk);
     const mayUndoRun = runs !== undefined && this.#state.settings.logFormat >= REVERT_FORMAT;
     return mayUndoRun ? runFrom(change, search) : { revision };
   }
@@ -200,6 +227,8 @@ class UndoSearch implements Search {
   visited = 0;
   /** Set once `isWanted` has returned false. From then on `back` finds nothing. */
   isAbandoned = false;
+  /** Set once a span's page has used up its steps within a key. From then on `back` finds nothing either. */
+  isPaused = false;
   readonly #query: UndoQuery;
   /** The NAME in `by: "undo:NAME"`, which selects only the undos that NAME made. */
   readonly #undoer: string | undefined;
@@ -230,7 +259,14 @@ class UndoSearch implements Search {
     await this.past.pause();
     this.isAbandoned ||= revision < from.modRevision && !this.#isWanted();
     if (this.isAbandoned || revision < this.oldestRevision) return null;
-    const change = this.past.back(from, revision);
+    this.isPaused = this.#query.revision === 0 && this.visited > VISITED_CHANGES_MAX;
+    const change = this.isPaused ? null : this.past.back(from, revision);
     return change !== null && change.modRevision >= this.oldestRevision ? change : null;
+  };
+
+  readonly valueOf = (change: Version): Uint8Array => {
+    const value = this.past.valueOf(change);
+    this.visited += Math.floor(value.length / VALUE_BYTES_PER_STEP);
+    return value;
   };
 }

@@ -11,6 +11,11 @@ import { KEY_EXPIRY, LEASE_EXPIRY, STREAM_UPKEEP, splitLabel } from "./authors.j
 
 /** An undo adds this to the client number in its stamp, to distinguish its writes from ordinary ones (F17). */
 const BY_UNDO = 2 ** 40;
+/**
+ * The bits above `BY_UNDO` have room for a *trace*: the first revision that the undo took back, modulo this number.
+ * Together with the restored value, that tells which of several equal writes the key has returned to.
+ */
+const TRACES = 4_096;
 
 /** The stamp of the entry that is being applied. It depends only on the log (F16). One instance is reused. */
 export class EntryStamp implements Stamp {
@@ -37,6 +42,17 @@ function clusterClientOf(kind: Command["kind"]): number {
 
 export function isOfUndo(stamp: Stamp | null): boolean {
   return stamp !== null && stamp.client >= BY_UNDO;
+}
+
+/** Returns the stamp for an undo's write that takes back the key's changes from `revision` on. */
+export function withTrace({ client, logTimeMs, user }: Stamp, revision: number): Stamp {
+  return { logTimeMs, user, client: client + BY_UNDO * (1 + (revision % TRACES)) };
+}
+
+/** Returns whether the undo may have begun at `revision`. One without a trace may have begun anywhere. */
+export function mayUndoFrom(stamp: Stamp | null, revision: number): boolean {
+  const trace = Math.floor((stamp?.client ?? 0) / BY_UNDO) - 2;
+  return trace < 0 || trace === revision % TRACES;
 }
 
 export function isOfExpiry(stamp: Stamp | null): boolean {

@@ -1,5 +1,6 @@
 import type { Past, Version } from "@raftkv/store";
 import { KEY_EXPIRY } from "../../dist/past/authors.js";
+import { withTrace } from "../../dist/past/stamps.js";
 
 // The client number in each author's stamps. An undo adds 2 ** 40 to its client's number.
 const CLIENTS: Readonly<Record<string, number>> = { ann: 4, bob: 5, expiry: KEY_EXPIRY, undo: 2 ** 40 + 6 };
@@ -8,7 +9,8 @@ export type Change = Version & { readonly author: string; readonly text: string 
 
 /**
  * Builds the past of one key from changes such as "ann=1 bob=2@7 expiry=", at the revisions 1, 2, 3 and so on. Each
- * gives its author, its value and perhaps a lease. An empty value is a deletion.
+ * gives its author, its value and perhaps a lease. An empty value is a deletion. The author "undo:2" is an undo whose
+ * trace says that it began at revision 2.
  */
 export function keyHistory(script: string, { key = "k", floor = 0 } = {}) {
   const changes: Change[] = [];
@@ -36,7 +38,11 @@ export function keyHistory(script: string, { key = "k", floor = 0 } = {}) {
     lastChange: () => at(changes.length),
     back: (from: Change, revision: number) => changes[Math.min(from.modRevision, revision) - 1] ?? null,
     valueOf: ({ text }: Change) => Buffer.from(text),
-    stampOf: ({ author }: Change) => ({ client: CLIENTS[author] }),
+    stampOf: ({ author }: Change) => {
+      const [name = "", from] = author.split(":");
+      const stamp = { logTimeMs: 0, user: 0, client: CLIENTS[name] ?? 0 };
+      return from === undefined ? stamp : withTrace(stamp, Number(from));
+    },
     pause: async () => {},
   } as unknown as Past;
   return { at, past, latest: at(changes.length) };

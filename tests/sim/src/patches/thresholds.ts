@@ -20,6 +20,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["fsm/src/apply/txn-view.ts", "NOTED_KEYS_MAX", 0, 3],
   ["fsm/src/past/history.ts", "PAGE_VERSIONS", 3, 50],
   ["fsm/src/past/past-reads.ts", "CHECKED_CHANGES_MAX", 1, 3],
+  ["fsm/src/past/past-reads.ts", "VISITED_CHANGES_MAX", 3, 20],
   ["fsm/src/state/due-queue.ts", "REMOVED_MIN", 2],
   ["fsm/src/state/items-sample.ts", "SLICE_BYTES", 1, 64],
   ["fsm/src/stream/stream-change.ts", "DELETE_CHUNKS_MAX", 1, 3],

@@ -1,7 +1,7 @@
 // Prints the result of `kv undo`, `kv undelete` and `kv revert`. Each selected key was restored, needed no change, or
 // was skipped for one of `REASONS`. The command fails with a conflict if all keys were skipped, or if a skip is
 // "blocking" and --partial is not given. For `kv revert` only some skips are blocking, and for the others all are.
-import type { SkipReason, UndoResult } from "@raftkv/client";
+import type { RevertResult, SkipReason, UndoResult } from "@raftkv/client";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -13,7 +13,8 @@ import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
 import { someKeys } from "./history.js";
 
 /** After a conflict, `rest` has the keys that --partial would revert. */
-export type Result = UndoResult<Uint8Array> & { readonly rest?: readonly Uint8Array[] };
+export type Result = UndoResult<Uint8Array> &
+  Pick<RevertResult<Uint8Array>, "partlyReverted"> & { readonly rest?: readonly Uint8Array[] };
 
 interface ReportArguments {
   readonly key: string | undefined;
@@ -24,6 +25,8 @@ interface ReportArguments {
 }
 
 const REST_KEYS_NAMED_MAX = 50;
+const PARTLY =
+  "somebody else wrote between the selected changes, and the revert goes back only to that value";
 const REASONS: Readonly<Record<SkipReason, string>> = {
   changed: "it has changed since",
   expired: "its time to live is over",
@@ -46,7 +49,7 @@ export async function report(
   notFoundMessage: string,
   revertExtras?: { readonly stops: (skip: Result["skipped"][number]) => boolean; readonly json: object },
 ): Promise<ExitCode> {
-  const { restored, revisions, skipped, unchanged } = result;
+  const { partlyReverted = [], restored, revisions, skipped, unchanged } = result;
   if (restored + unchanged + skipped.length === 0)
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, notFoundMessage);
   const isBlocking = (skip: Result["skipped"][number]): boolean => revertExtras?.stops(skip) ?? true;
@@ -56,7 +59,10 @@ export async function report(
 
   if (argv.json) {
     const skips = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
-    sayJson(context, { restored, unchanged, revisions, skipped: skips, ...revertExtras?.json });
+    const partly = partlyReverted.length > 0 && {
+      partlyReverted: partlyReverted.map((key) => bytesFields("key", key)),
+    };
+    sayJson(context, { restored, unchanged, revisions, skipped: skips, ...partly, ...revertExtras?.json });
   } else {
     const listedSkips = revertExtras === undefined ? skipped : skipped.filter(needsAttention);
     if (listedSkips.length < skipped.length)
@@ -65,6 +71,11 @@ export async function report(
       const verdict = isConflict && isBlocking({ key, reason }) ? "cannot revert" : "skipped";
       await sayChunk(context, `${verdict} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`);
     }
+    for (const key of partlyReverted)
+      await sayChunk(
+        context,
+        `an earlier change may remain in ${shownBytes(key, argv.keyEncoding)}: ${PARTLY}\n`,
+      );
     if (!isConflict || restored > 0) say(context, summaryLine(argv, result));
   }
   if (!isConflict) return EXIT.done;

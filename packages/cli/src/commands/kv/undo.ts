@@ -41,12 +41,14 @@ const PROGRESS_FROM_KEYS = 5_000;
  * Runs `revert` with a progress display. An UNDO_CONFLICT is returned as a result, so that `report` can list the
  * conflicting keys before it fails.
  * @param continuationOf returns the command that continues after an interruption, if that is not the same command.
+ * @param importAdvice says how to import the keys from a backup if their history is compacted.
  */
 export async function run(
   context: Context,
   argv: RevertArguments,
   revert: Revert,
   continuationOf: ((extraFlags: readonly string[]) => string) | null = null,
+  importAdvice = "`import` them over the current values",
 ): Promise<Result> {
   let done = 0;
   const reportProgress = throttled((line) => void context.err.write(`${line}\n`));
@@ -79,7 +81,7 @@ export async function run(
       continuationOf === null
         ? ["the same command", ...extraFlags].join(" with ")
         : `\`${continuationOf(extraFlags)}\``;
-    throw await withAdvice(error, done, continuation);
+    throw await withAdvice(error, done, continuation, importAdvice);
   } finally {
     progress.end();
   }
@@ -92,14 +94,19 @@ function conflictAsResult(error: unknown): Result {
 }
 
 /** Tells the user how to go on after an undo that may be half done, or whose history is compacted. */
-async function withAdvice(error: CliError, keysDone: number, continuation: () => string): Promise<CliError> {
+async function withAdvice(
+  error: CliError,
+  keysDone: number,
+  continuation: () => string,
+  importAdvice: string,
+): Promise<CliError> {
   const { WORDING } = await import("@raftkv/client/internal");
   const mayHaveWritten = keysDone > 0 || error.code === "OUTCOME_UNKNOWN";
   const isCompacted = error.code === "COMPACTED" && WORDING.compactedRevision.test(error.message);
   if (!mayHaveWritten && !isCompacted) return error;
   const advice = mayHaveWritten
     ? `some keys may be reverted already, and ${continuation()} reverts the rest`
-    : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
+    : `take the keys from a backup with \`export --snapshot\`, and ${importAdvice}`;
   const problem = error.message.replace(
     WORDING.compactedRevision,
     "the state before the change is compacted",
@@ -172,9 +179,9 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     }
     return client.undelete<Uint8Array>(keys, { ...options, ...selection });
   };
-  const result = await run(context, argv, revert, (extraFlags) =>
-    undeleteLine(context, argv, { until, ...selection }, extraFlags),
-  );
+  const continuationOf = (extraFlags: readonly string[]): string =>
+    undeleteLine(context, argv, { until, ...selection }, extraFlags);
+  const result = await run(context, argv, revert, continuationOf, "use `import --if-absent`");
   const hints = [
     "found no such deletion by a client",
     ...(isOneKey && argv.key.endsWith("/") ? ["--prefix selects the keys that start with KEY"] : []),

@@ -10,6 +10,7 @@ import { Stamps } from "./stamps.js";
 
 /** Encoding the small state is too slow for every entry, so the replicas are compared at every such index. */
 const COMPARED_EVERY = 32;
+const TRACE_FORMAT = 10;
 
 /** An entry of the log, and the model's state after it. */
 export interface Step {
@@ -23,6 +24,8 @@ export interface Step {
   readonly changes: readonly ModelChange[];
   readonly revision: number;
   readonly floor: number;
+  /** Whether the stamp of an undo tells how far back it went (F17). */
+  readonly hasTraces: boolean;
   readonly elapsedMs: number;
   /** Whether the time that has passed since the last term will not be counted (F11). */
   readonly isGapIgnored: boolean;
@@ -152,6 +155,7 @@ export class Ledger {
       changes,
       revision,
       floor,
+      hasTraces: this.model.settings.logFormat >= TRACE_FORMAT,
       elapsedMs,
       isGapIgnored: calendar.isForfeited,
       keys,

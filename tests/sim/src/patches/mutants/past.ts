@@ -32,24 +32,28 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "withStamps = false",
   ]),
   mutant("F17", "a revert overwrites a later change", "fsm/src/past/selection.ts", [
-    "else isOverwritten = true;",
-    "else isOverwritten = false;",
+    "walk.isOverwritten = true;",
+    "walk.isOverwritten = false;",
   ]),
   mutant("F17", "a revert takes back a good write between two bad ones", "fsm/src/past/selection.ts", [
-    "firstSelected + firstUndone > 0) break;",
-    "firstSelected + firstUndone > 0) continue;",
+    "walk.isBeforeRun = true;",
+    "walk.isBeforeRun = false;",
   ]),
   mutant("F17", "an expiry ends a run", "fsm/src/past/selection.ts", [
-    "(isOfExpiry(past.stampOf(change)))",
-    "(isOfExpiry(null))",
+    "isOfExpiry(past.stampOf(change))",
+    "isOfExpiry(null)",
   ]),
   mutant("F17", "the writes of an undo are not marked", "fsm/src/past/stamps.ts", [
     "this.client += BY_UNDO",
     "this.client += 0",
   ]),
   mutant("F17", "an undo steps over any other undo", "fsm/src/past/selection.ts", [
-    " || !isSameState(past, target, last)) return { revision };",
-    ") return { revision };\n  if (last.modRevision > revision) return { revision, last: last.modRevision };",
+    "if (change.modRevision === revision) return",
+    "if (change.modRevision >= revision) return",
+  ]),
+  mutant("F17", "a revert does not name a key in which a change remains", "fsm/src/past/selection.ts", [
+    "{ ...runOf(walk), remaining: revision }",
+    "runOf(walk)",
   ]),
   mutant("F17", "a revert selects the undos that it should keep", "fsm/src/past/past-reads.ts", [
     "query.runs?.keepsUndos !== true",

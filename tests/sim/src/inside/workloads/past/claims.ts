@@ -4,6 +4,7 @@ import { agrees, shown } from "../../ledger/agrees.js";
 import type { Ledger } from "../../ledger/ledger.js";
 import { timeOf } from "../../ledger/stamps.js";
 import type { Stamped } from "../../ledger/stamps.js";
+import { repeatsValues } from "./runs.js";
 import { textOf } from "./scene.js";
 import type { Person } from "./scene.js";
 
@@ -44,11 +45,10 @@ export class Claims {
   /** @throws {Error} a stamp names another author than the sender, or a time at which the write was not under way. */
   check(): void {
     for (const [revision, stamped] of this.#ledger.stamps.byRevision) {
-      const { changes, command } = stamped.step;
-      const value =
-        command?.kind === "undo"
-          ? undefined
-          : changes.find(({ key }) => textOf(key).startsWith("past/"))?.kv?.value;
+      const { changes } = stamped.step;
+      const value = repeatsValues(stamped.step)
+        ? undefined
+        : changes.find(({ key }) => textOf(key).startsWith("past/"))?.kv?.value;
       const claim = this.byRevision.get(revision) ?? this.#byValue.get(textOf(value ?? ""));
       if (claim === undefined || stamped.author === null) continue;
       this.#checkAuthor(stamped, claim);

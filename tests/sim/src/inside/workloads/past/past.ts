@@ -134,7 +134,11 @@ function write(scene: Scene, actor: Actor): Promise<void> {
   const drawTtl = (): { readonly ttlSeconds?: number } =>
     random.chance(0.3) ? { ttlSeconds: random.pick([0.1, 1, 3]) } : {};
   return claimed(scene, actor, async (value) => {
-    const kind = random.pick(["put", "put", "txn", "txn", "delete", "delete", "lease", "compact"]);
+    const kind = random.pick(["put", "put", "txn", "txn", "delete", "delete", "lease", "compact", "touch"]);
+    if (kind === "touch") {
+      for (const one of others) await client.touch(one, { ttlSeconds: random.pick([1, 3]) });
+      return null;
+    }
     if (kind === "lease") return useLease(scene, actor, key, value);
     if (kind === "delete") return ifDeleted(await client.delete(drawKeys(random).keys));
     // Other workloads may need the history.

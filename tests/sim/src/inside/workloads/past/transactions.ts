@@ -1,5 +1,6 @@
 // The clients that undo and revert also change the same keys in `stm` and in the handlers of jobs.
 import type { Client } from "@raftkv/client";
+import { repeatsValues } from "./runs.js";
 import { KEYS, textOf } from "./scene.js";
 import type { Actor, Scene } from "./scene.js";
 
@@ -54,8 +55,7 @@ export class Transactions {
     const { stamps, steps } = this.#scene.ledger;
     const [tasks, earlier] = [new Set<number>(), new Set<string>()];
     for (const { step } of stamps.byRevision.values()) {
-      const values =
-        step.command?.kind === "undo" ? [] : step.changes.map(({ kv }) => textOf(kv?.value ?? ""));
+      const values = repeatsValues(step) ? [] : step.changes.map(({ kv }) => textOf(kv?.value ?? ""));
       for (const { key, seen, task } of values.flatMap((value) => this.#byValue.get(value) ?? [])) {
         if (tasks.has(task)) throw new Error(`a task takes effect twice: ${task} in entry ${step.index}`);
         tasks.add(task);

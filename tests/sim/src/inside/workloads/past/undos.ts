@@ -1,6 +1,13 @@
 // The ledger judges each undo command. These checks judge which commands the client sends, and what it reports.
 import { RaftKvError } from "@raftkv/client";
-import type { RevertOptions, UndeleteOptions, UndoOptions, UndoProgress, UndoResult } from "@raftkv/client";
+import type {
+  RevertOptions,
+  RevertResult,
+  UndeleteOptions,
+  UndoOptions,
+  UndoProgress,
+  UndoResult,
+} from "@raftkv/client";
 import { contains, undoVerdict } from "@raftkv/kit/model";
 import { shown } from "../../ledger/agrees.js";
 import type { Step } from "../../ledger/ledger.js";
@@ -192,7 +199,7 @@ async function takeBack(
   scene: Scene,
   actor: Actor,
   what: object,
-  send: (options: UndoOptions) => Promise<UndoResult>,
+  send: (options: UndoOptions) => Promise<UndoResult & Pick<RevertResult, "partlyReverted">>,
   mean: (from: Step) => Meaning,
 ): Promise<void> {
   const { claims, examiner, ledger } = scene;
@@ -201,7 +208,7 @@ async function takeBack(
   const before = ledger.last.revision;
   const progress: UndoProgress[] = [];
   let isConflict = false;
-  const answer = await examiner.ask("write", () =>
+  const answer = await examiner.ask<Awaited<ReturnType<typeof send>>>("write", () =>
     send({ ...mode, onProgress: (one) => void progress.push(one) }).catch((error: unknown) => {
       isConflict = error instanceof RaftKvError && error.code === "UNDO_CONFLICT";
       if (isConflict) return (error as { readonly result: UndoResult }).result;
@@ -253,13 +260,15 @@ async function takeBack(
   );
 
   let [doneMin, doneMax] = [0, 0];
-  for (const [key, { verdicts }] of options) {
+  for (const [key, { remains, verdicts }] of options) {
     const told = keys.includes(key) ? "restore" : skipped.find((one) => textOf(one.key) === key)?.reason;
     const mayBeSilent = verdicts.has("none") || (mustStop && verdicts.has("restore"));
     demand(
       told === undefined ? mayBeSilent || verdicts.has("done") : verdicts.has(told),
       `treats ${key} not as ${[...verdicts].join(" or ")}`,
     );
+    const isNamed = answer.partlyReverted?.map(textOf).includes(key) === true;
+    if (isNamed || told === "restore") demand(remains.has(isNamed), `is wrong about what remains in ${key}`);
     if (told === undefined && verdicts.has("done"))
       [doneMin, doneMax] = [doneMin + Number(!mayBeSilent), doneMax + 1];
   }
@@ -277,7 +286,7 @@ function optionsOf(
   name: string,
   from: Step,
   meaning: Meaning,
-): { readonly selected: Set<string>; readonly verdicts: Set<string> } {
+): { readonly selected: Set<string>; readonly verdicts: Set<string>; readonly remains: Set<boolean> } {
   const { model, stamps } = scene.ledger;
   const key = Buffer.from(name);
   const runs = new Map<string, Run>();
@@ -295,6 +304,11 @@ function optionsOf(
         run.revision === 0
           ? "none"
           : undoVerdict({ key, ...run }, world, last?.step.revision ?? 0, isExpiry(last));
+      // The check leaves a touched key alone, rather than delete it.
+      if (verdict === "expired" && run.wasTouched === true && name !== QUEUE_KEY) {
+        verdicts.add("changed");
+        continue;
+      }
       // The write of a run deletes such a key, and only the check of an undo skips it.
       if (verdict === "expired" && run.last !== undefined && name !== QUEUE_KEY) {
         verdicts.add("restore");
@@ -304,5 +318,6 @@ function optionsOf(
       else verdicts.add(name === QUEUE_KEY && verdict !== "none" && verdict !== "done" ? "queue" : verdict);
     }
   }
-  return { selected, verdicts };
+  const remains = new Set([...runs.values()].map(({ hasRemains = false }) => hasRemains));
+  return { selected, verdicts, remains };
 }
