@@ -48,6 +48,7 @@ export class JobImport {
   leftOutKeys = 0;
   readonly #batches: KeyBatches;
   readonly #warn: (text: string) => void;
+  readonly #fence: readonly Compare[];
   /** The prefixes of the queues for which a job has been seen. */
   readonly #roots = new Set<string>();
   /** The `delay/` keys, by the key of the entry that each one delays. */
@@ -59,7 +60,9 @@ export class JobImport {
   readonly #skippedSchedules: SkipTally = { count: 0, example: "" };
   readonly #skippedWithoutData: SkipTally = { count: 0, example: "" };
 
-  constructor(batches: KeyBatches, warn: (text: string) => void) {
+  /** @param fence the compares that must hold for any job to be written. */
+  constructor(batches: KeyBatches, warn: (text: string) => void, fence: readonly Compare[] = []) {
+    this.#fence = fence;
     this.#batches = batches;
     this.#warn = warn;
   }
@@ -146,7 +149,7 @@ export class JobImport {
       tally.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(root))}`;
     };
     return this.#batches.add({
-      ...ifAbsent(conflictingKeys.map(bytesOf), entries, extraCompares),
+      ...ifAbsent(conflictingKeys.map(bytesOf), entries, [...extraCompares, ...this.#fence]),
       onSkipped,
     });
   }

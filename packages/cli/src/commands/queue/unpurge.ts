@@ -8,6 +8,7 @@
 //   job/                    the reservation of its id, which `JobImport` rebuilds
 //
 // `JobImport` takes these keys one by one, in key order, and writes those of each job in one transaction.
+import { compare } from "@raftkv/client";
 import type { Client, Lock, WatchEvent } from "@raftkv/client";
 import { Layout, decodeJob } from "@raftkv/client/queue-layout";
 import type { Context } from "../../base/context.js";
@@ -30,6 +31,8 @@ type Deletion = WatchEvent<string>;
 
 /** As a `toRevision`, this stands for the latest revision. */
 const LATEST = 0;
+/** A job takes about five of a transaction's compares and operations. */
+const TXN_OPERATIONS = 128;
 
 /** The queue and the revisions in which it was purged. */
 interface Purge {
@@ -78,8 +81,11 @@ interface Session {
 async function restoreJobs(purge: Purge, session: Session): Promise<number> {
   const { fromRevision, layout, prefix } = purge;
   const { client, context, lock, report } = session;
-  const batches = new KeyBatches(client, {});
-  const jobs = new JobImport(batches, (text) => context.err.write(`warning: ${text}\n`));
+  const batches = new KeyBatches(client, { keysMax: TXN_OPERATIONS });
+  // A write can be held up until the lock has passed on, and another command's jobs have run. It must then do nothing.
+  const fence = [compare(Buffer.from(lock.key)).createRevision.equals(lock.token)];
+  const warnings: string[] = [];
+  const jobs = new JobImport(batches, (text) => warnings.push(text), fence);
   const lifetimesBeforePurge = await lifetimesAt(session, prefix, fromRevision - 1);
   let hasFoundPurge = false;
   let restored = 0;
@@ -107,7 +113,7 @@ async function restoreJobs(purge: Purge, session: Session): Promise<number> {
       const isTakenByImport = await jobs.add(entry);
       if (!isPurgedJob) continue;
       // The import declines a key that it need not write along with others, such as a result.
-      if (!isTakenByImport) await batches.add(ifAbsent([entry.key], [entry]));
+      if (!isTakenByImport) await batches.add(ifAbsent([entry.key], [entry], fence));
       restored += 1;
       report(`${counted(restored, "job")} so far`);
     }
@@ -119,6 +125,13 @@ async function restoreJobs(purge: Purge, session: Session): Promise<number> {
       "these revisions show no purge of that queue: check its name and --namespace, and run this as the same user or as root",
     );
   await jobs.end();
+  if ((await client.get(lock.key))?.createRevision !== lock.token)
+    throw new CliError(
+      "LOCK_LOST",
+      EXIT.refused,
+      "the command was held up until its lock had expired, so some jobs may still be purged: run it again",
+    );
+  for (const text of warnings) context.err.write(`warning: ${text}\n`);
   return restored - jobs.leftOutJobs;
 }
 
