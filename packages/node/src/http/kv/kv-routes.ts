@@ -132,8 +132,16 @@ export class KvRoutes implements ProtocolHandler {
     response: ServerResponse,
   ): Omit<Access, "body"> {
     return {
-      awaitChange: (range, fromRevision, withinMs) =>
-        awaitChange({ client, connection, response }, { range, fromRevision }, withinMs),
+      awaitChange: async (range, fromRevision, withinMs) => {
+        // A waiting connection needs no periodic check, which would be all that it costs an idle node.
+        const { monitored } = this.#address;
+        const wasMonitored = client.unsentBytes === 0 && monitored.delete(client);
+        try {
+          return await awaitChange({ client, connection, response }, { range, fromRevision }, withinMs);
+        } finally {
+          if (wasMonitored && !response.req.socket.destroyed) monitored.add(client);
+        }
+      },
       read: ({ isLarge, linearizable, needs, run }) =>
         new Promise((resolve, reject) => {
           const read: Read<Reading> = {
