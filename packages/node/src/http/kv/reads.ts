@@ -56,7 +56,7 @@ export function get(target: Target, { match, noneMatch }: Preconditions, access:
     reply: replyOf(store.get(target.key)),
     revision: store.revision,
   });
-  const believesKeyExists = noneMatch !== null && noneMatch.length > 0;
+  const believesKeyExists = Array.isArray(noneMatch) && noneMatch.length > 0;
   const query = { needs: singleKey(target.key), isLarge: false, linearizable: isLinearizable(target), run };
   return readWhenChanged(query, access, waitMsOf(target), believesKeyExists);
 }
