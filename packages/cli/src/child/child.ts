@@ -25,6 +25,7 @@ const NEXT_NOTICE_MS = 10_000;
 const PROCESSES_NAMED_MAX = 20;
 /** The command's descendants inherit this variable, by which they can be recognized. */
 const RUN_ID_VARIABLE = "RAFTKV_LOCK_RUN";
+const USER_SIGNALS = ["SIGUSR1", "SIGUSR2"] as const;
 
 export interface ChildOptions {
   /** The time between SIGTERM and SIGKILL. */
@@ -33,6 +34,8 @@ export interface ChildOptions {
   readonly isCommandOnly?: boolean;
   /** If true, the processes that outlive the command are terminated. */
   readonly endsWithCommand?: boolean;
+  /** If true, the command itself also gets `USER_SIGNALS`, with which servers rotate their logs or upgrade. */
+  readonly isService?: boolean;
   /** These variables are added to the context's. */
   readonly env?: Readonly<Record<string, string>>;
   /** This advice ends the first message about processes that outlive the command. */
@@ -67,6 +70,7 @@ export class Child {
   /** The guard and the work are null before the command is spawned, and after the run. */
   #guard: Guard | null = null;
   #work: Work | null = null;
+  #process: ChildProcess | null = null;
   #guardDeadlineMs: number | null = null;
   #hasForwardedSignal = false;
   #sentSigterm = false;
@@ -94,6 +98,8 @@ export class Child {
     const probe = this.#options.isCommandOnly === true || hasTerminal() ? new GroupSignalProbe() : null;
     const onSignal = (signal: NodeJS.Signals): void => void this.#forward(signal, probe);
     for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+    const onUserSignal = (signal: NodeJS.Signals): void => void this.#process?.kill(signal);
+    if (this.#options.isService === true) for (const signal of USER_SIGNALS) process.on(signal, onUserSignal);
     try {
       return await this.#spawnAndWait({ detached: probe === null });
     } finally {
@@ -103,6 +109,7 @@ export class Child {
       this.#work = null;
       probe?.close();
       for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+      for (const signal of USER_SIGNALS) process.off(signal, onUserSignal);
     }
   }
 
@@ -137,6 +144,7 @@ export class Child {
     const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
     this.#instructGuard();
+    this.#process = child;
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
     if (this.#options.endsWithCommand === true && !this.#sentSigterm) this.terminate();
     await this.#waitForLeftovers(work);

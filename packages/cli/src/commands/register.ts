@@ -1,5 +1,4 @@
 import { once } from "node:events";
-import type { Registration } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { untilSignalled } from "../base/ending-signals.js";
@@ -22,13 +21,7 @@ interface RegisterArguments extends ClusterOptions {
 }
 
 /** The timeout for withdrawing. It is short because Ctrl-C cannot interrupt the wait, and the key expires anyway. */
-const WITHDRAW_MS = 2_000;
-
-async function withdraw(context: Context, registration: Registration): Promise<void> {
-  await registration.close({ timeoutMs: WITHDRAW_MS }).catch((error: unknown) => {
-    context.err.write(`warning: the key stays until its --ttl has passed: ${(error as Error).message}\n`);
-  });
-}
+const WITHDRAWING = { timeoutMs: 2_000 };
 
 async function run(
   context: Context,
@@ -43,13 +36,19 @@ async function run(
   const graceMs = parseDuration("--grace", argv.grace);
   const health = argv.check === undefined ? undefined : checkOf(textArgument("--check", argv.check), context);
   const keepRegistered: Parameters<typeof withClient<number>>[2] = async (client) => {
-    const begin = (signal: AbortSignal) => client.register(key, value, { ttlSeconds, health, signal });
+    const begin = async (signal: AbortSignal) => {
+      const registration = await client.register(key, value, { ttlSeconds, health, signal });
+      const until = command.length === 0 ? "Ctrl-C" : `${command[0]} ends`;
+      context.err.write(
+        `keeping the key ${JSON.stringify(key)} with the value ${JSON.stringify(value)} until ${until}\n`,
+      );
+      return registration;
+    };
     if (command.length === 0) {
       await untilSignalled(async (ending) => {
         const registration = await begin(ending);
-        if (registration.registered) context.err.write(`${JSON.stringify(key)} is registered until Ctrl-C\n`);
         if (!ending.aborted) await once(ending, "abort");
-        await withdraw(context, registration);
+        await registration.close(WITHDRAWING);
       });
       return EXIT.done;
     }
@@ -57,12 +56,12 @@ async function run(
     let withdrawal: Promise<void> | null = null;
     // Callers learn at once that the program is ending, while it still serves the requests that it has.
     const onSignal = (signal: NodeJS.Signals): void => {
-      if (signal === "SIGTERM") withdrawal ??= withdraw(context, registration);
+      if (signal === "SIGTERM") withdrawal ??= registration.close(WITHDRAWING);
     };
     try {
-      return await new Child(command, context, { graceMs, onSignal }).run();
+      return await new Child(command, context, { graceMs, onSignal, isService: true }).run();
     } finally {
-      await (withdrawal ?? withdraw(context, registration));
+      await (withdrawal ?? registration.close(WITHDRAWING));
     }
   };
   return withClient(context, argv, keepRegistered, { followsRestore: true });

@@ -160,7 +160,12 @@ export class Restarter {
 
   #start(settings: Wanted): Run {
     const { command, graceMs } = this.#options;
-    const child = new Child(command, this.#context, { graceMs, env: settings.env, endsWithCommand: true });
+    const child = new Child(command, this.#context, {
+      graceMs,
+      env: settings.env,
+      endsWithCommand: true,
+      isService: true,
+    });
     const run: Run = { child, settings, code: null };
     const onFailure = (error: unknown): number => {
       this.#say(`error: ${child.program} cannot be run: ${(error as Error).message}`);

@@ -74,6 +74,8 @@ function hintFor(command: string, unknown: string): string | null {
   const hasPositional = unknown.split(", ").some((argument) => !argument.startsWith("-"));
   if (command === "raftkv lock" && hasPositional)
     return "; COMMAND goes after --: raftkv lock NAME -- COMMAND…";
+  if (command === "raftkv register" && hasPositional)
+    return "; COMMAND goes after --: raftkv register KEY VALUE -- COMMAND…";
   if (/^raftkv config (?:watch|run)$/.test(command) && hasPositional)
     return `; COMMAND goes after --: ${command} PREFIX -- COMMAND…`;
   return null;

@@ -40,10 +40,12 @@ describe("raftkv register (C24)", () => {
 
   itLong("withdraws the key at SIGTERM, while its command is still ending", async () => {
     const script =
-      "trap 'echo ending; until [ -e go ]; do sleep 0.05; done; exit 3' TERM; echo up; while :; do sleep 0.05; done";
+      "trap 'echo ending; until [ -e go ]; do sleep 0.05; done; exit 3' TERM; trap 'echo rotated' USR1; echo up; while :; do sleep 0.05; done";
     const registrar = start("b", "2", "--ttl", "1h", "--grace", "1h", "--", "sh", "-c", script);
-    await registrar.printed(/up/);
+    await registrar.printed(/^up/m);
     expect((await client.get("b"))?.text()).to.equal("2");
+    registrar.child.kill("SIGUSR1");
+    await registrar.printed(/rotated/);
     registrar.child.kill("SIGTERM");
     await registrar.printed(/ending/);
     await becomes("b", undefined);

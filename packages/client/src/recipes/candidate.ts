@@ -27,7 +27,7 @@ import { AT_LEADER } from "../calls/range-call.js";
 /** Options for a read at the leader that skips the round in which a majority confirms its leadership. */
 const UNCONFIRMED = { consistency: "serializable", [AT_LEADER]: true } as const;
 /** A waiter for a lock warns after this long. That exceeds the default TTL, for which a dead holder keeps its lock. */
-const LONG_WAIT_MS = 20_000;
+export const LONG_WAIT_MS = 20_000;
 
 /** One attempt to acquire a lock or win an election. Contenders wait in a queue, and the one at its head wins. */
 export interface Candidacy {

@@ -1,8 +1,10 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
-import { leaveLine, takeTurn } from "./candidate.js";
+import { LONG_WAIT_MS, leaveLine, takeTurn } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { MarginOption } from "../model/lease.js";
@@ -145,6 +147,14 @@ export class Election {
     const ended = new Promise<void>((resolve) => whenAborted(signal, resolve));
     const causes = [lease.signal, stop];
     const forgets = causes.map((cause) => whenAborted(cause, () => ending.abort(cause.reason)));
+    const message = `the task of ${this.#label} goes on although its signal has aborted, and run() waits for it`;
+    let timer: Timer | undefined;
+    whenAborted(signal, () => {
+      timer = setTimeout(
+        () => process.emitWarning(message, { code: "RAFTKV_LONG_WAIT" }),
+        LONG_WAIT_MS,
+      ).unref();
+    });
     try {
       if (causes.some(({ aborted }) => aborted)) return;
       await task({ token, key, signal });
@@ -153,6 +163,7 @@ export class Election {
       if (!signal.aborted) throw error;
     } finally {
       ending.abort();
+      clearTimeout(timer);
       for (const forget of forgets) forget();
       // A lost lease may have outlasted the outage, and its entry would keep everybody waiting.
       await leaveLine(lease, new OutageWarning(this.#client, "a lock or an election"));

@@ -5,17 +5,19 @@ import { whenAborted } from "../base/when-aborted.js";
 const FAILING_INTERVAL_MS = 1_000;
 /** A check's time is counted in this many steps. A stall of the whole process then costs only one of them. */
 const TIMEOUT_STEPS = 10;
+/** A check often throws a few times while its service starts. */
+const ERRORS_BEFORE_WARNING = 5;
 
 /** Tells whether a service can take requests. Its signal aborts when its answer is no longer wanted. */
 export type Health = (signal: AbortSignal) => unknown;
 
-/** A check passes unless it throws, takes longer than `timeoutMs`, or returns a falsy value other than undefined. */
+/** A check passes unless it throws, is late, or returns a failed `Response` or a falsy value other than undefined. */
 async function passes(health: Health, timeoutMs: number, stop: AbortSignal): Promise<boolean> {
   const over = new AbortController();
   const forgetStop = whenAborted(stop, () => over.abort());
   const answer = async (): Promise<boolean> => {
     const result = await health(over.signal);
-    return result === undefined || Boolean(result);
+    return result === undefined || (Boolean(result) && Reflect.get(Object(result), "ok") !== false);
   };
   const timeout = async (): Promise<boolean> => {
     for (let step = 0; step < TIMEOUT_STEPS; step += 1)
@@ -24,23 +26,35 @@ async function passes(health: Health, timeoutMs: number, stop: AbortSignal): Pro
   };
   try {
     return await Promise.race([answer(), timeout()]);
-  } catch {
-    return false;
   } finally {
     over.abort();
     forgetStop();
   }
 }
 
-/** Runs `health` now and then every `intervalMs`, and reports each result, until `stop` aborts. */
+interface Checks {
+  readonly intervalMs: number;
+  readonly stop: AbortSignal;
+  readonly onResult: (isHealthy: boolean) => void;
+  /** Is called once when several checks in a row have thrown, which may be a bug in the check itself. */
+  readonly onErrors: (lastError: unknown) => void;
+}
+
+/** Runs `health` now and then every `intervalMs`, until `stop` aborts. */
 export async function checkHealth(
   health: Health,
-  { intervalMs, stop }: { readonly intervalMs: number; readonly stop: AbortSignal },
-  report: (isHealthy: boolean) => void,
+  { intervalMs, onErrors, onResult, stop }: Checks,
 ): Promise<void> {
-  while (!stop.aborted) {
-    const isHealthy = await passes(health, intervalMs, stop);
-    report(isHealthy);
+  for (let errors = 0; !stop.aborted;) {
+    let isHealthy = false;
+    try {
+      isHealthy = await passes(health, intervalMs, stop);
+      errors = 0;
+    } catch (error) {
+      errors += 1;
+      if (errors === ERRORS_BEFORE_WARNING && !stop.aborted) onErrors(error);
+    }
+    onResult(isHealthy);
     const pauseMs = isHealthy ? intervalMs : Math.min(intervalMs, FAILING_INTERVAL_MS);
     await delay(pauseMs, { signal: stop }).catch(() => {});
   }

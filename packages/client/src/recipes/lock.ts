@@ -109,7 +109,7 @@ function candidacyFor(
   noteLeaseOptions(options);
   const longWaitMessage = (holder: string): string =>
     `still waiting for the lock ${JSON.stringify(name)}, whose holder has the key ${JSON.stringify(holder)}. ` +
-    "Locks are not re-entrant, so a holder that takes its lock again waits for itself";
+    "If that is the caller itself, it waits for ever, because locks are not re-entrant";
   return {
     queue: new WaitingLine(client, "lock", name),
     value: "",

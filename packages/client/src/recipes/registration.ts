@@ -1,4 +1,5 @@
 import type { RaftKvError } from "@raftkv/protocol";
+import { nextTurn } from "@raftkv/protocol/timers";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { OutageWarning } from "../base/outage-warning.js";
@@ -118,8 +119,13 @@ export class Registration {
     const forgetClient = whenAborted(closed, () => registration.#end());
     const isPresent = registration.#nextPass();
     registration.#loop = registration.#keepPresent().finally(forgetClient);
-    if (options.health)
-      void checkHealth(options.health, { intervalMs, stop }, (is) => registration.#noteHealth(is));
+    const onResult = (isHealthy: boolean): void => registration.#noteHealth(isHealthy);
+    const onErrors = (error: unknown): void =>
+      registration.#warn(
+        "RAFTKV_UNHEALTHY",
+        `is withheld, because its health function throws ${String(error)}`,
+      );
+    if (options.health) void checkHealth(options.health, { intervalMs, stop, onErrors, onResult });
     try {
       await waitWithin(isPresent, options, (ms) => {
         const why = registration.#lastFailure === null ? "" : `: ${registration.#lastFailure.message}`;
@@ -127,7 +133,7 @@ export class Registration {
       });
       return registration;
     } catch (error) {
-      await registration.close({ timeoutMs: LEAVE_MS }).catch(() => {});
+      await registration.close({ timeoutMs: LEAVE_MS });
       throw error;
     }
   }
@@ -150,18 +156,22 @@ export class Registration {
   }
 
   /**
-   * Withdraws the key for good, unless another instance has taken it over.
-   * @throws {RaftKvError} the errors of `put`. The key then disappears when its lease expires.
+   * Withdraws the key for good, unless another instance has taken it over. A failure must not break a program's
+   * shutdown, so it only causes a warning. The key then disappears when its lease expires.
    */
   async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("close", options);
     this.#end();
     await this.#loop;
-    await this.#withdraw(options);
+    await this.#withdraw(options).catch(({ message }: Error) => {
+      this.#warn("RAFTKV_NOT_WITHDRAWN", `may stay until its time to live has passed: ${message}`);
+      // The warning is printed before a caller can end the process.
+      return nextTurn();
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close().catch(() => {});
+    return this.close();
   }
 
   #end(): void {
@@ -189,6 +199,7 @@ export class Registration {
         const isKnown = this.#isHealthy !== null;
         const revision =
           this.#isHealthy === true ? await this.#mend(value) : await this.#withdraw({ signal: stop });
+        if (revision === null && isKnown && callerCount > 0) await this.#tryOut(value);
         this.#outageWarning.passed();
         this.#lastFailure = null;
         tries = 0;
@@ -222,6 +233,11 @@ export class Registration {
       const write = client.txn().if(compare(key).modRevision.equals(kv?.modRevision ?? 0));
       const outcome = isRight ? null : await write.then(put(key, value, { lease })).commit({ signal });
       if (outcome?.succeeded === false) continue;
+      if (kv?.lease === 0)
+        this.#warn(
+          "RAFTKV_KEY_REPLACED",
+          `was no registration; revision ${kv.modRevision} has its earlier value`,
+        );
       this.#owner = "this";
       this.#takesBelow = Math.min(this.#takesBelow, lease.id);
       this.#acceptedValue = value;
@@ -229,12 +245,23 @@ export class Registration {
     }
   }
 
+  /** Writes nothing, but tells a caller now if the value is too large or the key forbidden (A3). */
+  async #tryOut(value: Uint8Array): Promise<void> {
+    const never = this.#registrar.client.txn().if(compare(this.#key).version.lessThan(0));
+    await never.then(put(this.#key, value)).commit({ signal: this.#stop.signal });
+  }
+
+  #warn(code: string, news: string): void {
+    process.emitWarning(`the key ${JSON.stringify(Buffer.from(this.#key).toString())} ${news}`, { code });
+  }
+
   #giveWay(): void {
     if (this.#owner === "another") return;
     this.#owner = "another";
-    const key = JSON.stringify(Buffer.from(this.#key).toString());
-    const message = `another instance has registered the key ${key}, so this one waits until that one is gone`;
-    process.emitWarning(message, { code: "RAFTKV_KEY_TAKEN_OVER" });
+    this.#warn(
+      "RAFTKV_KEY_TAKEN_OVER",
+      "belongs to another instance now, so this one waits until that is gone",
+    );
   }
 
   async #withdraw(options: RequestOptions): Promise<null> {

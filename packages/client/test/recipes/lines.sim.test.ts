@@ -2,28 +2,15 @@ import { put } from "@raftkv/client";
 import type { Client, Leadership, Lock, RaftKvError } from "@raftkv/client";
 import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
-import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { alone, warningsOf } from "../support/simulated.js";
 
 const TTL = { ttlSeconds: 3 };
 /** A renewal is sent every second, and its reply takes a moment. */
 const RENEWAL_MS = 1_200;
 
-const alone = (test: (client: Client, cluster: SimulatedCluster) => Promise<void>) =>
-  simulate({ nodes: 1 }, async (cluster) => test(await cluster.connect(), cluster));
-
 const inLine = (client: Client, name: string, count: number) =>
   until(`${count} are in line`, async () => (await client.count({ prefix: `${name}/` })) === count);
-
-function warningsOf({ world }: SimulatedCluster): string[] {
-  const warnings: string[] = [];
-  const { onLine } = world;
-  world.onLine = (line) => {
-    if (line.text.startsWith("warning: ")) warnings.push(line.text);
-    onLine?.(line);
-  };
-  return warnings;
-}
 
 describe("a holder whose key is gone (C23)", () => {
   const accidents: Record<string, (client: Client, key: string) => Promise<unknown>> = {
@@ -231,6 +218,17 @@ describe("election.run", () => {
         await election.run("a", () => Promise.reject(error)).catch((thrown: unknown) => thrown),
       ).to.equal(error);
       expect(await election.leader()).to.equal(null);
+    }));
+
+  it("warns of a task that ignores its signal", () =>
+    alone(async (client, cluster) => {
+      const warnings = warningsOf(cluster);
+      void client.election("e", TTL).run("a", () => new Promise(() => {}));
+      await pause(60_000);
+      expect(warnings).to.deep.equal([]);
+      await client.delete({ prefix: "e/" });
+      await pause(60_000);
+      expect(warnings).to.have.length(1);
     }));
 
   it("leaves the signal of campaign() alone when the leader resigns", () =>

@@ -1,13 +1,10 @@
 import type { Client } from "@raftkv/client";
 import { codeOf, until } from "@raftkv/kit";
 import { deadAddress, pause, simulate } from "@raftkv/kit/sim";
-import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { alone, warningsOf } from "../support/simulated.js";
 
 const TTL = { ttlSeconds: 3 };
-
-const alone = (test: (client: Client, cluster: SimulatedCluster) => Promise<void>) =>
-  simulate({ nodes: 1 }, async (cluster) => test(await cluster.connect(), cluster));
 
 const becomes = (client: Client, value: string | undefined) =>
   until(`the key is ${value}`, async () => (await client.get("key"))?.text() === value);
@@ -96,6 +93,7 @@ describe("a registration (C24)", () => {
       expect([registration.registered, await client.get("key")]).to.deep.equal([false, null]);
       for (const failing of [
         () => false,
+        () => ({ ok: false, status: 500 }),
         () => Promise.reject(new Error("down")),
         () => new Promise(() => {}),
       ]) {
@@ -105,6 +103,17 @@ describe("a registration (C24)", () => {
         await becomes(client, undefined);
         expect(registration.registered).to.equal(false);
       }
+    }));
+
+  it("warns once of a check that keeps throwing, and of a value that it has replaced", () =>
+    alone(async (client, cluster) => {
+      const warnings = warningsOf(cluster);
+      const { revision } = await client.put("data", "precious");
+      await client.register("data", "", TTL);
+      await client.register("key", "", { ...TTL, health: () => Promise.reject(new Error("a bug")) });
+      await pause(30_000);
+      expect(warnings).to.have.length(2);
+      expect(warnings.join()).to.contain(`revision ${revision} has`).and.contain("a bug");
     }));
 
   it("moves on to a cluster that has replaced its own, in its namespace, unless the client names its cluster", () =>
@@ -147,6 +156,7 @@ describe("a registration (C24)", () => {
       const [client, large] = [await cluster.connect(), "x".repeat(2_000)];
       expect(await codeOf(client.register("key", large))).to.equal("TOO_LARGE");
       expect(await codeOf(client.register("key", "", { ttlSeconds: 0 }))).to.equal("INVALID_ARGUMENT");
+      expect(await codeOf(client.register("key", large, { health: () => false }))).to.equal("TOO_LARGE");
       expect(await client.leases()).to.deep.equal([]);
       const registration = await client.register("key", "small");
       expect(await codeOf(registration.update(large))).to.equal("TOO_LARGE");
@@ -159,6 +169,7 @@ describe("a registration (C24)", () => {
       await becomes(client, "small");
       await cluster.stop("n1");
       expect(await codeOf(client.register("late", "", { timeoutMs: 8_000 }))).to.equal("TIMEOUT");
+      await registration.close({ timeoutMs: 1_000 });
       await cluster.start();
       await pause(15_000);
       expect(await client.get("late")).to.equal(null);
