@@ -78,13 +78,6 @@ export class Channel {
     this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
   }
 
-  /** Returns a channel that connects with its first request, to whichever cluster the endpoints then lead to. */
-  static unconnected(settings: Settings): Channel {
-    const channel = new Channel(settings, () => {});
-    channel.finder.otherClusters.connected();
-    return channel;
-  }
-
   close(): Promise<void> {
     if (this.#closing === null) {
       let resolveClosing = (): void => {};

@@ -288,8 +288,11 @@ export class Client extends KeyValueClient {
   /** A restore gives the cluster a new id, which this client refuses for good. A client with `clusterId` stays put. */
   #registrar(): Registrar {
     const successor = (): Registrar | null => {
-      if (this.#settings.clusterId !== null || !this.#channel.finder.otherClusters.seemsReplaced) return null;
-      const client = (this.#shared.successor ??= new Client(Channel.unconnected(this.#settings)));
+      const endpoints = this.#channel.finder.otherClusters.successors;
+      if (this.#settings.clusterId !== null || endpoints.length === 0) return null;
+      const client = (this.#shared.successor ??= new Client(
+        new Channel({ ...this.#settings, endpoints }, () => {}),
+      ));
       return (this.#namespace === null ? client : client.namespace(this.#namespace.prefix)).#registrar();
     };
     return { client: this, successor };

@@ -25,7 +25,7 @@ const NEXT_NOTICE_MS = 10_000;
 const PROCESSES_NAMED_MAX = 20;
 /** The command's descendants inherit this variable, by which they can be recognized. */
 const RUN_ID_VARIABLE = "RAFTKV_LOCK_RUN";
-const USER_SIGNALS = ["SIGUSR1", "SIGUSR2"] as const;
+export const USER_SIGNALS = ["SIGUSR1", "SIGUSR2"] as const;
 
 export interface ChildOptions {
   /** The time between SIGTERM and SIGKILL. */

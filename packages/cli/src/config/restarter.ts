@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Client } from "@raftkv/client";
 import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS } from "../base/ending-signals.js";
-import { Child } from "../child/child.js";
+import { Child, USER_SIGNALS } from "../child/child.js";
 import { formatDuration } from "../input/duration.js";
 import { Turn } from "./turn.js";
 import type { Variables } from "./variables.js";
@@ -67,7 +67,10 @@ export class Restarter {
       this.#isEnding ||= signal !== "SIGHUP" || this.#run.code !== null;
       this.#wake();
     };
+    // Between two runs, a signal that is meant for the program must not end this process.
+    const ignore = (): void => undefined;
     for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+    for (const signal of USER_SIGNALS) process.on(signal, ignore);
     try {
       if (turn !== null && !(await this.#firstRunStaysUp(turn))) return this.#run.code ?? 0;
       for (;;) {
@@ -78,6 +81,7 @@ export class Restarter {
       }
     } finally {
       for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+      for (const signal of USER_SIGNALS) process.off(signal, ignore);
     }
   }
 
@@ -88,11 +92,13 @@ export class Restarter {
   /** A supervisor may have replaced the copy that had the turn, so a first run renews or clears that copy's mark. */
   async #firstRunStaysUp(turn: Turn): Promise<boolean> {
     const run = this.#run;
+    const renewal = turn.renewMark(this.#wanted.client);
     await this.#until(() => run.code !== null, this.#options.minUptimeMs);
-    const { code } = run;
-    if (code === null) await turn.clearMark(this.#wanted.client);
-    else if (code !== 0 && !this.#isEnding) await turn.mark(this.#wanted.client);
-    return code === null;
+    await renewal;
+    if (run.code !== null) return false;
+    // A run with outdated settings proves nothing about the present ones.
+    if (!this.#isOutdated) await turn.clearMark(this.#wanted.client);
+    return true;
   }
 
   /** Keeps the program running with its old settings meanwhile. Returns false if the new ones are withdrawn. */
@@ -119,22 +125,20 @@ export class Restarter {
     withdrawn.abort();
     await taking;
     if (hasTurn && !this.#isEnding && this.#wanted === wanted) return true;
+    if (hasTurn) await turn.clearMark(wanted.client);
     await turn.pass();
     return false;
   }
 
   async #restartUntilUp(turn: Turn): Promise<void> {
     const isOver = (): boolean => this.#isEnding || this.#isOutdated;
-    let hasFailed = false;
     for (let pauseMs = PAUSE_MS.first; !this.#isEnding;) {
-      // The mark comes first, because bad settings may kill this process along with the program.
-      await turn.mark(this.#wanted.client);
       await this.#restart();
       const run = this.#run;
       await this.#until(() => isOver() || run.code !== null, this.#options.minUptimeMs);
       if (isOver()) continue;
       if (run.code === null) {
-        hasFailed = false;
+        await turn.clearMark(this.#wanted.client);
         this.#say(`${run.child.program} has stayed up; passing the turn on`);
         break;
       }
@@ -142,11 +146,10 @@ export class Restarter {
       this.#say(
         `warning: ${run.child.program} has exited with ${run.code}, so this copy keeps the turn; ${again}`,
       );
-      hasFailed = true;
+      await turn.mark(this.#wanted.client).catch(() => undefined);
       await this.#until(isOver, pauseMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS.last);
     }
-    if (!hasFailed) await turn.clearMark(this.#wanted.client);
     await turn.pass();
   }
 

@@ -19,7 +19,7 @@ export class Turn {
     this.#say = say;
   }
 
-  /** Waits until it is this copy's turn and no other copy is failing. Returns false if `signal` aborts. */
+  /** Waits until it is this copy's turn and no other copy is failing, and sets the mark. Returns false if `signal` aborts. */
   async take(client: Client, signal: AbortSignal): Promise<boolean> {
     for (let lastProblem = ""; !signal.aborted;) {
       try {
@@ -29,7 +29,11 @@ export class Turn {
             this.#say(`another copy has failed; waiting until it stays up, or the key ${this.#mark} is gone`);
           await pause(RETRY_MS, signal);
         }
-        if (!this.#lock.signal.aborted && !signal.aborted) return true;
+        if (!this.#lock.signal.aborted && !signal.aborted) {
+          // The mark comes before the restart, because bad settings may kill this process along with the program.
+          await this.mark(client);
+          return true;
+        }
       } catch (error) {
         const { message } = error as Error;
         if (!signal.aborted && message !== lastProblem)
@@ -42,18 +46,22 @@ export class Turn {
     return false;
   }
 
-  /**
-   * Keeps the other copies waiting. A lease, unlike a key's time to live, outlasts an outage. A mark that cannot be set
-   * now is set before the next try.
-   */
+  /** Keeps the other copies waiting. The mark has a lease, because that outlasts an outage and a time to live does not. */
   async mark(client: Client): Promise<void> {
-    const write = async (): Promise<void> => {
-      const lease = await client.lease({ ttlSeconds: MARK_TTL_SECONDS });
-      lease.stop();
-      const { previous } = await client.put(this.#mark, hostname(), { lease, previous: true });
-      if (previous?.lease) await client.revokeLease(previous.lease);
+    if (await this.renewMark(client)) return;
+    const lease = await client.lease({ ttlSeconds: MARK_TTL_SECONDS });
+    lease.stop();
+    await client.put(this.#mark, hostname(), { lease });
+  }
+
+  /** Returns whether there was a mark, and it is renewed. */
+  renewMark(client: Client): Promise<boolean> {
+    const renew = async (): Promise<boolean> => {
+      const mark = await client.get(this.#mark);
+      if (mark !== null) (await client.attachLease(mark.lease)).stop();
+      return mark !== null;
     };
-    await write().catch(() => undefined);
+    return renew().catch(() => false);
   }
 
   /** A mark that cannot be cleared expires. */

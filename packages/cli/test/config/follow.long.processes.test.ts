@@ -157,10 +157,11 @@ describe("raftkv config watch and run", () => {
     // The supervisor's new copy fails too, which renews the mark. Another change does not spread the setting either.
     const replace = () =>
       start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", second.failed.name]);
-    const markedAt = async () => (await client.get("shop/lock/restarting"))?.modRevision ?? 0;
-    const [markBefore, printedBefore] = [await markedAt(), copies.map((copy) => copy.output().length)];
+    const markLeftMs = async () => (await client.timeToLive("shop/lock/restarting"))?.remainingMs ?? 0;
+    await until("the mark has aged", async () => (await markLeftMs()) < 596_000);
+    const [markBefore, printedBefore] = [await markLeftMs(), copies.map((copy) => copy.output().length)];
     expect(await replace().ended()).to.equal(3);
-    expect(await markedAt()).to.be.above(markBefore);
+    expect(await markLeftMs()).to.be.above(markBefore);
     await apply("POOL=0\nOTHER=1");
     await until("a copy is warned again", () =>
       copies.some((copy, at) => copy.output().slice(printedBefore[at]).includes("another copy has failed")),

@@ -74,7 +74,7 @@ export class Registration {
   readonly #outageWarning: OutageWarning;
   #registrar: Registrar;
   #value: Uint8Array;
-  /** The latest value that was stored. It comes back into force if a later one is refused. */
+  /** The latest value that the cluster has accepted. It comes back into force if a later one is refused. */
   #acceptedValue: Uint8Array;
   /** It is null until the first check has answered. */
   #isHealthy: boolean | null;
@@ -249,6 +249,7 @@ export class Registration {
   async #tryOut(value: Uint8Array): Promise<void> {
     const never = this.#registrar.client.txn().if(compare(this.#key).version.lessThan(0));
     await never.then(put(this.#key, value)).commit({ signal: this.#stop.signal });
+    this.#acceptedValue = value;
   }
 
   #warn(code: string, news: string): void {

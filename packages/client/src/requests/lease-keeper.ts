@@ -19,6 +19,8 @@ const LEASES_IN_REQUEST_MAX = 512;
 
 /** Leases that become due within this window are renewed together. */
 const COLLECT_MS = 10;
+/** A client with this many leases, such as those of a long line of waiters, would otherwise renew all the time. */
+const MANY_LEASES = 8;
 
 /** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
 export class LeaseKeeper {
@@ -125,7 +127,17 @@ export class LeaseKeeper {
     this.#sendDueRenewals();
   }
 
+  /** Renews the leases early that have had half of their pause, so that they fall into step and share their requests. */
+  #addNearlyDue(): void {
+    const nowMs = performance.now();
+    for (const lease of this.#leases) {
+      const { dueAtMs, isUnanswered } = lease[RENEWALS];
+      if (!isUnanswered && dueAtMs <= nowMs + lease.ttlMs / 6) this.#dueLeases.add(lease);
+    }
+  }
+
   #sendDueRenewals(): void {
+    if (this.#dueLeases.size > 0 && this.#leases.size >= MANY_LEASES) this.#addNearlyDue();
     const dueLeases = [...this.#dueLeases].filter((lease) => this.#leases.has(lease));
     this.#dueLeases.clear();
     if (dueLeases.length === 0) return;

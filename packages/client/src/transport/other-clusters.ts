@@ -31,13 +31,15 @@ export class OtherClusters {
   }
 
   /**
-   * Whether the client's cluster is gone, or is out of reach while an endpoint has turned to another cluster, as when
-   * only one machine has survived. An endpoint that was foreign while the own cluster answered is merely a mistake.
+   * The endpoints of the cluster that has replaced the client's, or none. While the client's cluster is only out of
+   * reach, as when one machine has survived, an endpoint counts if it has once served that cluster. Any other foreign
+   * endpoint is merely a mistake.
    */
-  get seemsReplaced(): boolean {
-    if (this.#pool.firstOpen(() => true) !== null) return false;
-    const hasTurned = ({ address }: Endpoint): boolean => this.#reported?.has(address) !== true;
-    return this.gone !== null || this.#pool.endpoints.foreign().some(hasTurned);
+  get successors(): string[] {
+    if (this.#pool.firstOpen(() => true) !== null) return [];
+    const isGone = this.gone !== null;
+    const turned = this.#pool.endpoints.foreign().filter(({ hasAnswered }) => isGone || hasAnswered === true);
+    return turned.map(({ address }) => address);
   }
 
   /** A MIXED_CLUSTERS error if the endpoints span several clusters and `clusterId` is not set, and null otherwise. */
