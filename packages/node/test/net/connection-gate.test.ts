@@ -79,7 +79,7 @@ function setUp(options: object = {}, { speaksHttp2 = false } = {}) {
         return this;
       },
     });
-    server.emit("request", { socket, url, rawHeaders: [], ...fields }, response);
+    server.emit("request", { socket, url, headers: {}, rawHeaders: [], ...fields }, response);
     return response;
   };
   return { connect, entrance, gate, request, served, server };

@@ -44,8 +44,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "isOfExpiry(null)",
   ]),
   mutant("F17", "the writes of an undo are not marked", "fsm/src/past/stamps.ts", [
-    "this.client += BY_UNDO",
-    "this.client += 0",
+    "stamp.client >= BY_UNDO",
+    "stamp.client < 0",
   ]),
   mutant("F17", "an undo steps over any other undo", "fsm/src/past/selection.ts", [
     "if (change.modRevision === revision) return",
