@@ -47,7 +47,7 @@ export interface Call<Response> {
   reply(response: Init<Response> | Encoded): void;
   /** Like `reply`, for a response that is already encoded. The pieces are not copied and must not be modified. */
   replyInPieces(pieces: readonly Uint8Array[]): void;
-  /** Starts a single response of `bytes` bytes. Pass each piece to the returned function, then call `end`. */
+  /** Starts a response of `bytes` bytes. Pass each piece to the returned function, and send nothing else meanwhile. */
   beginInPieces(bytes: number): (piece: Uint8Array) => boolean;
   /** Sends one response on a stream. If it returns false, wait for `onDrain` before sending the next. */
   send(response: Init<Response> | Encoded): boolean;

@@ -101,10 +101,13 @@ export class GatewayCall extends ServedCall {
   /** Begins a response of `bytes` protobuf bytes. The result sends a piece as JSON, and returns whether more fits. */
   beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
     const json = new JsonPieces(this.method.response, bytes);
-    if (!this.isOver) this.#response.writeHead(200, JSON_TYPE);
+    if (!this.isOver && !this.#response.headersSent) this.#response.writeHead(200, JSON_TYPE);
+    const [before, after] = this.method.kind === "unary" ? ["", ""] : ['{"result":', "}\n"];
+    let sent = 0;
     return (piece) => {
       if (this.isOver) return true;
-      const text = json.next(piece);
+      const text = (sent === 0 ? before : "") + json.next(piece) + (sent + piece.length === bytes ? after : "");
+      sent += piece.length;
       const hasRoom = this.#response.write(text);
       this.connection.host.sent(text.length);
       return hasRoom;

@@ -19,6 +19,11 @@ export function encodedEvent(event: WatchEvent, ids: LeaseIds): Uint8Array {
   return event.encoded;
 }
 
+/** Returns the size of an event within a response, where a tag of one byte and its length precede it. */
+export function fieldBytesOf({ length }: Uint8Array): number {
+  return 1 + Math.max(1, Math.ceil((32 - Math.clz32(length)) / 7)) + length;
+}
+
 /** Splits events into fragments of at most `bytesMax`. A larger event gets a fragment of its own. */
 export function fragmentsOf(events: readonly Uint8Array[], bytesMax: number): Uint8Array[][] {
   const fragments: Uint8Array[][] = [];

@@ -9,7 +9,9 @@ import { clamped } from "../kv/selection.js";
 import { LeaseIds } from "../api/lease-ids.js";
 import { FILTER_TYPE } from "../wire/index.js";
 import type { Id, Init, WatchCreateRequest, WatchRequest, WatchResponse } from "../wire/index.js";
-import { encodedEvent, fragmentsOf } from "./event-responses.js";
+import { encodedEvent, fieldBytesOf, fragmentsOf } from "./event-responses.js";
+import { LongRevision } from "./long-revision.js";
+import type { Measured, WatchFilter } from "./long-revision.js";
 
 /** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
 const NO_WATCH = -1;
@@ -18,6 +20,8 @@ const FIRST_KEY = Uint8Array.of(0);
 const SPLIT_EVENTS_MAX = 64;
 /** Historical events are sent in batches of about this many. etcd uses a similar batch size. */
 const HISTORY_EVENTS = 1_000;
+/** A watch holds at most this much of an incomplete revision. It reads a longer one twice (see `LongRevision`). */
+const REVISION_BYTES_MAX = 1024 * 1024;
 /** Progress requests beyond this many are dropped. Clients tolerate that, because etcd also drops some. */
 const PROGRESS_REQUESTS_MAX = 64;
 
@@ -40,6 +44,7 @@ interface OpenWatch {
   readonly startRevision: number;
   /** The store's revision when the watch was created. Events up to this revision are historical. */
   readonly createdRevision: number;
+  readonly filter: WatchFilter;
   readonly wantsFragments: boolean;
   readonly wantsProgress: boolean;
   /** Whether the watch has had an event since the last progress interval. */
@@ -50,6 +55,11 @@ interface OpenWatch {
   heldBytes: number;
   /** Whether `heldRevision` has more events to come. A response must contain only whole revisions. */
   isMidRevision: boolean;
+  /** The index in `held` at which `heldRevision` begins, and the size of its events in a response. */
+  revisionAt: number;
+  revisionBytes: number;
+  /** It is set while the events of a long revision are only counted. */
+  measured: Measured | null;
 }
 
 /**
@@ -63,7 +73,10 @@ interface OpenWatch {
  * it has delivered events to `tell`: `seenThrough` gives that revision for one watch, and `syncedRevision` for all of
  * them, or null while any is behind.
  *
- * Requests are paused once `#answer` finds that the client is not reading responses, and while a new watch waits for
+ * A watch leaves the `WatchGroup` after a revision that is too long to hold, and returns once `LongRevision` has sent
+ * it. The stream's other watches and responses wait meanwhile.
+ *
+ * Requests are paused while a long revision is sent, once `#answer` finds that the client is not reading responses, and while a new watch waits for
  * this member to catch up.
  */
 export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
@@ -79,10 +92,15 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #catchingUp = new Set<OpenWatch>();
   /** For each pending progress request, the minimum revision that its response must report. */
   readonly #progressWanted: number[] = [];
+  /** The watches that have measured a long revision. The first one's is being sent, by `#long`. */
+  readonly #longQueue: { readonly watch: OpenWatch; readonly measured: Measured }[] = [];
+  #long: LongRevision | null = null;
+  /** These responses wait for the end of `#long`. */
+  readonly #deferred: Init<WatchResponse>[] = [];
   #nextId = 0;
   #nextNumber = 1;
   #isSendScheduled = false;
-  /** These are the two reasons for which the requests are paused. */
+  /** Besides a long revision, these are the reasons for which the requests are paused. */
   #isBackpressured = false;
   #isAwaitingCatchUp = false;
   /** Whether the stream was opened with a valid token or while authentication was off. */
@@ -99,13 +117,13 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     call.onRefused = (status) =>
       this.#refuse(status === REQUEST_TOO_LARGE ? this.#keyTooLong : status.message);
     call.onDrain = () => {
-      if (this.#isBackpressured && !this.#isAwaitingCatchUp) call.resume();
       this.#isBackpressured = false;
+      this.#resumeRequests();
     };
   }
 
   get unsentBytes(): number {
-    return this.#call.unsentBytes;
+    return this.#long === null ? this.#call.unsentBytes : Infinity;
   }
 
   onRequest({ cancel_request, create_request, progress_request }: WatchRequest): void {
@@ -131,6 +149,11 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     const splitsByRevision = events.length <= SPLIT_EVENTS_MAX;
     for (const event of events) {
       const { revision } = event.change;
+      if (watch.measured?.revision === revision) {
+        watch.measured.bytes += fieldBytesOf(encodedEvent(event, this.#ids));
+        continue;
+      }
+      if (watch.measured !== null) return this.#queueLong(watch, watch.measured);
       const beginsNewRevision = revision !== watch.heldRevision && revision > watch.createdRevision;
       if (splitsByRevision && beginsNewRevision) this.#sendBuffered(watch, watch.heldRevision);
       this.#buffer(watch, event);
@@ -138,9 +161,60 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     watch.isMidRevision = moreOfRevision;
     // Send nothing until the revision is complete, even if fragments are allowed. A revision's fragments must be sent
     // back to back, because etcd's Go client would drop another watch's response that arrived between them.
-    if (moreOfRevision) return;
+    if (moreOfRevision) return this.#measureIfLong(watch);
+    if (watch.measured !== null) return this.#queueLong(watch, watch.measured);
     if (watch.heldRevision > watch.createdRevision) this.#sendBuffered(watch, watch.heldRevision);
     else this.#sendAtEndOfTurn(watch);
+  }
+
+  /** Sends the watch's earlier revisions, and drops the events of a current one that has grown too long. */
+  #measureIfLong(watch: OpenWatch): void {
+    const { filter, heldRevision: revision, id: watchId, revisionBytes: bytes, wantsFragments } = watch;
+    if (watch.measured !== null || bytes <= REVISION_BYTES_MAX) return;
+    watch.held.length = watch.revisionAt;
+    this.#sendBuffered(watch, revision - 1);
+    this.#clearBuffer(watch);
+    watch.measured = { watchId, filter, wantsFragments, revision, bytes };
+  }
+
+  #queueLong(watch: OpenWatch, measured: Measured): void {
+    watch.measured = null;
+    watch.isMidRevision = false;
+    this.#watches.cancel(watch.number);
+    this.#catchingUp.delete(watch);
+    this.#call.pause();
+    if (this.#longQueue.push({ watch, measured }) === 1) queueMicrotask(() => this.#sendLong());
+  }
+
+  #sendLong(): void {
+    const [next] = this.#longQueue;
+    if (next === undefined || this.#call.isOver) return this.#resumeRequests();
+    const { measured, watch } = next;
+    const stream = { call: this.#call, member: this.#host.member, ids: this.#ids };
+    // The callback runs within a delivery of events, which must not open watches.
+    this.#long = new LongRevision(stream, measured, (refusal) =>
+      queueMicrotask(() => {
+        if (this.#call.isOver) return;
+        const fromRevision = measured.revision + 1;
+        const opened = refusal ?? this.#watches.open(watch.number, { ...watch.filter, fromRevision });
+        if (typeof opened !== "number") return this.#failStream({ ...opened, code: "UNAVAILABLE" });
+        this.#long = null;
+        this.#longQueue.shift();
+        for (const response of this.#deferred.splice(0)) this.#call.send(response);
+        this.#sendLong();
+      }),
+    );
+    this.#long.start();
+  }
+
+  #resumeRequests(): void {
+    if (!this.#isBackpressured && !this.#isAwaitingCatchUp && this.#longQueue.length === 0) this.#call.resume();
+  }
+
+  #send(response: Init<WatchResponse>): boolean {
+    if (this.#long === null) return this.#call.send(response);
+    this.#deferred.push(response);
+    return true;
   }
 
   compacted(number: number, floor: number): void {
@@ -149,7 +223,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (!watch.isMidRevision) this.#sendBuffered(watch, watch.heldRevision);
     this.#forget(watch);
     const header = this.#host.member.header(0);
-    this.#call.send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
+    this.#send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
   }
 
   /**
@@ -171,7 +245,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
    */
   answerProgress(): boolean {
     this.#sendCaughtUp();
-    if (this.#catchingUp.size > 0) return false;
+    if (this.#catchingUp.size > 0 || this.#longQueue.length > 0) return false;
     const wanted = this.#progressWanted;
     // A stream without watches has no progress to report, so its requests are dropped.
     if (this.#byId.size === 0) wanted.length = 0;
@@ -189,6 +263,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
 
   /** Sends progress notifications to the idle watches that requested them. Returns the number of watches checked. */
   notifyProgress(): number {
+    if (this.#longQueue.length > 0) return 0;
     this.#sendCaughtUp();
     for (const watch of this.#byId.values()) {
       const isIdle = !watch.hadEvent && watch.held.length === 0;
@@ -225,14 +300,15 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (reason !== null) return this.#refuse(reason);
 
     const number = this.#nextNumber++;
-    const opened = this.#watches.open(number, {
-      range,
-      fromRevision: clamped(request.start_revision),
+    const filter = {
+      // The bounds are copied, because they would pin the request's buffer for the watch's lifetime (C7).
+      range: { start: Uint8Array.from(range.start), end: range.end && Uint8Array.from(range.end) },
       wantPrevious: request.prev_kv,
       noPut: request.filters.includes(FILTER_TYPE.NOPUT),
       noDelete: request.filters.includes(FILTER_TYPE.NODELETE),
-    });
-    if (typeof opened === "number") this.#register(request, number, opened);
+    };
+    const opened = this.#watches.open(number, { ...filter, fromRevision: clamped(request.start_revision) });
+    if (typeof opened === "number") this.#register(request, { number, filter }, opened);
     else this.#onNotOpened(request, opened, hasWaited, lagError);
   }
 
@@ -254,7 +330,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /** Records a watch that the node has opened at the revision `opened`, and confirms it to the client. */
-  #register(request: WatchCreateRequest, number: number, opened: number): void {
+  #register(request: WatchCreateRequest, { filter, number }: Pick<OpenWatch, "filter" | "number">, opened: number): void {
     const { member } = this.#host;
     const startRevision = clamped(request.start_revision);
     const watch: OpenWatch = {
@@ -262,6 +338,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       number,
       startRevision,
       createdRevision: opened,
+      filter,
       wantsFragments: request.fragment,
       wantsProgress: request.progress_notify,
       hadEvent: false,
@@ -269,6 +346,9 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       heldRevision: 0,
       heldBytes: 0,
       isMidRevision: false,
+      revisionAt: 0,
+      revisionBytes: 0,
+      measured: null,
     };
     this.#byId.set(watch.id, watch);
     this.#byNumber.set(number, watch);
@@ -302,7 +382,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
         this.#isAwaitingCatchUp = false;
         if (!this.#call.isOver) proceed(lagError);
         // `proceed` may have paused the requests again, for either reason.
-        return this.#isBackpressured || this.#isAwaitingCatchUp ? undefined : this.#call.resume();
+        return this.#resumeRequests();
       })
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
@@ -391,23 +471,28 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     const { member } = this.#host;
     const header = member.header(revision);
     if (!watch.wantsFragments) {
-      this.#call.send({ header, watch_id: id, events: held });
+      this.#send({ header, watch_id: id, events: held });
       return;
     }
     const fragments = fragmentsOf(held, member.node.options.etcdRequestBytes);
     for (const [at, events] of fragments.entries())
-      this.#call.send({ header, watch_id: id, events, fragment: at < fragments.length - 1 });
+      this.#send({ header, watch_id: id, events, fragment: at < fragments.length - 1 });
   }
 
   /** Sends a response, and stops reading requests while the client is not reading responses (C7). */
   #answer(response: Init<WatchResponse>): void {
-    if (this.#call.send(response) || this.#isBackpressured) return;
+    if (this.#send(response) || this.#isBackpressured) return;
     this.#isBackpressured = true;
     this.#call.pause();
   }
 
   #buffer(watch: OpenWatch, event: WatchEvent): void {
     const encoded = encodedEvent(event, this.#ids);
+    if (event.change.revision !== watch.heldRevision) {
+      watch.revisionAt = watch.held.length;
+      watch.revisionBytes = 0;
+    }
+    watch.revisionBytes += fieldBytesOf(encoded);
     watch.held.push(encoded);
     watch.heldBytes += encoded.length;
     this.#host.held.bytes += encoded.length;
@@ -430,6 +515,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
 
   #close(): void {
     this.#watches.close();
+    this.#long?.close();
     for (const watch of this.#byId.values()) this.#forget(watch);
     this.#host.closed(this);
   }

@@ -106,6 +106,58 @@ describe("etcd's Watch service", () => {
     expect(createdAt, "before or after all 12 fragments").to.be.oneOf([0, 12]);
   });
 
+  describe("with a revision that is too long to hold (C7, E2)", () => {
+    const KEYS = 12;
+    const fill = async (folder: string): Promise<number> => {
+      const first = await served.put(`${folder}small`);
+      for (let at = 1; at < KEYS; at += 1) await served.put(`${folder}${at}`, "x".repeat(200_000));
+      return first;
+    };
+
+    it("sends it whole to each watch of a stream, in order with the revisions around it", async () => {
+      const start_revision = await fill("long/");
+      const { create, next } = open();
+      const { watch_id: live } = await create({ ...prefix("long/"), prev_kv: true });
+      const { watch_id: plain } = await create(prefix("long/"));
+      await served.client.call(KV.DeleteRange, prefix("long/"));
+      const last = await served.put("long/after");
+      const late = open();
+      await late.create({ ...prefix("long/"), prev_kv: true, start_revision });
+      /** Reads until each watch has the last put, and returns how many events each response had for each revision. */
+      const countsOf = async (read: typeof next, watches: number) => {
+        const counts = new Map<unknown, number[]>();
+        for (let done = 0; done < watches; ) {
+          const { events, watch_id } = await read();
+          const revisions = events.map(({ kv }) => Number(kv?.mod_revision));
+          const sizes = [...new Set(revisions)].map((one) => revisions.filter((other) => other === one).length);
+          counts.set(watch_id, [...(counts.get(watch_id) ?? []), ...sizes]);
+          if (revisions.includes(last)) done += 1;
+        }
+        return counts;
+      };
+      const counts = await countsOf(next, 2);
+      expect([counts.get(live), counts.get(plain)]).to.deep.equal([[KEYS, 1], [KEYS, 1]]);
+      expect([...(await countsOf(late.next, 1)).values()]).to.deep.equal([[...Array<number>(KEYS).fill(1), KEYS, 1]]);
+    });
+
+    it("sends it as one line of JSON through the gateway", async () => {
+      await fill("json/");
+      const { header } = await served.client.call(KV.DeleteRange, prefix("json/"));
+      await served.put("json/after");
+      const [key, range_end] = [btoa("json/"), btoa("json0")];
+      const create_request = { key, range_end, prev_kv: true, start_revision: Number(header?.revision) };
+      const { body } = await fetch(`http://${served.cluster.endpoint("n1")}/v3/watch`, {
+        method: "POST",
+        body: JSON.stringify({ create_request }),
+      });
+      let text = "";
+      for await (const chunk of body ?? []) if ((text += Buffer.from(chunk).toString()).split("\n").length > 3) break;
+      const responses = text.trim().split("\n").map((line) => JSON.parse(line).result);
+      expect(responses.map(({ events }) => events?.length)).to.deep.equal([undefined, KEYS, 1]);
+      expect(atob(responses[1].events[0].prev_kv.value)).to.equal("x".repeat(200_000));
+    });
+  });
+
   it("sends past events in one response even if the store needs several reads for them", async () => {
     const start_revision = await served.put("old/first");
     for (let at = 0; at < 4; at += 1) await served.put(`old/${at}`, "x".repeat(200_000));

@@ -61,6 +61,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["node/src/service/forward/forward-connection.ts", "FRAME_BYTES", 1, 100],
   ["etcd/src/kv/range-scan.ts", "PAGE_KEYS", 1, 3],
   ["etcd/src/watch/watch-stream.ts", "SPLIT_EVENTS_MAX", 1, 4],
+  ["etcd/src/watch/watch-stream.ts", "REVISION_BYTES_MAX", 1, 100],
   ["etcd/src/watch/watch-stream.ts", "HISTORY_EVENTS", 1, 8],
   ["node/src/group/snapshot/transfer.ts", "WINDOW_CHUNKS", 1, 2],
   ["node/src/group/snapshot/receiver.ts", "FETCH_AGAIN_MS", 20, 100],
