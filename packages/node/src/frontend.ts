@@ -46,6 +46,7 @@ import {
   keptBytesMax,
   unreadBytesMax,
 } from "./settings/limits.js";
+import { answerMemoryBytes } from "./settings/memory-limit.js";
 
 type ServiceOptionsFromNode =
   | "authority"
@@ -113,6 +114,7 @@ export class Frontend {
     const admission = new WriteAdmission({ budget, group, serving, space: frontend.clusterSpace });
     const watches = new Watches({
       unsentBytesMax: Math.min(options.watchUnreadBytes, unreadBytesMax(options) >> 1),
+      allUnsentBytesMax: answerMemoryBytes(options.memoryBytes),
       progressMs: options.watchProgressMs,
       store: () => serving()?.store ?? null,
       users: authority.users,

@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import type { Client, Lock } from "@raftkv/client";
+import { isRefusal } from "../export/naming.js";
 import { RETRY_MS, pause } from "./follow.js";
 
 /** The mark outlasts its copy by this long, which is twice the longest pause of Kubernetes between two restarts. */
@@ -13,6 +14,7 @@ export class Turn {
   readonly #name: string;
   readonly #say: (line: string) => void;
   #lock: Lock | null = null;
+  #lastProblem: string | null = null;
 
   constructor(name: string, say: (line: string) => void) {
     this.#name = name;
@@ -21,7 +23,7 @@ export class Turn {
 
   /** Waits until it is this copy's turn and no other copy is failing, and sets the mark. Returns false if `signal` aborts. */
   async take(client: Client, signal: AbortSignal): Promise<boolean> {
-    for (let lastProblem = ""; !signal.aborted;) {
+    while (!signal.aborted) {
       try {
         this.#lock = await client.lock(this.#name, { signal });
         for (let looks = 0; (await client.get(this.#mark, { signal })) !== null; looks += 1) {
@@ -32,13 +34,11 @@ export class Turn {
         if (!this.#lock.signal.aborted && !signal.aborted) {
           // The mark comes before the restart, because bad settings may kill this process along with the program.
           await this.mark(client);
+          this.#lastProblem = null;
           return true;
         }
       } catch (error) {
-        const { message } = error as Error;
-        if (!signal.aborted && message !== lastProblem)
-          this.#say(`warning: the old settings stay until the lock can be taken: ${message}`);
-        lastProblem = message;
+        if (!signal.aborted) this.#warn(error);
       }
       await this.pass();
       await pause(RETRY_MS, signal);
@@ -61,7 +61,11 @@ export class Turn {
       if (mark !== null) (await client.attachLease(mark.lease)).stop();
       return mark !== null;
     };
-    return renew().catch(() => false);
+    return renew().catch((error: unknown) => {
+      // A first start finds out here that it will never get a turn.
+      if (isRefusal(error) && error.code === "PERMISSION_DENIED") this.#warn(error);
+      return false;
+    });
   }
 
   /** A mark that cannot be cleared expires. */
@@ -77,6 +81,16 @@ export class Turn {
   async pass(): Promise<void> {
     await this.#lock?.release().catch(() => undefined);
     this.#lock = null;
+  }
+
+  #warn(error: unknown): void {
+    const isDenied = isRefusal(error) && error.code === "PERMISSION_DENIED";
+    const problem = isDenied
+      ? `the user needs readwrite on the prefix ${this.#name}/`
+      : (error as Error).message;
+    if (problem !== this.#lastProblem)
+      this.#say(`warning: no new settings apply until the lock can be taken: ${problem}`);
+    this.#lastProblem = problem;
   }
 
   get #mark(): string {

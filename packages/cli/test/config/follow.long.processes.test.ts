@@ -103,13 +103,16 @@ describe("raftkv config watch and run", () => {
     await apply('{"db": {"host": "$(touch run)"}, "SET": 1}');
     const script = 'trap "exit 7" TERM; sleep 600 & echo "$db_host $SET ${instance-none}"; wait';
     const copy = start("run shop", ["sh", "-c", script], { SET: "mine" });
-    await copy.printed(/mine/);
+    await copy.printed(/mine none/);
     await client.put("shop/instance", "a", { lease: await client.lease({ ttlSeconds: 600 }) });
+    await client.put("shop/session", "a", { ttlSeconds: 600 });
     await client.put("shop/SET", "2");
     await client.put("shop/db/host", "b");
     await copy.printed(/^b /m);
     expect(await copy.close()).to.equal(7);
-    expect(copy.output()).to.equal("$(touch run) mine none\nrestarting sh with new settings\nb mine none\n");
+    expect(copy.output()).to.equal(
+      "warning: the variable SET is set already, and wins over its setting\n$(touch run) mine none\nrestarting sh with new settings\nb mine none\n",
+    );
     expect(existsSync(join(cwd(), "run"))).to.equal(false);
     expect(await start("run shop --lock l", ["sh", "-c", "exit 9"]).ended()).to.equal(9);
   });

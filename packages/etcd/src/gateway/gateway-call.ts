@@ -106,7 +106,8 @@ export class GatewayCall extends ServedCall {
     let sent = 0;
     return (piece) => {
       if (this.isOver) return true;
-      const text = (sent === 0 ? before : "") + json.next(piece) + (sent + piece.length === bytes ? after : "");
+      const text =
+        (sent === 0 ? before : "") + json.next(piece) + (sent + piece.length === bytes ? after : "");
       sent += piece.length;
       const hasRoom = this.#response.write(text);
       this.connection.host.sent(text.length);

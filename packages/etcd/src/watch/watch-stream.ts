@@ -208,7 +208,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   #resumeRequests(): void {
-    if (!this.#isBackpressured && !this.#isAwaitingCatchUp && this.#longQueue.length === 0) this.#call.resume();
+    if (!this.#isBackpressured && !this.#isAwaitingCatchUp && this.#longQueue.length === 0)
+      this.#call.resume();
   }
 
   #send(response: Init<WatchResponse>): boolean {
@@ -330,7 +331,11 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /** Records a watch that the node has opened at the revision `opened`, and confirms it to the client. */
-  #register(request: WatchCreateRequest, { filter, number }: Pick<OpenWatch, "filter" | "number">, opened: number): void {
+  #register(
+    request: WatchCreateRequest,
+    { filter, number }: Pick<OpenWatch, "filter" | "number">,
+    opened: number,
+  ): void {
     const { member } = this.#host;
     const startRevision = clamped(request.start_revision);
     const watch: OpenWatch = {

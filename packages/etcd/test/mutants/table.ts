@@ -68,7 +68,10 @@ export const MUTANTS: readonly Mutant[] = [
     "if (!this.#hasWatchStartingAfter(revision))",
     "",
   ]),
-  watches("E2", "a revision is cut into several responses", ["if (moreOfRevision) return;", ""]),
+  watches("E2", "a revision is cut into several responses", [
+    "if (moreOfRevision) return this.#measureIfLong(watch);",
+    "",
+  ]),
   queue("E3", "a waiter whose lease has ended gets the lock", ["if (!isQueued) return null;", ""]),
   queue("E3", "a waiter that left keeps its place", [
     "await dequeue(detached, key, createRevision).catch(() => null);",

@@ -126,18 +126,25 @@ describe("etcd's Watch service", () => {
       /** Reads until each watch has the last put, and returns how many events each response had for each revision. */
       const countsOf = async (read: typeof next, watches: number) => {
         const counts = new Map<unknown, number[]>();
-        for (let done = 0; done < watches; ) {
+        for (let done = 0; done < watches;) {
           const { events, watch_id } = await read();
           const revisions = events.map(({ kv }) => Number(kv?.mod_revision));
-          const sizes = [...new Set(revisions)].map((one) => revisions.filter((other) => other === one).length);
+          const sizes = [...new Set(revisions)].map(
+            (one) => revisions.filter((other) => other === one).length,
+          );
           counts.set(watch_id, [...(counts.get(watch_id) ?? []), ...sizes]);
           if (revisions.includes(last)) done += 1;
         }
         return counts;
       };
       const counts = await countsOf(next, 2);
-      expect([counts.get(live), counts.get(plain)]).to.deep.equal([[KEYS, 1], [KEYS, 1]]);
-      expect([...(await countsOf(late.next, 1)).values()]).to.deep.equal([[...Array<number>(KEYS).fill(1), KEYS, 1]]);
+      expect([counts.get(live), counts.get(plain)]).to.deep.equal([
+        [KEYS, 1],
+        [KEYS, 1],
+      ]);
+      expect([...(await countsOf(late.next, 1)).values()]).to.deep.equal([
+        [...Array<number>(KEYS).fill(1), KEYS, 1],
+      ]);
     });
 
     it("sends it as one line of JSON through the gateway", async () => {
@@ -151,8 +158,12 @@ describe("etcd's Watch service", () => {
         body: JSON.stringify({ create_request }),
       });
       let text = "";
-      for await (const chunk of body ?? []) if ((text += Buffer.from(chunk).toString()).split("\n").length > 3) break;
-      const responses = text.trim().split("\n").map((line) => JSON.parse(line).result);
+      for await (const chunk of body ?? [])
+        if ((text += Buffer.from(chunk).toString()).split("\n").length > 3) break;
+      const responses = text
+        .trim()
+        .split("\n")
+        .map((line) => JSON.parse(line).result);
       expect(responses.map(({ events }) => events?.length)).to.deep.equal([undefined, KEYS, 1]);
       expect(atob(responses[1].events[0].prev_kv.value)).to.equal("x".repeat(200_000));
     });

@@ -20,11 +20,12 @@ export class WatchHost {
   readonly watches: Watches;
   readonly #native: NativeWatches;
 
-  constructor(onFailed: (error: unknown) => void) {
+  constructor(onFailed: (error: unknown) => void, allUnsentBytesMax = Infinity) {
     this.watches = new Watches({
       users: () => null,
       onDenied: () => undefined,
       unsentBytesMax: UNSENT_BYTES_MAX,
+      allUnsentBytesMax,
       progressMs: PROGRESS_MS,
       store: () => (this.isStoreAvailable ? this.store : null),
       whyNot: () => null,

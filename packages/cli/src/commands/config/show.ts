@@ -62,7 +62,10 @@ export function showCommand(parser: Argv, chosen: Chosen): Argv {
         .option("format", { ...textOption("the format of the file", "env"), choices: WRITTEN_FORMATS })
         .epilogue("Applying the output changes nothing. Streams, queues and keys that expire are left out.")
         .example("$0 config show shop/ --format yaml --at 1h", "the settings of an hour ago")
-        .example("$0 config show staging/ | $0 config apply - --format env --into live/", "copy them"),
+        .example(
+          "$0 config show staging/ --format json | $0 config apply - --format json --into live/",
+          "copy them",
+        ),
     chosen.runs(show),
   );
 }

@@ -54,6 +54,7 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
   let isFirst = true;
   return untilSignalled(async (signal) => {
     for await (const state of statesOf(context, argv, prefix, signal)) {
+      if (state.values.size === 0) warn(`there are no keys under ${JSON.stringify(prefix)}`);
       try {
         if (target !== null) await replaceFile(target.path, textOf(state, target.format));
       } catch (error) {

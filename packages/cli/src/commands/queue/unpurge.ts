@@ -17,6 +17,7 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { withClient } from "../../connect/cluster-request.js";
 import { spanOf } from "../../export/chunks.js";
+import { operationsLimit } from "../../export/operations-limit.js";
 import { JobImport } from "../../export/job-import.js";
 import { KeyBatches } from "../../export/key-batches.js";
 import { ifAbsent } from "../../export/key-changes.js";
@@ -81,7 +82,9 @@ interface Session {
 async function restoreJobs(purge: Purge, session: Session): Promise<number> {
   const { fromRevision, layout, prefix } = purge;
   const { client, context, lock, report } = session;
-  const batches = new KeyBatches(client, { keysMax: TXN_OPERATIONS });
+  const batches = new KeyBatches(client, {
+    keysMax: Math.min(TXN_OPERATIONS, await operationsLimit(client)),
+  });
   // A write can be held up until the lock has passed on, and another command's jobs have run. It must then do nothing.
   const fence = [compare(Buffer.from(lock.key)).createRevision.equals(lock.token)];
   const warnings: string[] = [];

@@ -9,6 +9,8 @@ import type { WatchedKeys } from "./watch-index.js";
 
 /** Events are sent in pieces of about this size, with a check for backpressure after each piece. */
 const PIECE_BYTES = 256 * 1024;
+/** However many clients share a small memory, each may have this much unsent. */
+export const UNSENT_BYTES_MIN = 16 * 1024;
 
 export interface EventSink {
   /** The bytes that are still buffered in this process because the client has not read them. */
@@ -53,7 +55,7 @@ export class Watcher {
   readonly #wantsPut: boolean;
   readonly #wantsDelete: boolean;
   readonly #wantPrevious: boolean;
-  readonly #unsentBytesMax: number;
+  readonly #unsentBytesMax: () => number;
   state: WatcherState = "live";
   /** The revision of the first undelivered change, and its index in that revision. Not updated while live. */
   #revision: number;
@@ -66,7 +68,7 @@ export class Watcher {
    * @param request its `fromRevision` is the first revision to deliver, and must not be 0.
    * @param unsentBytesMax the watcher is paused while its sink has more unsent bytes than this.
    */
-  constructor(request: WatchParameters, sink: EventSink, form: EventForm, unsentBytesMax: number) {
+  constructor(request: WatchParameters, sink: EventSink, form: EventForm, unsentBytesMax: () => number) {
     const { fromRevision } = request;
     this.#form = form;
     this.watchId = request.watchId;
@@ -98,7 +100,7 @@ export class Watcher {
   }
 
   get isFull(): boolean {
-    return this.sink.unsentBytes > this.#unsentBytesMax;
+    return this.sink.unsentBytes > this.#unsentBytesMax();
   }
 
   /**
@@ -122,6 +124,7 @@ export class Watcher {
    * that the sink is full, and delivery must resume there, possibly in the middle of a transaction.
    */
   deliver(changes: readonly Change[], changeEvents: ChangeEvents, from = 0, to = changes.length): number {
+    const pieceBytes = Math.min(PIECE_BYTES, Math.max(UNSENT_BYTES_MIN, this.#unsentBytesMax()));
     let piece: unknown[] = [];
     let bytes = 0;
     let revision = 0;
@@ -129,7 +132,7 @@ export class Watcher {
       const change = changes[at] as Change;
       const event = this.#form.eventOf(change, changeEvents, this.#wantPrevious);
       const size = this.#form.bytesOf(event);
-      if (piece.length > 0 && bytes + size > PIECE_BYTES) {
+      if (piece.length > 0 && bytes + size > pieceBytes) {
         this.#send(piece, revision, change.revision === revision);
         if (this.isFull) return at;
         piece = [];

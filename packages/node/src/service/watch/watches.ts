@@ -9,7 +9,7 @@ import { CatchingUp } from "./catching-up.js";
 import { ChangeEvents } from "./change-events.js";
 import { ProgressMarks } from "./progress-marks.js";
 import { WatchIndex } from "./watch-index.js";
-import { Watcher, keptBytesOf } from "./watcher.js";
+import { UNSENT_BYTES_MIN, Watcher, keptBytesOf } from "./watcher.js";
 import type { EventForm, EventSink, WatchParameters } from "./watcher.js";
 
 const SLICE_CHANGES = 256;
@@ -24,6 +24,8 @@ export type WatchedStore = Pick<Store, "changes" | "get" | "revision" | "onChang
 export interface WatchesOptions {
   /** A connection's watches are paused while it has more unsent bytes than this. */
   readonly unsentBytesMax: number;
+  /** The connections share this much memory equally, which may lower `unsentBytesMax`. The default is no limit. */
+  readonly allUnsentBytesMax?: number;
   readonly progressMs: number;
   /** Returns the store, or null if there is none or a snapshot is being installed (S10). */
   readonly store: () => WatchedStore | null;
@@ -144,7 +146,7 @@ export class Watches {
   tick(nowMs: number): void {
     for (const [sink, watchers] of this.#blocked) {
       // Resume only at half the limit, so that the watchers are not blocked again at once.
-      if (sink.unsentBytes * 2 > this.#options.unsentBytesMax) continue;
+      if (sink.unsentBytes * 2 > this.#unsentBytesMax()) continue;
       this.#blocked.delete(sink);
       for (const watcher of watchers) this.#assignState(watcher);
     }
@@ -199,7 +201,7 @@ export class Watches {
   begin(request: WatchParameters, sink: EventSink, form: EventForm): Watcher {
     const { fromRevision } = request;
     const from = fromRevision === 0 ? this.#publishedRevision + 1 : fromRevision;
-    const watcher = new Watcher({ ...request, fromRevision: from }, sink, form, this.#options.unsentBytesMax);
+    const watcher = new Watcher({ ...request, fromRevision: from }, sink, form, this.#unsentBytesMax);
     let watchers = this.#bySink.get(sink);
     if (watchers === undefined) {
       watchers = new Map();
@@ -220,6 +222,11 @@ export class Watches {
     const store = this.#options.store();
     if (store !== null) store.onChanges = this.#size > 0 ? this.#onStoreChanges : null;
   }
+
+  readonly #unsentBytesMax = (): number => {
+    const { allUnsentBytesMax = Infinity, unsentBytesMax } = this.#options;
+    return Math.min(unsentBytesMax, Math.max(UNSENT_BYTES_MIN, allUnsentBytesMax / this.#bySink.size));
+  };
 
   readonly #onStoreChanges = (changes: readonly Change[]): void => {
     const store = this.#options.store();

@@ -39,7 +39,7 @@ function setUp({ changesPerRevision = 1, onCaughtUp = (_watcher: Watcher): unkno
       tell: (told: string[]) => events.push(...told),
     };
     const sink = { unsentBytes: 0 };
-    const watcher = new Watcher(standIn({ fromRevision, range }), sink, standIn(form), Infinity);
+    const watcher = new Watcher(standIn({ fromRevision, range }), sink, standIn(form), () => Infinity);
     catchingUp.add(watcher);
     return watcher;
   }

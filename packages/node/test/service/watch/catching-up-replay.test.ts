@@ -62,7 +62,7 @@ function setUp({ readError }: { readError?: Error } = {}) {
       standIn({ fromRevision, noPut, range: { start: KEY, end: null } }),
       { unsentBytes },
       standIn(form),
-      UNSENT_BYTES_MAX,
+      () => UNSENT_BYTES_MAX,
     );
     seenBy.set(watcher, seen);
     catchingUp.add(watcher);

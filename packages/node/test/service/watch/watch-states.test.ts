@@ -57,6 +57,16 @@ function checkFrames(frames: readonly NodeFrame[], expected: readonly Change[], 
 describe("Watches (F6)", () => {
   afterEach(() => expect(failures.splice(0)).to.deep.equal([]));
 
+  it("divides a small memory among the clients that do not read (C7)", () => {
+    const host = new WatchHost((error) => failures.push(error), 1_000_000);
+    const clients = Array.from({ length: 20 }, () => Object.assign(new ScriptedOutlet(), { reads: false }));
+    for (const client of clients) host.open(1, prefix("k"), {}, client);
+    host.write(putsOf(200, Buffer.alloc(5_000)));
+    const unsent = clients.map(({ unsentBytes }) => unsentBytes);
+    expect(Math.min(...unsent)).to.be.above(0);
+    expect(unsent.reduce((sum, bytes) => sum + bytes)).to.be.at.most(2_000_000);
+  });
+
   it("sends a live watch its own events after the reply's revision, without reading the store", () => {
     const { client, host, store } = setUp();
     host.write([put("a")]);

@@ -15,7 +15,7 @@ const change = (revision: number, sub = 0, kind = "put"): Change => standIn({ re
 /** Builds a watch from revision 5, whose sink is one byte short of full. By default, two events fill a piece. */
 function newWatcher(request = {}, eventBytes = 128 * 1024) {
   const sent: string[] = [];
-  const sink = { unsentBytes: 10 };
+  const sink = { unsentBytes: 300_000 };
   const form = {
     eventOf: ({ revision }: Change) => revision,
     bytesOf: () => eventBytes,
@@ -26,7 +26,7 @@ function newWatcher(request = {}, eventBytes = 128 * 1024) {
     standIn({ fromRevision: 5, range: rangeTo(null), ...request }),
     sink,
     standIn(form),
-    10,
+    () => 300_000,
   );
   // Delivers one change per listed revision, up to the array index `to`. Returns the index at which it stopped.
   const deliver = (revisions: number[], to?: number) =>

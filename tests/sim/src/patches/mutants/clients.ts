@@ -67,7 +67,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   ]),
   {
     ...mutant("C22", "a view without the candidate's own entry grants the lock", CANDIDATE, [
-      "at < 0 || ",
+      "!view.hasOwn || ",
       "",
     ]),
     tests: ["packages/client/test/recipes/round-trips.sim.test.ts"],
