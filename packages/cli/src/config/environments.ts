@@ -39,10 +39,7 @@ async function otherKeys(
 ): Promise<Set<string> | null> {
   for (let revision = wanted; !options.signal.aborted; await pause(RETRY_MS, options.signal)) {
     try {
-      const { keys } = await readStored(client, Buffer.from(prefix), {
-        consistency: options.consistency,
-        revision,
-      });
+      const { keys } = await readStored(client, Buffer.from(prefix), { ...options, revision });
       const others = [...keys.values()].filter(({ kind }) => kind !== "setting");
       return new Set(others.map(({ kv }) => Buffer.from(kv.key).toString()));
     } catch (error) {

@@ -94,10 +94,10 @@ export class Restarter {
     const run = this.#run;
     const renewal = turn.renewMark(this.#wanted.client);
     await this.#until(() => run.code !== null, this.#options.minUptimeMs);
-    await renewal;
+    const wasMarked = await renewal;
     if (run.code !== null) return false;
-    // A run with outdated settings proves nothing about the present ones.
-    if (!this.#isOutdated) await turn.clearMark(this.#wanted.client);
+    // A run with outdated settings proves nothing about a failure that began after it.
+    if (wasMarked || !this.#isOutdated) await turn.clearMark(this.#wanted.client);
     return true;
   }
 

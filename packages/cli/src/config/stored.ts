@@ -23,7 +23,7 @@ export interface Stored {
 export async function readStored(
   client: Client,
   prefix: Buffer,
-  options: Pick<RangeOptions, "revision" | "consistency"> = {},
+  options: Pick<RangeOptions, "revision" | "consistency" | "signal"> = {},
 ): Promise<Stored> {
   const { entries, revision } = await client.getRange({ prefix }, { ...options, skipStreams: true });
   // Only a leader lists the keys that expire, and a serializable read must work without one.

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import type { Client, Lock } from "@raftkv/client";
+import type { Client, Lease, Lock } from "@raftkv/client";
 import { isRefusal } from "../export/naming.js";
 import { RETRY_MS, pause } from "./follow.js";
 
@@ -14,6 +14,7 @@ export class Turn {
   readonly #name: string;
   readonly #say: (line: string) => void;
   #lock: Lock | null = null;
+  #doubtfulMark: Lease | null = null;
   #lastProblem: string | null = null;
 
   constructor(name: string, say: (line: string) => void) {
@@ -25,6 +26,7 @@ export class Turn {
   async take(client: Client, signal: AbortSignal): Promise<boolean> {
     while (!signal.aborted) {
       try {
+        await this.#dropDoubtfulMark();
         this.#lock = await client.lock(this.#name, { signal });
         for (let looks = 0; (await client.get(this.#mark, { signal })) !== null; looks += 1) {
           if (looks === 0)
@@ -51,7 +53,17 @@ export class Turn {
     if (await this.renewMark(client)) return;
     const lease = await client.lease({ ttlSeconds: MARK_TTL_SECONDS });
     lease.stop();
+    this.#doubtfulMark = lease;
     await client.put(this.#mark, hostname(), { lease });
+    this.#doubtfulMark = null;
+  }
+
+  /** A put that has failed may still have set the mark, which nobody would then clear. */
+  async #dropDoubtfulMark(): Promise<void> {
+    await this.#doubtfulMark?.revoke().catch((error: unknown) => {
+      if (isRefusal(error) && (error.retryable || !error.outcomeKnown)) throw error;
+    });
+    this.#doubtfulMark = null;
   }
 
   /** Returns whether there was a mark, and it is renewed. */

@@ -35,6 +35,8 @@ export class GatewayCall extends ServedCall {
   readonly #reader: JsonReader;
   #hasBodyEnded = false;
   #wantsRequests = true;
+  /** Whether a response in pieces is incomplete, so that no error can follow it. */
+  #isMidResponse = false;
 
   constructor(
     connection: GatewayCarrier,
@@ -109,6 +111,7 @@ export class GatewayCall extends ServedCall {
       const text =
         (sent === 0 ? before : "") + json.next(piece) + (sent + piece.length === bytes ? after : "");
       sent += piece.length;
+      this.#isMidResponse = sent < bytes;
       const hasRoom = this.#response.write(text);
       this.connection.host.sent(text.length);
       return hasRoom;
@@ -137,7 +140,7 @@ export class GatewayCall extends ServedCall {
     this.connection.read(this.#request, true);
     const response = this.#response;
     if (response.writableEnded || this.connection.socket.destroyed) return;
-    if (this.method.kind === "unary" && status !== null) {
+    if (status !== null && (this.method.kind === "unary" || this.#isMidResponse)) {
       // Once the headers are sent, the only way to signal an error is to abort the response.
       if (response.headersSent) response.destroy();
       else answerError(response, status);

@@ -170,7 +170,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   /** Sends the watch's earlier revisions, and drops the events of a current one that has grown too long. */
   #measureIfLong(watch: OpenWatch): void {
     const { filter, heldRevision: revision, id: watchId, revisionBytes: bytes, wantsFragments } = watch;
-    if (watch.measured !== null || bytes <= REVISION_BYTES_MAX) return;
+    if (watch.measured !== null || bytes <= Math.min(REVISION_BYTES_MAX, this.#watches.unsentBytesMax))
+      return;
     watch.held.length = watch.revisionAt;
     this.#sendBuffered(watch, revision - 1);
     this.#clearBuffer(watch);

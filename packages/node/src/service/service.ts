@@ -179,6 +179,8 @@ export interface WatchSink {
 }
 
 export interface WatchGroup {
+  /** @internal The sink gets no events while it has more unsent bytes. The limit falls when memory is short. */
+  readonly unsentBytesMax: number;
   /** Returns a promise while a restarted node replays its log, otherwise null. Await it before `open` (C10). */
   replay(): Promise<RequestRefusal | null> | null;
   /** Returns the current revision, or a refusal. The id must be unused in this group. */

@@ -166,8 +166,8 @@ export const MUTANTS: readonly Mutant[] = [
     "hold.reading = 0;",
   ]),
   watches("F6", "a client that does not read holds up another one that reads again", [
-    "this.#unsentBytesMax()) continue;",
-    "this.#unsentBytesMax()) break;",
+    "this.unsentBytesMax()) continue;",
+    "this.unsentBytesMax()) break;",
   ]),
   watches("F6", "a blocked watch that is cancelled takes the others of its connection along", [
     "blockedOfSink?.delete(watcher) === true && blockedOfSink.size === 0",

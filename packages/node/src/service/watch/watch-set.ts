@@ -49,6 +49,10 @@ export class WatchSet implements WatchGroup, EventSink {
     return this.#options.kept;
   }
 
+  get unsentBytesMax(): number {
+    return this.#options.watches.unsentBytesMax();
+  }
+
   replay(): Promise<RequestRefusal | null> | null {
     return this.#options.replay();
   }

@@ -52,6 +52,8 @@ export class Watches {
   readonly #bySink = new Map<EventSink, Map<number, Watcher>>();
   readonly #blocked = new Map<EventSink, Set<Watcher>>();
   #size = 0;
+  /** The number of live watchers that the changes being delivered concern. */
+  #matchingNow = 0;
   #eventsSent = 0;
   /** The last revision that may be sent to clients. */
   #publishedRevision = 0;
@@ -146,7 +148,7 @@ export class Watches {
   tick(nowMs: number): void {
     for (const [sink, watchers] of this.#blocked) {
       // Resume only at half the limit, so that the watchers are not blocked again at once.
-      if (sink.unsentBytes * 2 > this.#unsentBytesMax()) continue;
+      if (sink.unsentBytes * 2 > this.unsentBytesMax()) continue;
       this.#blocked.delete(sink);
       for (const watcher of watchers) this.#assignState(watcher);
     }
@@ -201,7 +203,7 @@ export class Watches {
   begin(request: WatchParameters, sink: EventSink, form: EventForm): Watcher {
     const { fromRevision } = request;
     const from = fromRevision === 0 ? this.#publishedRevision + 1 : fromRevision;
-    const watcher = new Watcher({ ...request, fromRevision: from }, sink, form, this.#unsentBytesMax);
+    const watcher = new Watcher({ ...request, fromRevision: from }, sink, form, this.unsentBytesMax);
     let watchers = this.#bySink.get(sink);
     if (watchers === undefined) {
       watchers = new Map();
@@ -223,9 +225,14 @@ export class Watches {
     if (store !== null) store.onChanges = this.#size > 0 ? this.#onStoreChanges : null;
   }
 
-  readonly #unsentBytesMax = (): number => {
+  /** Returns how much a connection may have unsent. Only those that are being served share the memory. */
+  readonly unsentBytesMax = (): number => {
     const { allUnsentBytesMax = Infinity, unsentBytesMax } = this.#options;
-    return Math.min(unsentBytesMax, Math.max(UNSENT_BYTES_MIN, allUnsentBytesMax / this.#bySink.size));
+    const served = Math.min(
+      this.#bySink.size,
+      this.#matchingNow + this.#blocked.size + this.#catchingUp.size,
+    );
+    return Math.min(unsentBytesMax, Math.max(UNSENT_BYTES_MIN, allUnsentBytesMax / Math.max(1, served)));
   };
 
   readonly #onStoreChanges = (changes: readonly Change[]): void => {
@@ -257,6 +264,7 @@ export class Watches {
       const matching = this.#live.matching(changes.slice(at, end), (watcher, change) =>
         watcher.takes(change),
       );
+      this.#matchingNow = matching.size;
       for (const [watcher, watcherChanges] of matching) {
         const sentCount = eventsLeft <= 0 || watcher.isFull ? 0 : watcher.deliver(watcherChanges, events);
         eventsLeft -= sentCount;
@@ -268,6 +276,7 @@ export class Watches {
         this.#assignState(watcher);
       }
     }
+    this.#matchingNow = 0;
   }
 
   /** Makes the live watchers replay the revisions up to `revision`, which were never delivered to them. */
