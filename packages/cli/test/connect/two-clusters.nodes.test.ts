@@ -113,7 +113,8 @@ describe("commands and two clusters (R25)", () => {
     try {
       const endpoint = `127.0.0.1:${(address.address() as AddressInfo).port}`;
       // This key stays first in the queue of "boss", so the candidate and the lock below keep waiting.
-      await run("kv put boss/00000000000000 first", endpoint);
+      const lease = Number((await run("lease grant 1h", endpoint)).out.toString());
+      await run(`kv put boss/${lease.toString(16)} first --lease ${lease}`, endpoint);
       const lines = ["kv watch k", "elect boss --listen", "elect boss second", "lock boss -- true"];
       const ended = Promise.all(lines.map((line) => run(line, endpoint)));
       const allWait = async (): Promise<boolean> => {
