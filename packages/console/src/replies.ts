@@ -33,6 +33,7 @@ const STATUSES: Readonly<Record<string, number>> = {
   INTERNAL: 500,
   OUTCOME_UNKNOWN: 503,
   OVERLOADED: 503,
+  QUOTA_EXCEEDED: 403,
   TIMEOUT: 503,
   UNAVAILABLE: 503,
 };

@@ -32,6 +32,7 @@ import { StreamReads } from "./stream/stream-reads.js";
 import { readPut } from "./command/operation-codec.js";
 import { resultBytes } from "./command/result-codec.js";
 import type { CommandResult, Refused } from "./command/result.js";
+import type { SharingView } from "./sharing/sharing.js";
 import type { Settings } from "./state/settings.js";
 import type { CalendarView } from "./time/calendar.js";
 import { readTxn } from "./apply/txn.js";
@@ -101,6 +102,7 @@ export class StateMachine {
     this.#reader = new CommandReader(logFormat);
     const state = new MachineState(groupId, (name) => store.state(name), logFormat);
     this.#state = state;
+    state.sharing.sender = this.#reader;
     this.#appliedTerm = store.applied.term;
     this.#sliceBytes = sliceBytes;
     this.streams = new StreamReads(state.streams, store);
@@ -156,6 +158,10 @@ export class StateMachine {
 
   get users(): UsersView {
     return this.#state.users;
+  }
+
+  get sharing(): SharingView {
+    return this.#state.sharing;
   }
 
   get backupNote(): MachineState["backupNote"] {
@@ -215,6 +221,7 @@ export class StateMachine {
   ): Promise<(CommandResult | null)[]> {
     const results: (CommandResult | null)[] = [];
     let answerBytes = 0;
+    const { prefixes } = this.#state.sharing;
     try {
       let batch = this.#store.beginBatch();
       for (const entry of entries) {
@@ -233,6 +240,7 @@ export class StateMachine {
           batch = this.#store.beginBatch();
         }
         batch.stamp = this.#state.hasStamps ? this.#stamp.of(reader, this.#state) : null;
+        batch.meter = prefixes.size === 0 ? null : prefixes;
         const { revision } = batch;
         let command = reader.kind === "put" ? UNDECODED_PUT : reader.command();
 
@@ -262,6 +270,7 @@ export class StateMachine {
         // 4. Make it take effect.
         const result =
           denial === null ? this.#execute(batch, entry, command, decision) : this.#deny(batch, entry, denial);
+        prefixes.settle();
         if (reader.client !== 0 && batch.revision > revision)
           this.#state.authors.wrote(reader.client, batch.revision);
         results.push(result);
@@ -394,7 +403,7 @@ export class StateMachine {
     if (flags === 0 && state.ownsAllKeys) {
       const { at } = reader;
       const placed = reader.placedPut();
-      if (!mayBeReserved(placed, state))
+      if (!mayBeReserved(placed, state) && batch.meter?.covers(placed) !== true)
         return { kind: "put", revision: batch.putPlaced(placed, 0), previous: null };
       reader.at = at;
     }

@@ -304,6 +304,14 @@ export const ERRORS = {
     meaning:
       "a put or delete would touch a stream's keys, or ordinary keys occupy the range that a new stream needs",
   },
+  QUOTA_EXCEEDED: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "the request would exceed the quota of a user or a prefix; the message names the quota and its use",
+  },
   UNKNOWN_GROUP: {
     wire: null,
     retryable: false,
@@ -381,6 +389,7 @@ export const MARKED_CODES: readonly ErrorCode[] = [
   "RESERVED_KEY",
   "UNAUTHENTICATED",
   "PERMISSION_DENIED",
+  "QUOTA_EXCEEDED",
 ];
 
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;

@@ -16,7 +16,7 @@ export const CLIENT_PATH = "/v1/client";
 
 /** The supported protocol versions, inclusive. */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 6;
+export const PROTOCOL_VERSION_MAX = 7;
 
 /** The first version in which one frame of events may address several watches. */
 export const VERSION_OF_SHARED_EVENTS = 2;

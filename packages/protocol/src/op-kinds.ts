@@ -46,6 +46,9 @@ export const OP_KINDS: Readonly<Record<Op, OpKind>> = {
   [Op.undoCheck]: "read",
   [Op.undo]: "write",
   [Op.usage]: "read",
+  [Op.quotaChange]: "controlWrite",
+  [Op.quotaList]: "control",
+  [Op.leaseOwners]: "read",
 };
 
 /** Returns the names under which the metrics count the operations of a kind. */

@@ -39,6 +39,9 @@ export const Op = {
   undoCheck: 37,
   undo: 38,
   usage: 39,
+  quotaChange: 40,
+  quotaList: 41,
+  leaseOwners: 42,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 

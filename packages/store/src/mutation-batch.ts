@@ -32,6 +32,13 @@ export interface BatchTarget {
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 
+/** Counts some of the store's keys. A key's size is the length of the key plus that of its value. */
+export interface KeyMeter {
+  covers(put: PlacedPut): boolean;
+  /** Called before each change of a covered key. A size of null means that the key is absent. */
+  changing(key: Uint8Array, sizeBefore: number | null, sizeAfter: number | null): void;
+}
+
 const NOTHING = Buffer.alloc(0);
 /**
  * If an entry wrote more than this many changes in advance (see `writeAhead`), `takeChanges` returns null. The change
@@ -49,6 +56,7 @@ const NOTED_CHANGES_MAX = 4_096;
 export class MutationBatch {
   /** The time and author of the next changes. It may be set only after `Store.allowStamps` (S16). */
   stamp: Stamp | null = null;
+  meter: KeyMeter | null = null;
   readonly #target: BatchTarget;
   /** The store's position, or a private copy of it between `writeAhead` and `beginEntry`. */
   #position: BatchTarget["position"];
@@ -114,6 +122,15 @@ export class MutationBatch {
     return latest === null || isDeletion(latest) ? null : keyValueOf(latest, bytes, NOTHING);
   }
 
+  /** Returns the length of a key plus that of its value, or null if the key is absent. It may read the disk. */
+  sizeOf(key: Uint8Array): number | null {
+    const bytes = asBuffer(key);
+    const latest = this.#target.latest.get(bytes);
+    if (latest === null || isDeletion(latest)) return null;
+    if (latest.valueStart >= 0) return key.length + latest.valueEnd - latest.valueStart;
+    return key.length + this.#target.history.valueOf(latest, bytes).length;
+  }
+
   /** Sets a key and attaches it to `lease` (0 for none). Returns the revision of the put. */
   put(key: Uint8Array, value: Uint8Array, lease = 0): number {
     return this.putPlaced(placed(key, value), lease);
@@ -121,6 +138,7 @@ export class MutationBatch {
 
   /** Like `put`, for a key and value that are ranges of larger buffers. Both are copied. */
   putPlaced(put: PlacedPut, lease: number): number {
+    if (this.meter?.covers(put) === true) this.#meterPut(put, false);
     this.#target.latest.lookUpBefore(put);
     return this.#change(put, true, lease);
   }
@@ -130,6 +148,7 @@ export class MutationBatch {
    * the key must not have been written since. Numbered keys, such as stream chunks, skip the lookup and the key index.
    */
   putNew(put: PlacedPut): number {
+    if (this.meter?.covers(put) === true) this.#meterPut(put, true);
     this.#target.latest.lookUpNew(put);
     return this.#change(put, true, 0);
   }
@@ -138,9 +157,12 @@ export class MutationBatch {
   delete(key: Uint8Array, ifLease?: (lease: number) => boolean): boolean {
     const deletion = placed(key, NOTHING);
     const { latest } = this.#target;
+    // The size is read first, because no other lookup may come between `lookUpBefore` and the change.
+    const size = this.meter?.covers(deletion) === true ? this.sizeOf(key) : null;
     latest.lookUpBefore(deletion);
     if (latest.before.version === 0) return false;
     if (ifLease !== undefined && !ifLease(latest.before.lease)) return false;
+    if (size !== null) this.meter?.changing(key, size, null);
     this.#change(deletion, false, 0);
     return true;
   }
@@ -192,6 +214,11 @@ export class MutationBatch {
     );
     emptyRevisions.add(position.revision + 1, revision);
     position.revision = revision;
+  }
+
+  #meterPut({ keySource, keyFrom, keyTo, valueFrom, valueTo }: PlacedPut, isNew: boolean): void {
+    const key = keySource.subarray(keyFrom, keyTo);
+    this.meter?.changing(key, isNew ? null : this.sizeOf(key), key.length + valueTo - valueFrom);
   }
 
   /** Atomically makes the changes that were written ahead visible. */

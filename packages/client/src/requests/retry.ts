@@ -68,6 +68,7 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
     case "NOT_UPGRADED":
     case "PEERS_NOT_SECURED":
     case "UNKNOWN_GROUP":
+    case "QUOTA_EXCEEDED":
       // A node makes these checks before it looks for duplicates. The error therefore does not rule out that an earlier
       // copy, whose reply was lost, has been applied.
       return { kind: state.hasLostReply ? "unknown" : "give up" };

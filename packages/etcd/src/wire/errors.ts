@@ -1,4 +1,5 @@
 /** etcd's errors. Its clients compare the full message text, so these messages must not change. */
+import { sharingMessage } from "@raftkv/fsm/internal";
 import type { CommandResult } from "@raftkv/fsm";
 import { STATUS, StatusError } from "./status.js";
 import type { Status } from "./status.js";
@@ -117,6 +118,7 @@ export function statusOf(
     case "SESSION_EXPIRED":
       return hasLeader ? ownError(STATUS.unavailable, message) : NO_LEADER;
     case "TOO_LARGE":
+    case "QUOTA_EXCEEDED":
       return ownError(STATUS.resourceExhausted, message);
     case "INVALID_ARGUMENT":
       return ownError(STATUS.invalidArgument, message);
@@ -125,7 +127,8 @@ export function statusOf(
   }
 }
 
-export function statusOfRefused({ code, facts }: ResultOf<"refused">): Status {
+export function statusOfRefused(refused: ResultOf<"refused">): Status {
+  const { code, facts } = refused;
   const named = Object.entries(facts).map(([name, value]) => `: ${name} is ${String(value)}`);
   const what =
     code === "RESERVED_KEY"
@@ -133,5 +136,5 @@ export function statusOfRefused({ code, facts }: ResultOf<"refused">): Status {
       : code === "TOO_LARGE"
         ? "the request exceeds a limit of the cluster"
         : "the request was refused";
-  return statusOf({ code, message: what + named.join("") }, true);
+  return statusOf({ code, message: sharingMessage(refused) ?? what + named.join("") }, true);
 }

@@ -53,6 +53,13 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
     }
     case "undo":
       return decideUndo(command, context, loaded.undo);
+    case "quotaChange": {
+      const { change } = command;
+      const { sharing } = state;
+      const conclude = (): CommandResult =>
+        change.scope === "user" ? sharing.changeUserQuota(change) : sharing.prefixes.change(change, loaded.prefixCount);
+      return { changes: [].values(), conclude };
+    }
     case "leaseRevoke": {
       const keys = keysOf([command.lease], loaded);
       const conclude = (): CommandResult => {
@@ -98,6 +105,8 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
     const staged =
       routeOf(streamRange(append.name), state) ?? appends.stage(append, loaded.occupied.has(append));
     if ("kind" in staged) return staged;
+    const overQuota = state.sharing.prefixes.refusePut(staged.put.key, staged.put.value.length, batch);
+    if (overQuota !== null) return overQuota;
     appends.commit();
     return { kind: "append", revision: batch.put(staged.put.key, staged.put.value), ...staged.appended };
   };
@@ -118,7 +127,11 @@ function decideUndo(
   const goesAhead = isPartial || verdicts.every((verdict) => verdict === "restore" || verdict === "done");
   const restorations = goesAhead ? judgements : [];
   const tracedStamp = state.settings.logFormat >= UNDO_TRACE_FORMAT ? batch.stamp : null;
+  let overQuota: Refused | null = null;
   function* changes(): Generator<void, void, void> {
+    const writes = restorations.filter(({ verdict }) => verdict === "restore").map(({ key, wanted }) => [key, wanted?.value.length ?? null] as const);
+    overQuota = yield* state.sharing.prefixes.refuseWrites(writes, batch);
+    if (overQuota !== null) return;
     for (const [at, { key, verdict, wanted }] of restorations.entries()) {
       if (verdict !== "restore") continue;
       if (tracedStamp !== null) batch.stamp = withTrace(tracedStamp, asked[at]?.revision ?? 0);
@@ -128,7 +141,7 @@ function decideUndo(
       yield;
     }
   }
-  return { changes: changes(), conclude: () => ({ kind: "undo", revision: batch.revision, verdicts }) };
+  return { changes: changes(), conclude: () => overQuota ?? { kind: "undo", revision: batch.revision, verdicts } };
 }
 
 function keysOf(leases: readonly number[], loaded: Loaded): Uint8Array[] {

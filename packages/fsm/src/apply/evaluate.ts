@@ -47,11 +47,12 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       const stream = state.streams.find(command.name);
       invariant(stream !== null, "an append that creates its stream goes through decide()");
       const routeRefusal = state.ownsAllKeys ? null : routeOf(streamRange(command.name), state);
-      return routeRefusal ?? evaluateAppend(command, stream, batch, state.streams);
+      return routeRefusal ?? evaluateAppend(command, stream, batch, state);
     }
     case "streamChange":
     case "streamUpkeep":
     case "undo":
+    case "quotaChange":
       throw new Error(`a ${command.kind} must go through decide()`);
     case "expire":
       return expireKeys(command.keys, context);
@@ -141,6 +142,8 @@ export function evaluatePut(command: TxnPut, batch: MutationBatch, state: Machin
     const isFull = state.leases.keysOf(lease) >= leaseKeysMax;
     if (isFull && batch.peek(key)?.lease !== lease) return refused("TOO_LARGE", { leaseKeysMax });
   }
+  const overQuota = state.sharing.prefixes.refusePut(key, value.length, batch);
+  if (overQuota !== null) return overQuota;
   const previous = put.wantPrevious ? batch.get(key) : null;
   return { kind: "put", revision: batch.put(key, value, lease), previous };
 }
@@ -151,7 +154,8 @@ function evaluateIncrement(command: TxnIncrement, { batch, state }: EntryContext
     resolveIncrement(command, { keys: batch, state, logTimeMs: state.logTimeMs });
   if ("kind" in resolved) return resolved;
   const { key, value, lease } = resolved.put;
-  return { kind: "increment", revision: batch.put(key, value, lease), value: resolved.sum };
+  const overQuota = state.sharing.prefixes.refusePut(key, value.length, batch);
+  return overQuota ?? { kind: "increment", revision: batch.put(key, value, lease), value: resolved.sum };
 }
 
 function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
@@ -202,9 +206,10 @@ function grantLease(
   // Without a chosen id, the number is derived from the entry's index, and here that number is already taken. A retry
   // will get a new index and so a new number. OVERLOADED allows the retry, because sessions do not record it.
   if (leases.has(lease)) return refused("OVERLOADED", { lease });
-  const { leasesMax } = state.settings;
-  if (leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });
+  const refusal = state.sharing.refuseOneMore("leases");
+  if (refusal !== null) return refusal;
   leases.grant(lease, ttlMs, state.logTimeMs);
+  leases.owners.take(lease, state.sharing.holder);
   if (chosen !== null && lease >= HANDLES_FROM) leaseIds.granted(lease, chosen.id);
   return { kind: "leaseGrant", lease, ttlMs };
 }
@@ -225,13 +230,17 @@ function changeUsers(change: UsersChange, state: MachineState): CommandResult {
   leaseGuard.usersChanged();
   // Newer log formats store "all keys" in one form. An older entry must be applied as it was at first (F1).
   const refusal = users.change(settings.logFormat < PERMISSIONS_FORMAT ? change : withOneAllKeys(change));
-  if (refusal === null && deleted !== null) state.authors.userDeleted(deleted.id, deleted.name);
+  if (refusal === null && deleted !== null) {
+    state.authors.userDeleted(deleted.id, deleted.name);
+    state.sharing.userDeleted(deleted.name);
+  }
   return refusal ?? { kind: "authChange", authRevision: users.revision };
 }
 
 function openSession(ttlMs: number, { index: session, owner, state }: EntryContext): CommandResult {
-  const { sessionsMax } = state.settings;
-  if (state.sessions.size >= sessionsMax) return refused("OVERLOADED", { sessionsMax });
+  const refusal = state.sharing.refuseOneMore("sessions");
+  if (refusal !== null) return refusal;
+  state.sessions.owners.take(session, state.sharing.holder);
   state.sessions.open(session, ttlMs, state.logTimeMs, owner);
   return { kind: "sessionOpen", session, ttlMs };
 }

@@ -15,6 +15,7 @@ import type { Refused } from "../command/result.js";
 import { loadUndo } from "../past/undo.js";
 import type { Judged } from "../past/undo.js";
 import { readSelection } from "./selection.js";
+import type { Count } from "../sharing/prefix-quotas.js";
 import { streamRange } from "../stream/chunk.js";
 import { isOccupied, lookAhead } from "../stream/reserved-keys.js";
 import { planStreamCommand } from "../stream/stream-change.js";
@@ -44,6 +45,7 @@ export type LoadedCommand = Extract<
       | "append"
       | "streamChange"
       | "streamUpkeep"
+      | "quotaChange"
       | "undo";
   }
 >;
@@ -63,6 +65,7 @@ export interface Loaded {
   /** Appends that would create a stream in a range that already holds ordinary keys. */
   readonly occupied: ReadonlySet<TxnAppend>;
   readonly streamPlan: StreamPlan | null;
+  readonly prefixCount: Count | null;
   readonly undo: readonly Judged[] | Refused;
   /** The reason why loading stopped early: a limit was exceeded or a revision is unavailable. */
   readonly refusal: Refused | null;
@@ -81,6 +84,7 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
     case "streamChange":
     case "streamUpkeep":
     case "undo":
+    case "quotaChange":
       return true;
     case "leaseRevoke":
       return state.leases.has(command.lease);
@@ -118,6 +122,10 @@ export async function load(
       break;
     case "append":
       await loader.loneAppend(command);
+      break;
+    case "quotaChange":
+      if (command.change.scope === "prefix")
+        loader.prefixCount = await state.sharing.prefixes.countMore(command.change, store);
       break;
     case "undo":
       loader.undo = await store.readPast((past) => loadUndo(command, past, state, logTimeMs));
@@ -175,6 +183,7 @@ class Loader implements Loaded {
   readonly leases = new Map<number, readonly { readonly key: Uint8Array }[]>();
   readonly occupied = new Set<TxnAppend>();
   streamPlan: StreamPlan | null = null;
+  prefixCount: Count | null = null;
   undo: Loaded["undo"] = [];
   refusal: Refused | null = null;
   readonly #store: Store;

@@ -1,6 +1,7 @@
 import type { KeyRange, TxnPut } from "@raftkv/protocol/model";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeContains } from "../bytes/key-range.js";
+import type { PlannedWrite } from "../sharing/prefix-quotas.js";
 import { isDueMark } from "../state/lease-numbers.js";
 import type { FoundKeys } from "./loading.js";
 import type { KeyValue } from "@raftkv/store";
@@ -80,6 +81,14 @@ export class TxnView {
     }
     for (const { keys } of this.#emptiedRanges) gain -= keys.countOf(lease);
     return gain;
+  }
+
+  /** Lists the net effect on each key, or nothing if the transaction only deletes. */
+  *netWrites(): Generator<PlannedWrite, void, void> {
+    if (this.#keysWithPuts.size === 0) return;
+    for (const { key, put } of this.#writesByKey.values()) yield [key, put?.value.length ?? null];
+    for (const { keys } of this.#emptiedRanges)
+      for (const key of keys.keys()) if (!this.#writesByKey.has(nameOf(key))) yield [key, null];
   }
 
   put(put: TxnPut): void {

@@ -28,7 +28,7 @@ import type { Decision, DecisionContext } from "./decision.js";
 import type { EntryContext } from "./evaluate.js";
 import { rangeContains, rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
-import type { HeldRevision, KeyValue, Store } from "@raftkv/store";
+import type { HeldRevision, KeyValue, MutationBatch, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
 import type { Found, FoundKeys, Loaded } from "./loading.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -46,7 +46,7 @@ import { NO_VALUE, TxnView } from "./txn-view.js";
 /** Executes a transaction that reads only single keys. Its writes are buffered in a `TxnView` until all succeed. */
 export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandResult {
   const plan = new TxnPlan(new TxnView(batch), state, state.logTimeMs, null);
-  const outcome = runToEnd(plan.run(txn));
+  const outcome = runToEnd(plan.run(txn, batch));
   if ("kind" in outcome) return outcome;
   plan.view.commit(batch);
   plan.commitAppends();
@@ -58,7 +58,7 @@ export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext
   const plan = new TxnPlan(new TxnView(batch), state, logTimeMs, loaded);
   let outcome: TxnOutcome | Refused | null = null;
   function* changes(): Generator<void, void, void> {
-    outcome = yield* plan.run(txn);
+    outcome = yield* plan.run(txn, batch);
     if (!("kind" in outcome)) yield* plan.view.changes(batch);
   }
   const conclude = (): CommandResult => {
@@ -78,7 +78,7 @@ export async function readTxn(
   state: MachineState,
 ): Promise<CommandResult> {
   const loaded = await loadReads(txn, keys, store, state);
-  const outcome = runToEnd(new TxnPlan(new TxnView(keys), state, state.logTimeMs, loaded).run(txn));
+  const outcome = runToEnd(new TxnPlan(new TxnView(keys), state, state.logTimeMs, loaded).run(txn, null));
   return "kind" in outcome ? outcome : { kind: "txn", revision: keys.revision, ...outcome };
 }
 
@@ -131,13 +131,17 @@ class TxnPlan {
     this.#context = { keys: view, state, logTimeMs };
   }
 
-  *run(txn: Txn): Steps<TxnOutcome | Refused> {
+  /** `batch` is null if the transaction only reads. */
+  *run(txn: Txn, batch: MutationBatch | null): Steps<TxnOutcome | Refused> {
     const state = this.#state;
     const routeRefusal = state.ownsAllKeys ? null : wrongRouteOf(txn, state);
     const earlyRefusal = routeRefusal ?? this.#loaded?.refusal ?? null;
     if (earlyRefusal !== null) return earlyRefusal;
     const outcome = yield* this.#execute(txn);
-    return this.refusal ?? this.#keyOfNewStream() ?? tooManyKeysOfLease(this.view, state) ?? outcome;
+    const refusal = this.refusal ?? this.#keyOfNewStream() ?? tooManyKeysOfLease(this.view, state);
+    const { prefixes } = state.sharing;
+    if (refusal !== null || batch === null || prefixes.size === 0) return refusal ?? outcome;
+    return (yield* prefixes.refuseWrites(this.view.netWrites(), batch)) ?? outcome;
   }
 
   commitAppends(): void {

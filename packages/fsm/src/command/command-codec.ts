@@ -36,6 +36,7 @@ import {
 import { readRoute, writeRoute } from "./route-codec.js";
 import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
 import type { ClientRef } from "../past/authors.js";
+import { readQuotaChange, writeQuotaChange } from "../sharing/quota-codec.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readBackupNote, writeBackupNote } from "../state/backup-note.js";
 import { readSettings, writeSettings } from "../state/settings.js";
@@ -71,6 +72,7 @@ export const KINDS = [
   "historyLimit",
   "undo",
   "backupNote",
+  "quotaChange",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
@@ -314,6 +316,9 @@ function writeCommand(writer: ByteWriter, command: Command): void {
     case "calendar":
       writer.varint(command.originMs);
       return;
+    case "quotaChange":
+      writeQuotaChange(writer, command.change);
+      return;
     case "backupNote":
       writeBackupNote(writer, command);
       return;
@@ -385,6 +390,8 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, start: reader.blob() };
     case "calendar":
       return { kind, originMs: reader.varint() };
+    case "quotaChange":
+      return { kind, change: readQuotaChange(reader) };
     case "backupNote":
       return { kind, ...readBackupNote(reader) };
     case "historyLimit": {

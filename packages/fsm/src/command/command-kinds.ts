@@ -5,20 +5,20 @@ interface CommandKind {
   readonly format: number;
   /** Whether it is authorized. False for the leader's own commands, and for `sessionOpen`, which accesses no data. */
   readonly needsUser: boolean;
-  /** Whether a client changes keys with it, so that the history must name that client. */
+  /** Whether a client changes keys with it, or comes to own something, so that the entry must name that client. */
   readonly hasAuthor: boolean;
 }
 
 export const COMMAND_KINDS: Readonly<Record<Command["kind"], CommandKind>> = {
   put: { format: 1, needsUser: true, hasAuthor: true },
-  leaseGrant: { format: 1, needsUser: true, hasAuthor: false },
+  leaseGrant: { format: 1, needsUser: true, hasAuthor: true },
   catalogChange: { format: 1, needsUser: true, hasAuthor: false },
   settingsChange: { format: 1, needsUser: false, hasAuthor: false },
   txn: { format: 1, needsUser: true, hasAuthor: true },
   delete: { format: 1, needsUser: true, hasAuthor: true },
   leaseRevoke: { format: 1, needsUser: true, hasAuthor: true },
   leaseKeepAlive: { format: 1, needsUser: true, hasAuthor: false },
-  sessionOpen: { format: 1, needsUser: false, hasAuthor: false },
+  sessionOpen: { format: 1, needsUser: false, hasAuthor: true },
   sessionKeepAlive: { format: 1, needsUser: true, hasAuthor: false },
   sessionClose: { format: 1, needsUser: true, hasAuthor: false },
   compact: { format: 1, needsUser: true, hasAuthor: false },
@@ -38,4 +38,5 @@ export const COMMAND_KINDS: Readonly<Record<Command["kind"], CommandKind>> = {
   historyLimit: { format: 7, needsUser: true, hasAuthor: false },
   undo: { format: 8, needsUser: true, hasAuthor: true },
   backupNote: { format: 9, needsUser: true, hasAuthor: false },
+  quotaChange: { format: 10, needsUser: true, hasAuthor: false },
 };

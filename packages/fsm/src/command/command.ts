@@ -8,6 +8,7 @@ import type {
   TxnPut,
   Undo,
 } from "@raftkv/protocol/model";
+import type { QuotaChange } from "@raftkv/protocol/internal";
 import type { UsersChange } from "../auth/users-change.js";
 import type { ClientRef } from "../past/authors.js";
 import type { Alarm } from "../state/alarms.js";
@@ -63,6 +64,7 @@ export type Command =
   /** Sets how long the cluster keeps its history. 0 means forever, and null leaves the limit to each leader. */
   | { readonly kind: "historyLimit"; readonly keepMs: number | null }
   | ({ readonly kind: "backupNote" } & BackupNote)
+  | { readonly kind: "quotaChange"; readonly change: QuotaChange }
   | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
 

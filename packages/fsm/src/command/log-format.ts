@@ -20,9 +20,12 @@ import { NewerFormatError } from "../errors.js";
  * - 8: setting 14 (`leaseBase`), kind 27 (`undo`), a client in the envelope, stamps, and the state pieces `authors`
  *   and `origins`.
  * - 9: kind 28 (`backupNote`), the state piece `backup`, and the changes described at `REVERT_FORMAT`.
- * - 10: the change described at `UNDO_TRACE_FORMAT`.
+ * - 10: kind 29 (`quotaChange`), the state pieces `quotas`, `lease-holders`, `session-holders` and `stream-holders`,
+ *   and the changes described at `QUOTAS_FORMAT` and `UNDO_TRACE_FORMAT`.
  */
 export const LOG_FORMAT = 10;
+/** Gives leases, streams and sessions an owner, and keeps a reserve beyond their limits (F18). */
+export const QUOTAS_FORMAT = 10;
 /** Notes in the stamp of an undo's write how far back the undo went (F17). */
 export const UNDO_TRACE_FORMAT = 10;
 /** Lets an undo take back several changes of a key, and marks the stamps of undos (F17). */

@@ -34,6 +34,7 @@ const CODES = [
   "ROLE_EXISTS",
   "NOT_GRANTED",
   "ROOT_NEEDED",
+  "QUOTA_EXCEEDED",
 ] as const satisfies readonly RefusalCode[];
 /** Added to the code of a refusal that names a stream. */
 const WITH_STREAM = 0x80;

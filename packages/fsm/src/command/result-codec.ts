@@ -35,6 +35,7 @@ const KINDS = [
   "alarm",
   "authChange",
   "undo",
+  "quotaChange",
 ] as const satisfies readonly CommandResult["kind"][];
 const VERDICTS: readonly UndoVerdict[] = [
   "restore",
@@ -159,6 +160,10 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
     case "authChange":
       writer.varint(result.authRevision);
       return;
+    case "quotaChange":
+      writer.byte(result.existed ? 1 : 0);
+      writer.byte(result.isCounted ? 1 : 0);
+      return;
     case "undo":
       writer.varint(result.revision);
       writer.list(result.verdicts, (_, verdict) => writer.byte(VERDICTS.indexOf(verdict)));
@@ -233,6 +238,8 @@ export function readResult(reader: ByteReader): CommandResult {
       return { kind, deleted: reader.varint() };
     case "authChange":
       return { kind, authRevision: reader.varint() };
+    case "quotaChange":
+      return { kind, existed: reader.byte() !== 0, isCounted: reader.byte() !== 0 };
     case "undo": {
       const verdict = (): UndoVerdict =>
         VERDICTS[reader.byte()] ?? reader.fail("an unknown verdict of an undo");

@@ -1,3 +1,4 @@
+import type { QuotaOutcome } from "@raftkv/protocol/internal";
 import type { StreamInfo, UndoOutcome } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import type { Settings } from "../state/settings.js";
@@ -52,6 +53,7 @@ export type CommandResult =
   | { readonly kind: "revisionRaise"; readonly revision: number }
   | ({ readonly kind: "undo" } & UndoOutcome)
   | { readonly kind: "authChange"; readonly authRevision: number }
+  | ({ readonly kind: "quotaChange" } & QuotaOutcome)
   | { readonly kind: "alarm"; readonly changed: boolean }
   /** Answers a retry of a command that ran at `revision`, if the result was too large to keep or is now forbidden. */
   | { readonly kind: "notKept"; readonly revision: number }
@@ -120,6 +122,8 @@ export type RefusalCode =
   | "ROLE_EXISTS"
   | "NOT_GRANTED"
   | "ROOT_NEEDED"
+  /** `facts` has the limit under its name, and then `used`. `key` is the user's name or the prefix. */
+  | "QUOTA_EXCEEDED"
   /** The key belongs to a stream. If `facts.occupied` is set, a new stream's range already holds ordinary keys. */
   | "RESERVED_KEY";
 

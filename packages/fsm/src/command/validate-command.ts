@@ -92,6 +92,7 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
     case "expiryResume":
     case "historyLimit":
     case "backupNote":
+    case "quotaChange":
     case "authChange":
       return;
   }

@@ -1,5 +1,6 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
+import { Owners } from "../sharing/owners.js";
 import { DueQueue } from "./due-queue.js";
 import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";
@@ -20,6 +21,7 @@ export interface LeaseStatus {
 
 /** The live leases, with their deadlines in log time and their key counts. The store knows which keys are attached. */
 export class Leases {
+  readonly owners = new Owners();
   /** In the order in which they were granted. */
   readonly #byId = new Map<number, Lease>();
   readonly #queue = new DueQueue<Lease>();
@@ -76,6 +78,7 @@ export class Leases {
     this.#samples.changing(lease);
     this.#queue.remove(lease);
     this.#byId.delete(id);
+    this.owners.release(id);
   }
 
   /** Whether the lease is overdue at `logTimeMs`. A non-null `renewedMs` treats the lease as renewed at that time. */

@@ -15,6 +15,8 @@ import { Calendar } from "../time/calendar.js";
 import { Origins } from "../time/origins.js";
 import { Authors } from "../past/authors.js";
 import { CALENDAR_FORMAT, LOG_FORMAT, PERMISSIONS_FORMAT, STAMPS_FORMAT } from "../command/log-format.js";
+import type { Owners } from "../sharing/owners.js";
+import { Sharing } from "../sharing/sharing.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";
@@ -28,6 +30,10 @@ const LEASE_IDS_STATE = "lease-ids";
 const LEASES_STATE = "leases";
 const ORIGINS_STATE = "origins";
 const OWNERS_STATE = "session-owners";
+const QUOTAS_STATE = "quotas";
+const LEASE_HOLDERS_STATE = "lease-holders";
+const SESSION_HOLDERS_STATE = "session-holders";
+const STREAM_HOLDERS_STATE = "stream-holders";
 const SESSIONS_STATE = "sessions";
 const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
@@ -44,6 +50,7 @@ export class MachineState {
   readonly calendar = new Calendar();
   readonly origins = new Origins();
   readonly authors = new Authors();
+  readonly sharing: Sharing = new Sharing(this);
   readonly leaseGuard = new LeaseGuard(this.leases);
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
@@ -76,6 +83,12 @@ export class MachineState {
     decodePiece(STREAMS_STATE, piece(STREAMS_STATE), (reader) => this.streams.read(reader));
     decodePiece(USERS_STATE, piece(USERS_STATE), (reader) => this.users.read(reader));
     decodePiece(OWNERS_STATE, piece(OWNERS_STATE), (reader) => this.sessions.readOwners(reader));
+    decodePiece(QUOTAS_STATE, piece(QUOTAS_STATE), (reader) => this.sharing.read(reader));
+    const readOwners = (name: string, owners: Owners): void =>
+      decodePiece(name, piece(name), (reader) => owners.read(reader));
+    readOwners(LEASE_HOLDERS_STATE, this.leases.owners);
+    readOwners(SESSION_HOLDERS_STATE, this.sessions.owners);
+    readOwners(STREAM_HOLDERS_STATE, this.streams.owners);
   }
 
   get groupId(): number {
@@ -178,12 +191,16 @@ export class MachineState {
       [CALENDAR_STATE, this.#hasCalendar ? [encodePiece((writer) => this.calendar.write(writer))] : []],
       [CATALOG_STATE, [encodeCatalog(this.#catalog)]],
       [CLOCK_STATE, [encodePiece((writer) => writer.varint(this.logTimeMs))]],
+      [LEASE_HOLDERS_STATE, ownersSlices(this.leases.owners)],
       [LEASE_IDS_STATE, leaseIds.size === 0 ? [] : withHead(leaseIds.slices(sliceBytes))],
       [LEASES_STATE, withHead(this.leases.slices(sliceBytes))],
       [ORIGINS_STATE, this.hasStamps ? [encodePiece((writer) => this.origins.write(writer))] : []],
+      [QUOTAS_STATE, ifAny(this.sharing.piece())],
+      [SESSION_HOLDERS_STATE, ownersSlices(this.sessions.owners)],
       [OWNERS_STATE, ifAny(this.sessions.ownersPiece())],
       [SESSIONS_STATE, withHead(this.sessions.slices(sliceBytes))],
       [SETTINGS_STATE, [encodePiece((writer) => writeSettings(writer, this.settings))]],
+      [STREAM_HOLDERS_STATE, ownersSlices(streams.owners)],
       [STREAMS_STATE, streams.wereUsed ? withHead(streams.slices(sliceBytes)) : []],
       [USERS_STATE, ifAny(this.users.piece())],
     ]);
@@ -192,6 +209,10 @@ export class MachineState {
 
 function ifAny(piece: Uint8Array | null): Uint8Array[] {
   return piece === null ? [] : [piece];
+}
+
+function ownersSlices(owners: Owners): Iterable<Uint8Array> {
+  return owners.size === 0 ? [] : withHead(owners.slices());
 }
 
 function* withHead(slices: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {

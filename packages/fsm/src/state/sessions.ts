@@ -1,6 +1,7 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Envelope } from "../command/command.js";
+import { Owners } from "../sharing/owners.js";
 import { DueQueue } from "./due-queue.js";
 import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";
@@ -37,6 +38,8 @@ const NOT_RECORDED: ReadonlySet<string> = new Set(["OUT_OF_ORDER", "SESSION_EXPI
 
 /** The open sessions, and the results that their clients have not acknowledged yet. */
 export class Sessions {
+  /** Who opened each session, and is charged for it. Who may use it is `Session.owner`. */
+  readonly owners = new Owners();
   /** Ordered by id, because ids are log indexes. */
   readonly #byId = new Map<number, Session>();
   readonly #queue = new DueQueue<Session>();
@@ -75,6 +78,7 @@ export class Sessions {
     this.#samples.changing(session);
     this.#queue.remove(session);
     this.#byId.delete(id);
+    this.owners.release(id);
     this.#totalResultBytes -= session.results.bytes;
     this.#totalSpan -= session.results.span;
     if (this.#lastFound === session) this.#lastFound = null;

@@ -20,7 +20,7 @@ export function evaluateAppend(
   append: TxnAppend,
   stream: Stream,
   batch: MutationBatch,
-  streams: Streams,
+  { sharing: { prefixes }, streams }: MachineState,
 ): CommandResult {
   const refusal = appendRefusal(append, stream, stream.next);
   if (refusal !== null) return refusal;
@@ -29,6 +29,8 @@ export function evaluateAppend(
   const bytes = name.length + KEY_TAIL_BYTES + HEAD_BYTES + records.length;
   if (bytes > scratch.length) scratch = new Uint8Array(2 * bytes);
   const keyTo = writeChunkKey(scratch, name, head.seq);
+  const overQuota = prefixes.size === 0 ? null : prefixes.refusePut(scratch.subarray(0, keyTo), bytes - keyTo, batch);
+  if (overQuota !== null) return overQuota;
   writeChunk(scratch, keyTo, head, records);
   const put = {
     keySource: scratch,
@@ -103,9 +105,9 @@ export class StagedAppends {
 
   /** Must be called in the event-loop turn in which the chunks take effect. */
   commit(): void {
-    const { streams } = this.#state;
+    const { sharing, streams } = this.#state;
     for (const { name, stream, timestampMs, tail } of this.#staged.values())
-      advance(stream ?? streams.create(name, 0), timestampMs, tail, streams);
+      advance(stream ?? streams.create(name, 0, sharing.holder), timestampMs, tail, streams);
   }
 }
 

@@ -4,7 +4,6 @@ import { KEY_TAIL_BYTES, chunkKey, hasChunkShape, streamRange } from "./chunk.js
 import type { MachineState } from "../state/machine-state.js";
 import { refused, refusedFor } from "../command/result.js";
 import type { Refused } from "../command/result.js";
-import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { APPENDS_PER_LOOK } from "./stream.js";
 import type { Stream } from "./stream.js";
 
@@ -82,6 +81,5 @@ export function creationRefusal(
   state: MachineState,
 ): Refused | null {
   if (occupied) return refusedFor("RESERVED_KEY", name, { occupied: 1 });
-  const { streamsMax = DEFAULT_STREAMS_MAX } = state.settings;
-  return state.streams.size + others >= streamsMax ? refused("TOO_LARGE", { streamsMax }) : null;
+  return state.sharing.refuseOneMore("streams", others);
 }

@@ -47,7 +47,7 @@ export async function planStreamCommand(
     return {
       keys: [],
       conclude: (revision) =>
-        changeResult(revision, stream !== null, createOrFence(command, change, state.streams)),
+        changeResult(revision, stream !== null, createOrFence(command, change, state)),
     };
   }
   if (stream === null || stream.isDeleting) {
@@ -95,10 +95,10 @@ async function refuseCreateOrFence(
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
 }
 
-function createOrFence({ name, nowMs }: ChangeCommand, change: CreateOrFence, streams: Streams): Stream {
+function createOrFence({ name, nowMs }: ChangeCommand, change: CreateOrFence, { sharing, streams }: MachineState): Stream {
   let stream = streams.find(name);
   if (stream === null) {
-    stream = streams.create(name, change.kind === "create" ? change.startSeq : 0);
+    stream = streams.create(name, change.kind === "create" ? change.startSeq : 0, sharing.holder);
     stream.emptySinceMs = nowMs;
   }
   streams.changing(stream);

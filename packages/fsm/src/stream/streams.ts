@@ -2,6 +2,8 @@ import type { StreamInfo } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import { written } from "../bytes/byte-writer.js";
 import { nameOf } from "../bytes/bytes.js";
+import type { Holder } from "../sharing/holdings.js";
+import { Owners } from "../sharing/owners.js";
 import { ItemsSamples } from "../state/items-sample.js";
 import { Stream, readStream, writeStream } from "./stream.js";
 import { VacatedNames } from "./vacated-names.js";
@@ -16,6 +18,7 @@ export interface StreamsQuery {
 
 /** The metadata of all streams, by name. */
 export class Streams {
+  readonly owners = new Owners();
   /** Ordered by stream id. */
   readonly #byName = new Map<string, Stream>();
   /** Caches the last lookup. Each append looks its stream up twice, and appends tend to arrive in runs. */
@@ -65,11 +68,12 @@ export class Streams {
     return nameBytes < 1 ? null : this.find(key.subarray(0, nameBytes));
   }
 
-  create(name: Uint8Array, startSeq: number): Stream {
+  create(name: Uint8Array, startSeq: number, holder: Holder | null): Stream {
     const stream = new Stream(this.nextVersion(), name, startSeq);
     stream.isBlankAhead = this.foundBlank.delete(name);
     const text = nameOf(name);
     this.#byName.set(text, stream);
+    this.owners.take(stream.serial, holder);
     this.#sortedNames?.splice(lowerBound(this.#sortedNames, text), 0, text);
     return stream;
   }
@@ -87,6 +91,7 @@ export class Streams {
   remove(stream: Stream): void {
     const text = nameOf(stream.name);
     this.#byName.delete(text);
+    this.owners.release(stream.serial);
     this.#lastFound = null;
     this.vacated.add(stream.name, stream.swept);
     this.#sortedNames?.splice(lowerBound(this.#sortedNames, text), 1);

@@ -78,6 +78,9 @@ export const NEEDS: {
     leaderTransfer: "root",
     leaderLeasesSet: "root",
     usage: "root",
+    quotaChange: "root",
+    quotaList: "filtered",
+    leaseOwners: "filtered",
   },
   etcd: {
     "/etcdserverpb.Auth/Authenticate": "anybody",

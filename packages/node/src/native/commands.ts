@@ -22,12 +22,14 @@ import type {
   UndoRequest,
 } from "@raftkv/protocol";
 import { OP_KINDS } from "@raftkv/protocol/internal";
+import type { QuotaChangeRequest } from "@raftkv/protocol/internal";
 
 export type WriteRequest =
   | PutRequest
   | DeleteRequest
   | TxnRequest
   | UndoRequest
+  | QuotaChangeRequest
   | IncrementRequest
   | AppendRequest
   | StreamChangeRequest
@@ -56,6 +58,8 @@ export function commandOf(request: WriteRequest): Command {
       return request.increment;
     case Op.append:
       return request.append;
+    case Op.quotaChange:
+      return { kind: "quotaChange", change: request.change };
     case Op.undo:
       return request.undo;
     case Op.streamChange:

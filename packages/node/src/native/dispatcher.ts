@@ -90,6 +90,8 @@ export class NativeDispatcher {
       case Op.revisionAt:
       case Op.undoCheck:
       case Op.usage:
+      case Op.quotaList:
+      case Op.leaseOwners:
         this.#reads.serve(request, requester);
         return;
       case Op.memberList:

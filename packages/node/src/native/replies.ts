@@ -19,6 +19,7 @@ import {
   undoReply,
 } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
+import { quotaChangeReply } from "@raftkv/protocol/internal";
 import { InvariantViolation } from "raft-ts";
 import { refusalOf, refusalReply } from "../service/refusals.js";
 
@@ -41,6 +42,8 @@ export function resultReply(requestId: number, result: CommandResult): WireReply
       return streamChangeReply(requestId, result.revision, result);
     case "revisionRaise":
       return revisionRaiseReply(requestId, result.revision);
+    case "quotaChange":
+      return quotaChangeReply(requestId, result);
     case "undo":
       return undoReply(requestId, result);
     case "leaseGrant":

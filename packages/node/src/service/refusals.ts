@@ -1,5 +1,6 @@
 // Converts the refusals of the state machine and the errors of the store into refusals for clients.
 import type { Refused } from "@raftkv/fsm";
+import { sharingMessage } from "@raftkv/fsm/internal";
 import { ERRORS, errorReply } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
@@ -69,11 +70,15 @@ export function refusalOf(refused: Refused): RequestRefusal {
       const { revision = 0 } = facts;
       return { code, message: `the latest revision is ${revision}`, revision };
     }
-    case "OVERLOADED":
-      return { code, message: `the limit is reached: ${named(facts)}`, retryAfterMs: TABLE_FULL_RETRY_MS };
+    case "QUOTA_EXCEEDED":
+      return { code, message: sharingMessage(refused) ?? named(facts), limit: Object.values(facts)[0] ?? null };
+    case "OVERLOADED": {
+      const message = sharingMessage(refused) ?? `the limit is reached: ${named(facts)}`;
+      return { code, message, retryAfterMs: TABLE_FULL_RETRY_MS };
+    }
     case "TOO_LARGE": {
       const [limit = null] = Object.values(facts);
-      return { code, message: `the request exceeds a limit of the cluster: ${named(facts)}`, limit };
+      return { code, message: sharingMessage(refused) ?? `the request exceeds a limit of the cluster: ${named(facts)}`, limit };
     }
     case "INVALID_ARGUMENT":
       return { code, message: `the request conflicts with the stored state: ${named(facts)}` };

@@ -11,6 +11,7 @@ import { leaderFromWire } from "../cluster/leader.js";
 import { leaderLeasesFromWire } from "../cluster/leader-leases.js";
 import { addressesFromWire, membersFromWire, newLeaderFromWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
+import { listPageFromWire, quotaOutcomeFromWire } from "../cluster/quotas.js";
 import { usageFromWire } from "../cluster/usage.js";
 import { FrameReader } from "../wire/frame-reader.js";
 import { appendedFromWire, streamReplyFromWire } from "../stream/stream-replies.js";
@@ -262,6 +263,11 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
     case Op.leaderLeasesShow:
     case Op.leaderLeasesSet:
       return { requestId, op, leases: leaderLeasesFromWire(fields) };
+    case Op.quotaChange:
+      return { requestId, op, ...quotaOutcomeFromWire(fields) };
+    case Op.quotaList:
+    case Op.leaseOwners:
+      return { requestId, op, ...listPageFromWire(fields) };
     case Op.usage:
       return { requestId, op, report: usageFromWire(fields) };
     case Op.sessionClose:

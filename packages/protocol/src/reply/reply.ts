@@ -1,3 +1,4 @@
+import type { ListOp, ListPage, QuotaOutcome } from "../cluster/quotas.js";
 import type { PastReply } from "../past/past-replies.js";
 import type { ClientLoads, WireUsage } from "../cluster/usage.js";
 import type { AuthReply } from "../auth/auth.js";
@@ -281,4 +282,6 @@ export type Reply =
   | AuthReply
   | PastReply
   | UsageReply
+  | (ReplyFields & { readonly op: typeof Op.quotaChange } & QuotaOutcome)
+  | (ReplyFields & { readonly op: ListOp } & ListPage<unknown>)
   | ErrorReply;

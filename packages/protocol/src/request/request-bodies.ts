@@ -23,6 +23,7 @@ import {
   wantId,
   wantTuple,
 } from "./request-fault.js";
+import { wantQuotaChange } from "../cluster/quotas.js";
 import { wantHistoryQuery, wantKeyChange, wantUndoQuery } from "../past/past-requests.js";
 import type { RouteChange } from "../model.js";
 import type { ClientRequest, PutRequest, WatchRequest } from "./request.js";
@@ -78,6 +79,9 @@ export const FIELDS: readonly (number | undefined)[] = [
   9, // undoCheck
   5, // undo
   5, // usage
+  6, // quotaChange
+  4, // quotaList
+  4, // leaseOwners
 ];
 
 /** These operations may have one more field than FIELDS specifies. */
@@ -206,6 +210,11 @@ function toRareBody(
       const isPartial = wantBoolean(fields[4], "whether it is partial");
       return { requestId, op, deadlineMs, undo: { kind: "undo", changes, isPartial } };
     }
+    case Op.quotaChange:
+      return { requestId, op, deadlineMs, change: wantQuotaChange(fields) };
+    case Op.quotaList:
+    case Op.leaseOwners:
+      return { requestId, op, deadlineMs, from: wantCount(fields[3], "the start of the page") };
     case Op.usage: {
       const prefix = fields[3] === null ? null : wantBytes(fields[3], "key", limits.keyBytes);
       return { requestId, op, deadlineMs, prefix, exact: wantBoolean(fields[4], "whether to be exact") };

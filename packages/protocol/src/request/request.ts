@@ -1,3 +1,4 @@
+import type { ListOp, QuotaChange } from "../cluster/quotas.js";
 import type {
   HistoryQuery,
   KeyRange,
@@ -208,6 +209,14 @@ export interface UndoRequest extends RequestFields {
   readonly undo: Undo;
 }
 
+export interface QuotaChangeRequest extends RequestFields {
+  readonly op: typeof Op.quotaChange;
+  readonly change: QuotaChange;
+}
+export interface ListPageRequest extends RequestFields {
+  readonly op: ListOp;
+  readonly from: number;
+}
 export interface UsageRequest extends RequestFields {
   readonly op: typeof Op.usage;
   /** Null asks for the clients instead of the folders. */
@@ -250,7 +259,9 @@ export type ClientRequest =
   | LeaderTransferRequest
   | LeaderLeasesShowRequest
   | LeaderLeasesSetRequest
-  | UsageRequest;
+  | UsageRequest
+  | QuotaChangeRequest
+  | ListPageRequest;
 
 /** An invalid request that the node must reject. The rest of its frame is unaffected. */
 export interface RefusedRequest {

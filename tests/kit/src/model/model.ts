@@ -228,6 +228,7 @@ export class Model {
       case "expiryResume":
       case "backupNote":
         return { kind: "upkeep", deleted: 0 };
+      case "quotaChange":
       case "authChange":
         throw new Error("users have a model of their own, in auth/plain-model.ts");
       case "alarm": {

@@ -28,6 +28,7 @@ export async function changedHead(
   const state = new Map(holdExpiry === true ? await withExpiryHeld(head.state, FIRST_GROUP) : head.state);
   state.delete("sessions");
   state.delete("session-owners");
+  state.delete("session-holders");
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
 }
 

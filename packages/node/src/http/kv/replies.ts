@@ -26,6 +26,7 @@ const STATUSES: Readonly<Record<string, number>> = {
   TOO_LARGE: 413,
   OUTCOME_UNKNOWN: 504,
   NO_SPACE: 507,
+  QUOTA_EXCEEDED: 403,
 };
 
 const HEADERS: Readonly<Record<number, OutgoingHttpHeaders>> = {

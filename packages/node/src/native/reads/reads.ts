@@ -31,7 +31,7 @@ import type {
   WireReply,
 } from "@raftkv/protocol";
 import { usageReply } from "@raftkv/protocol/internal";
-import type { ClientLoads, UsageRequest } from "@raftkv/protocol/internal";
+import type { ClientLoads, ListPageRequest, UsageRequest } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
 import { answerQuery, withoutAppendAccess } from "../../auth/queries.js";
@@ -49,6 +49,7 @@ import { HeldRevisions } from "./held-revisions.js";
 import { listingReply } from "./listings.js";
 import type { ListingRequest } from "./listings.js";
 import { pastReply } from "./past.js";
+import { sharingReply } from "./sharing.js";
 
 /** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
 const RANGE_REPLY_BYTES = 1024 * 1024;
@@ -66,6 +67,7 @@ export type ReadOperation =
   | AuthQueryRequest
   | PastRequest
   | UsageRequest
+  | ListPageRequest
   | ListingRequest;
 
 type Answer = WireReply | RequestRefusal;
@@ -144,6 +146,9 @@ export class Reads {
         );
       case Op.usage:
         return this.#usage(request, data, context);
+      case Op.quotaList:
+      case Op.leaseOwners:
+        return sharingReply(request, machine, requester.login, this.#options.limits);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
         if ("code" in view) return view;

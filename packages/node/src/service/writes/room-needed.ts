@@ -45,6 +45,7 @@ export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => 
     case "expiryResume":
     case "historyLimit":
     case "backupNote":
+    case "quotaChange":
     case "hashCheck":
     case "hashPart":
       return ROOM.upkeep;

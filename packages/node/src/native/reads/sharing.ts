@@ -1,0 +1,51 @@
+// Lists the quotas and the owners of leases. Root sees all of them, and any other user only what concerns it (A11).
+import type { StateMachine } from "@raftkv/fsm";
+import { ownerOfHolder, userHolder } from "@raftkv/fsm/internal";
+import type { Holder } from "@raftkv/fsm/internal";
+import { Op, prefixRange } from "@raftkv/protocol";
+import type { Limits, WireReply } from "@raftkv/protocol";
+import { listPageReply } from "@raftkv/protocol/internal";
+import type { ListPage, ListPageRequest, OwnedLeases, QuotaStatus } from "@raftkv/protocol/internal";
+import type { Login } from "../../auth/login.js";
+
+const PAGE_BYTES = 512 * 1024;
+
+export function sharingReply(
+  { from, op, requestId }: ListPageRequest,
+  { sharing, users }: StateMachine,
+  login: Login | undefined,
+  { frameBytes }: Limits,
+): WireReply {
+  const number = login?.numberIn(users) ?? 0;
+  const [rights, name = ""] = [users.rightsOf(number), users.numbered(number)?.name];
+  const isRoot = rights?.isRoot === true;
+  const bytesMax = Math.min(PAGE_BYTES, frameBytes >> 1);
+  if (op === Op.leaseOwners)
+    return listPageReply(requestId, op, ownersPage(sharing.leaseOwners(), isRoot ? null : userHolder(name), from, bytesMax));
+  // The use of a prefix tells about its keys, so only those who may read them all see it.
+  const isShown = (quota: QuotaStatus): boolean =>
+    quota.scope === "user" ? quota.name === name : rights?.toRead(prefixRange(Buffer.from(quota.name, "latin1"))) === null;
+  const quotas = sharing.quotas().filter((quota) => isRoot || isShown(quota));
+  let [to, bytes] = [from, 0];
+  while (to < quotas.length && bytes < bytesMax) bytes += Buffer.byteLength(JSON.stringify(quotas[to++]));
+  return listPageReply(requestId, op, { rows: quotas.slice(from, to), next: to < quotas.length ? to : null });
+}
+
+/** Lists the leases from the id `from` on. With `only`, it lists just those of that holder. */
+function ownersPage(owners: ReadonlyMap<number, Holder>, only: Holder | null, from: number, bytesMax: number): ListPage<OwnedLeases> {
+  const rows = new Map<Holder, OwnedLeases>();
+  let bytes = 0;
+  for (const lease of Float64Array.from(owners.keys()).sort()) {
+    const holder = lease < from ? undefined : owners.get(lease);
+    if (holder === undefined || (only !== null && holder !== only)) continue;
+    if (bytes >= bytesMax) return { rows: [...rows.values()], next: lease };
+    let row = rows.get(holder);
+    if (row === undefined) {
+      rows.set(holder, (row = { owner: ownerOfHolder(holder), leases: [] }));
+      bytes += Buffer.byteLength(JSON.stringify(row));
+    }
+    row.leases.push(lease);
+    bytes += String(lease).length + 1;
+  }
+  return { rows: [...rows.values()], next: null };
+}
