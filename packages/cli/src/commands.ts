@@ -39,6 +39,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     "manage leases, whose keys are deleted when they expire",
     () => import("./commands/lease.js"),
   ),
+  quota: group("quota", "limit what a user or a key prefix may take", () => import("./commands/quota.js")),
   lock: single("lock <name>", "run a command while holding a lock", () => import("./commands/lock.js")),
   elect: single(
     "elect <name> [value]",

@@ -5,6 +5,7 @@ import type { ClientLoads } from "@raftkv/protocol/internal";
 import { APPENDER_OPTIONS, Appender } from "./kv/appender.js";
 import type { AppenderOptions } from "./kv/appender.js";
 import { Auth } from "./admin/auth.js";
+import { Quotas } from "./admin/quotas.js";
 import { readUsage } from "./admin/usage.js";
 import type { Usage, UsageOptions } from "./admin/usage.js";
 import { toBytes } from "./base/bytes.js";
@@ -14,12 +15,12 @@ import {
   catalogCall,
   catalogChangeCall,
   compactCall,
-  leaseListCall,
   leaseRevokeCall,
   leaseTimeToLiveCall,
   revisionRaiseCall,
   usageCall,
 } from "./calls/rare-calls.js";
+import { listLeases } from "./calls/sharing-calls.js";
 import { ATTACH_OPTIONS, LEASE_OPTIONS } from "./model/lease.js";
 import { Channel } from "./channel.js";
 import { Election } from "./recipes/election.js";
@@ -108,6 +109,8 @@ export class Client extends KeyValueClient {
   readonly leaderLeases: LeaderLeases;
   /** Manages users and roles, and turns authentication on and off. */
   readonly auth: Auth;
+  /** Limits what a user or a key prefix may take. */
+  readonly quotas: Quotas;
 
   /** Use `connect` or `client.namespace`. */
   constructor(channel: Channel, namespace: Namespace | null = null, shared?: SharedState) {
@@ -143,6 +146,7 @@ export class Client extends KeyValueClient {
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
     this.auth = new Auth(submit, namespace);
+    this.quotas = new Quotas(submit, namespace);
   }
 
   /**
@@ -245,10 +249,10 @@ export class Client extends KeyValueClient {
     return (await this.#submit(call, options)) as LeaseStatus;
   }
 
-  /** Lists all leases in the cluster. Fails like `get`. */
+  /** Lists all leases in the cluster, with their owners. Fails like `get`. */
   async leases(options: RequestOptions = NO_OPTIONS): Promise<readonly LeaseInfo[]> {
     HOLDER_OPTIONS.check("leases", options);
-    return this.#submit(leaseListCall(), options) as Promise<readonly LeaseInfo[]>;
+    return listLeases(this.#submit, options);
   }
 
   /**

@@ -8,6 +8,7 @@ export type {
 } from "./model/key-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./kv/appender.js";
 export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./admin/auth.js";
+export type { Quota, QuotaLimits, QuotaTarget, Quotas } from "./admin/quotas.js";
 export type { Usage, UsageOptions } from "./admin/usage.js";
 export type { ClientLoads } from "@raftkv/protocol/internal";
 export type { Password } from "./options/credentials.js";

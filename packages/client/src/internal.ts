@@ -24,3 +24,5 @@ export { QUEUE_KEY, runUndo, stopsRevert } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
 export { TTL_MS_MAX } from "@raftkv/protocol";
 export { WORDING } from "@raftkv/protocol/internal";
+export { QUOTA_LIMITS } from "@raftkv/protocol/internal";
+export type { QuotaLimit } from "@raftkv/protocol/internal";

@@ -310,7 +310,8 @@ export const ERRORS = {
     outcomeKnown: true,
     exitCode: 5,
     fact: null,
-    meaning: "the request would exceed the quota of a user or a prefix; the message names the quota and its use",
+    meaning:
+      "the request would exceed the quota of a user or a prefix; the message names the quota and its use",
   },
   UNKNOWN_GROUP: {
     wire: null,

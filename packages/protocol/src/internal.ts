@@ -5,6 +5,23 @@ export type { ClientLoad, ClientLoads, UsageFigures, WireUsage } from "./cluster
 export type { UsageRequest } from "./request/request.js";
 export { OP_KINDS, opNamesOf } from "./op-kinds.js";
 export { WORDING } from "./wording.js";
-export { QUOTA_LIMITS, QUOTA_NAME_BYTES_MAX, listPageReply, quotaChangeReply, quotaChangeRequest } from "./cluster/quotas.js";
-export type { ListOp, ListPage, OwnedLeases, Owner, QuotaChange, QuotaFigures, QuotaLimit, QuotaOutcome, QuotaScope, QuotaStatus } from "./cluster/quotas.js";
+export {
+  QUOTA_LIMITS,
+  QUOTA_NAME_BYTES_MAX,
+  listPageReply,
+  quotaChangeReply,
+  quotaChangeRequest,
+} from "./cluster/quotas.js";
+export type {
+  ListOp,
+  ListPage,
+  OwnedLeases,
+  Owner,
+  QuotaChange,
+  QuotaFigures,
+  QuotaLimit,
+  QuotaOutcome,
+  QuotaScope,
+  QuotaStatus,
+} from "./cluster/quotas.js";
 export type { ListPageRequest, QuotaChangeRequest } from "./request/request.js";

@@ -56,11 +56,13 @@ import {
   watchReply,
   watchRequest,
 } from "@raftkv/protocol";
+import { listPageReply, quotaChangeReply, quotaChangeRequest } from "../dist/cluster/quotas.js";
 import { usageReply, usageRequest } from "../dist/cluster/usage.js";
 import type { KeyValue, MemberInfo, MembersChange, WireReply, WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 
+const QUOTA = { scope: "user", name: Uint8Array.of(97), limits: { leases: 0, streams: null } } as const;
 const packr = new Packr({ useRecords: false });
 const [a, b] = [Buffer.from("a"), Buffer.from("b")];
 const limits = { ...DEFAULT_LIMITS, keyBytes: 10, valueBytes: 20, operationsInTxn: 3, frameRequests: 8 };
@@ -176,6 +178,9 @@ const requests: Record<string, [wire: WireRequest, decoded: object]> = {
   ),
   leaderTransfer: [leaderTransferRequest(7, 9, "n2"), { op: Op.leaderTransfer, to: "n2" }],
   "leaderTransfer to anybody": [leaderTransferRequest(7, 9, null), { op: Op.leaderTransfer, to: null }],
+  quotaChange: [quotaChangeRequest(7, 9, QUOTA), { op: Op.quotaChange, change: QUOTA }],
+  quotaList: [[7, Op.quotaList, 9, 3], { op: Op.quotaList, from: 3 }],
+  leaseOwners: [[7, Op.leaseOwners, 9, 3], { op: Op.leaseOwners, from: 3 }],
   "usage of folders": [usageRequest(7, 9, a, true), { op: Op.usage, prefix: a, exact: true }],
   "usage by clients": [usageRequest(7, 9, null, false), { op: Op.usage, prefix: null, exact: false }],
   leaderLeasesShow: [leaderLeasesShowRequest(7, 9), { op: Op.leaderLeasesShow }],
@@ -258,6 +263,15 @@ const replies: Record<string, [wire: WireReply, decoded: object]> = {
   memberList: [memberListReply(7, members), { op: Op.memberList, members }],
   memberChange: [memberChangeReply(7, members), { op: Op.memberChange, members }],
   leaderTransfer: [leaderTransferReply(7, leader), { op: Op.leaderTransfer, leader }],
+  quotaChange: [
+    quotaChangeReply(7, { existed: true, isCounted: false }),
+    { op: Op.quotaChange, existed: true, isCounted: false },
+  ],
+  quotaList: [listPageReply(7, Op.quotaList, { rows: [], next: 3 }), { op: Op.quotaList, rows: [], next: 3 }],
+  leaseOwners: [
+    listPageReply(7, Op.leaseOwners, { rows: [], next: null }),
+    { op: Op.leaseOwners, rows: [], next: null },
+  ],
   usage: [
     usageReply(7, { clients: [], missing: ["n2"] }),
     { op: Op.usage, report: { clients: [], missing: ["n2"] } },

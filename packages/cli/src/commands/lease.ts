@@ -1,5 +1,8 @@
+import { RaftKvError } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { encodedBytes } from "../input/byte-text.js";
+import { usageError } from "../base/errors.js";
+import { encodedBytes, textArgument } from "../input/byte-text.js";
 import type { Encoding } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -10,7 +13,9 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { lineOf } from "../export/key-value-text.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
-import { clusterOptions, encodingOption, flagOption } from "../input/shared-options.js";
+import { clusterOptions, encodingOption, flagOption, textOption } from "../input/shared-options.js";
+
+type LeaseInfo = Awaited<ReturnType<Client["leases"]>>[number];
 
 interface LeaseArguments extends ClusterOptions {
   readonly id: string;
@@ -21,6 +26,9 @@ const ID = {
   demandOption: true,
   describe: "the lease id that `lease grant` printed",
 } as const;
+
+/** This many revocations are in flight at once. Other clients' writes wait behind them. */
+const REVOKES_AT_ONCE = 128;
 
 async function grant(context: Context, argv: ClusterOptions & { readonly ttl: string }): Promise<ExitCode> {
   const ttlMs = parseDuration("TTL", argv.ttl);
@@ -38,7 +46,48 @@ async function grant(context: Context, argv: ClusterOptions & { readonly ttl: st
   return EXIT.done;
 }
 
-async function revoke(context: Context, argv: LeaseArguments): Promise<ExitCode> {
+function ownerText({ owner }: LeaseInfo): string | null {
+  return owner === undefined ? null : (owner.user ?? `${owner.client}, ${owner.address}`);
+}
+
+/** `name` is a user, or a client's name, its address, or both as `lease list` shows them. */
+async function revokeAllOf(context: Context, argv: ClusterOptions, name: string): Promise<ExitCode> {
+  const done = { revoked: 0, deleted: 0 };
+  await withClient(context, argv, async (client, timeoutMs) => {
+    const leases = await client.leases({ timeoutMs });
+    // A user goes first, so that a client which happens to have the same name keeps its leases.
+    const ofUser = leases.filter(({ owner }) => owner?.user === name);
+    const isOfClient = (one: LeaseInfo): boolean =>
+      [ownerText(one), one.owner?.client, one.owner?.address].includes(name);
+    const left = ofUser.length > 0 ? ofUser : leases.filter(isOfClient);
+    const work = async (): Promise<void> => {
+      for (let next = left.pop(); next !== undefined; next = left.pop()) {
+        try {
+          const { deleted } = await client.revokeLease(next.lease, { timeoutMs });
+          done.revoked += 1;
+          done.deleted += deleted;
+        } catch (error) {
+          if (!(error instanceof RaftKvError) || error.code !== "LEASE_NOT_FOUND") throw error;
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: REVOKES_AT_ONCE }, work));
+  });
+  if (argv.json) sayJson(context, done);
+  else if (done.revoked === 0)
+    say(context, `${JSON.stringify(name)} owns no lease that you can see in \`raftkv lease list\``);
+  else say(context, `revoked ${counted(done.revoked, "lease")}, with ${counted(done.deleted, "key")}`);
+  return EXIT.done;
+}
+
+async function revoke(
+  context: Context,
+  argv: ClusterOptions & { readonly id: string | undefined; readonly owner: string | undefined },
+): Promise<ExitCode> {
+  if (argv.owner !== undefined && argv.id === undefined)
+    return revokeAllOf(context, argv, textArgument("--owner", argv.owner));
+  if (argv.owner !== undefined || argv.id === undefined)
+    throw usageError("lease revoke needs either an ID or --owner NAME");
   const lease = wholeNumber("ID", argv.id, 1);
   const { deleted, revision } = await withClient(context, argv, (client, timeoutMs) =>
     client.revokeLease(lease, { timeoutMs }),
@@ -90,12 +139,13 @@ async function list(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const leases = await withClient(context, argv, (client, timeoutMs) => client.leases({ timeoutMs }));
   if (argv.json) sayJson(context, leases);
   else {
-    const rows = leases.map(({ lease, remainingMs, ttlMs }) => [
-      lease,
-      formatDuration(ttlMs),
-      formatDuration(remainingMs),
+    const rows = leases.map((one) => [
+      one.lease,
+      formatDuration(one.ttlMs),
+      formatDuration(one.remainingMs),
+      ownerText(one),
     ]);
-    await sayTable(context, ["lease", "ttl", "left"], rows);
+    await sayTable(context, ["lease", "ttl", "left", "owner"], rows);
   }
   return EXIT.done;
 }
@@ -121,12 +171,14 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs(grant),
     )
     .command(
-      "revoke <id>",
-      "revoke a lease and delete its keys",
+      "revoke [id]",
+      "revoke a lease, or all of an owner, and delete the keys",
       (command) =>
         clusterOptions(command)
-          .positional("id", ID)
-          .example("$0 lease revoke 42", "works even while a client keeps the lease alive"),
+          .positional("id", { ...ID, demandOption: false })
+          .option("owner", textOption("a user, even a deleted one, or a client's name or address"))
+          .example("$0 lease revoke 42", "works even while a client keeps the lease alive")
+          .example("$0 lease revoke --owner reports", "free the leases that a job has leaked"),
       chosen.runs(revoke),
     )
     .command(
@@ -152,7 +204,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "list",
-      "list all leases",
+      "list all leases and their owners",
       (command) => clusterOptions(command).example("$0 lease list", "one row per lease"),
       chosen.runs(list),
     )

@@ -43,12 +43,14 @@ export async function sayTable(
   if (output.out.isTTY === true) {
     const { default: Table } = await import("cli-table3");
     const table = new Table({ head: [...heads], style: { head: [], border: [], compact: true } });
-    table.push(...texts);
+    for (const row of texts) table.push(row);
     say(output, table.toString());
     return;
   }
   const lines = [heads.map((head) => head.toUpperCase()), ...texts];
-  const widths = heads.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)));
+  const widths = heads.map((_, column) =>
+    lines.reduce((width, line) => Math.max(width, line[column]?.length ?? 0), 0),
+  );
   for (const line of lines) {
     say(
       output,

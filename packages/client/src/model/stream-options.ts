@@ -107,20 +107,20 @@ export function toCreation(options: StreamCreateOptions): StreamChange {
   const settings: { -readonly [Name in keyof StreamSettings]?: StreamSettings[Name] } = {};
   for (const name of ["keepMs", "keepRecords", "deleteEmptyMs"] as const)
     if (options[name] !== undefined) settings[name] = toCount(name, options[name], 0);
-  if (keepBytes !== undefined) settings.keepBytes = toByteCount(keepBytes);
+  if (keepBytes !== undefined) settings.keepBytes = toByteCount("keepBytes", keepBytes);
   if (requireFence !== undefined) settings.requireFence = toSwitch("requireFence", requireFence, false);
   return { kind: "create", settings, ifExists, startSeq: toCount("startSeq", options.startSeq, 0) };
 }
 
 /** Parses "1GiB" as 2^30 and "1GB" as 10^9. A bare "1G" is ambiguous and is rejected. */
-function toByteCount(given: number | string): number {
-  if (typeof given !== "string") return toCount("keepBytes", given, 0);
+export function toByteCount(name: string, given: number | string): number {
+  if (typeof given !== "string") return toCount(name, given, 0);
   const [, digits, scale = "", binary] =
     /^(\d+(?:\.\d+)?) ?(?:(?:([kmgt])(i)?)?b)?$/.exec(given.trim().toLowerCase()) ?? [];
   const power = scale === "" ? 0 : "kmgt".indexOf(scale) + 1;
   const bytes = Math.ceil(Number(digits) * (binary === undefined ? 1000 : 1024) ** power);
   if (Number.isSafeInteger(bytes)) return bytes;
-  throw invalid(`keepBytes is "${given}": a number of bytes is expected, as in 1000, 500MB or 1GiB`);
+  throw invalid(`${name} is "${given}": a number of bytes is expected, as in 1000, 500MB or 1GiB`);
 }
 
 function requireWithinLimit(what: string, bytes: Uint8Array, limit: number): Uint8Array {

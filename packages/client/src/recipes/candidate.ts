@@ -19,6 +19,7 @@ import {
 import { LocalWaiters } from "./local-waiters.js";
 import { isInLine } from "./waiting-line.js";
 import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
+import { limitMetUnder } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { RENEWALS } from "../base/renewals.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -59,6 +60,10 @@ class Candidate {
     this.#candidacy = candidacy;
     this.#cancellation = cancellation;
     this.#outageWarning = new OutageWarning(client, "a lock or an election");
+  }
+
+  get hasLease(): boolean {
+    return this.#lease !== null;
   }
 
   /** Joins the queue and waits to reach its head. It retries through outages, and rejoins if it loses its entry. */
@@ -279,7 +284,9 @@ async function withCandidate<T extends LineEntry | null>(
     await candidate.leave();
     if (signal?.aborted === true) throw signal.reason;
     if (cancellation.signal.reason !== timeout) throw error;
-    const { lastFailure } = candidate;
+    const lastFailure = candidate.hasLease
+      ? candidate.lastFailure
+      : (limitMetUnder(cancellation.signal) ?? candidate.lastFailure);
     const why = lastFailure === null ? "" : `: ${lastFailure.message}`;
     const message = `${candidacy.timeoutMessage} within ${timeoutMs} ms${why}`;
     throw new RaftKvError("TIMEOUT", message, { cause: lastFailure ?? error });

@@ -2,6 +2,7 @@ import type { RaftKvError } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
+import { limitMetUnder } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
 import type { Lease } from "../model/lease.js";
@@ -128,7 +129,8 @@ export class Registration {
     if (options.health) void checkHealth(options.health, { intervalMs, stop, onErrors, onResult });
     try {
       await waitWithin(isPresent, options, (ms) => {
-        const why = registration.#lastFailure === null ? "" : `: ${registration.#lastFailure.message}`;
+        const failure = registration.#lastFailure ?? limitMetUnder(stop);
+        const why = failure === null ? "" : `: ${failure.message}`;
         return `the key was not registered within ${ms} ms${why}`;
       });
       return registration;

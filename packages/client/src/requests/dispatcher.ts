@@ -2,6 +2,7 @@ import { Op, ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ByNumber, ErrorReply, Reply } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { Logins } from "./logins.js";
+import { noteMetLimit } from "../base/met-limits.js";
 import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
@@ -250,6 +251,8 @@ export class Dispatcher implements SessionTransport {
     });
     request.refusals += 1;
     if (reply.code !== "OUTCOME_UNKNOWN") request.refusal = { reply, address: connection.address };
+    if (reply.code === "OVERLOADED" && reply.limit !== null)
+      noteMetLimit(this, refusalError(reply, connection.address), request.signal);
     if (reply.code === "UNAUTHENTICATED" && this.#logins !== null) {
       void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
       return;
@@ -326,6 +329,7 @@ export class Dispatcher implements SessionTransport {
   }
 
   #failOnAbort(request: PendingRequest, signal: AbortSignal): void {
+    request.signal = signal;
     request.forgetSignal = whenAborted(signal, () => {
       const { reason } = signal;
       this.#fail(request, request.mayBeApplied ? unknownOutcome("the call was aborted", reason) : reason);

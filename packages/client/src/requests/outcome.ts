@@ -1,6 +1,7 @@
 // Builds the errors of failed requests. A write that may have been applied always gets OUTCOME_UNKNOWN (C1).
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
+import { needsVersion7 } from "../calls/sharing-calls.js";
 import type { LeaderFinder } from "../transport/leader-finder.js";
 import { refusalError } from "./pending-request.js";
 import type { PendingRequest } from "./pending-request.js";
@@ -26,7 +27,8 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
 export function notUpgraded({ call, hasLostReply }: PendingRequest, address: string): RaftKvError {
   const lacks =
     call.isOfVersion5 === true ? "history, times and undo" : "streams, counters, times to live and users";
-  const message = `${address} is too old for ${call.isOfVersion6 === true ? "revert, and history by author" : lacks}: upgrade every member`;
+  const lacksBefore7 = call.isOfVersion6 === true ? "revert, and history by author" : lacks;
+  const message = `${address} is too old for ${needsVersion7(call) ? "quotas" : lacksBefore7}: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
   return hasLostReply ? unknownOutcome("an older node took over", error) : error;
 }

@@ -47,6 +47,7 @@ export class PendingRequest extends Timed {
   refusals = 0;
   ended = false;
   forgetSignal: (() => void) | null = null;
+  signal: AbortSignal | null = null;
 
   constructor(
     call: Call,

@@ -1,5 +1,6 @@
 import { Op, RaftKvError, VERSION_OF_KEY_TTL, VERSION_OF_STREAMS } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { needsVersion7 } from "../calls/sharing-calls.js";
 import { brokenError } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder, Route } from "../transport/leader-finder.js";
@@ -177,11 +178,13 @@ export class SendQueue {
 /** The first protocol version that lists the expiring keys of a past revision. */
 const VERSION_OF_PAST_EXPIRY = 5;
 const VERSION_OF_REVERT = 6;
+const VERSION_OF_QUOTAS = 7;
 
 /** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
-  if (welcome === null || welcome.version >= VERSION_OF_REVERT) return false;
-  if (call.isOfVersion6 === true) return true;
+  if (welcome === null || welcome.version >= VERSION_OF_QUOTAS) return false;
+  if (needsVersion7(call)) return true;
+  if (call.isOfVersion6 === true) return welcome.version < VERSION_OF_REVERT;
   if (call.isOfVersion5 === true) return welcome.version < VERSION_OF_PAST_EXPIRY;
   if (call.isOfVersion4 === true) return welcome.version < VERSION_OF_KEY_TTL;
   return welcome.version < VERSION_OF_STREAMS && call.isOfVersion3 === true;

@@ -57,7 +57,9 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
       const { change } = command;
       const { sharing } = state;
       const conclude = (): CommandResult =>
-        change.scope === "user" ? sharing.changeUserQuota(change) : sharing.prefixes.change(change, loaded.prefixCount);
+        change.scope === "user"
+          ? sharing.changeUserQuota(change)
+          : sharing.prefixes.change(change, loaded.prefixCount);
       return { changes: [].values(), conclude };
     }
     case "leaseRevoke": {
@@ -129,7 +131,9 @@ function decideUndo(
   const tracedStamp = state.settings.logFormat >= UNDO_TRACE_FORMAT ? batch.stamp : null;
   let overQuota: Refused | null = null;
   function* changes(): Generator<void, void, void> {
-    const writes = restorations.filter(({ verdict }) => verdict === "restore").map(({ key, wanted }) => [key, wanted?.value.length ?? null] as const);
+    const writes = restorations
+      .filter(({ verdict }) => verdict === "restore")
+      .map(({ key, wanted }) => [key, wanted?.value.length ?? null] as const);
     overQuota = yield* state.sharing.prefixes.refuseWrites(writes, batch);
     if (overQuota !== null) return;
     for (const [at, { key, verdict, wanted }] of restorations.entries()) {
@@ -141,7 +145,10 @@ function decideUndo(
       yield;
     }
   }
-  return { changes: changes(), conclude: () => overQuota ?? { kind: "undo", revision: batch.revision, verdicts } };
+  return {
+    changes: changes(),
+    conclude: () => overQuota ?? { kind: "undo", revision: batch.revision, verdicts },
+  };
 }
 
 function keysOf(leases: readonly number[], loaded: Loaded): Uint8Array[] {

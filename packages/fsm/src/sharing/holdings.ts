@@ -53,7 +53,8 @@ export class Holdings {
   /** Visits every holder. */
   largest(): { readonly holder: Holder; readonly count: number } | null {
     let largest = null;
-    for (const [holder, count] of this.#counts) if (count > (largest?.count ?? 0)) largest = { holder, count };
+    for (const [holder, count] of this.#counts)
+      if (count > (largest?.count ?? 0)) largest = { holder, count };
     return largest;
   }
 

@@ -63,12 +63,15 @@ export class PrefixQuotas {
 
   covers({ keySource, keyFrom, keyTo }: PlacedPut): boolean {
     let branch: Branch | undefined = this.#root;
-    for (let at = keyFrom; branch?.quota === null && at < keyTo; at++) branch = branch.next.get(keySource[at] ?? 0);
+    for (let at = keyFrom; branch?.quota === null && at < keyTo; at++)
+      branch = branch.next.get(keySource[at] ?? 0);
     return branch !== undefined && branch.quota !== null;
   }
 
   changing(key: Uint8Array, sizeBefore: number | null, sizeAfter: number | null): void {
-    const counting = this.#quotasOf(key).filter(({ uncounted }) => uncounted === null || compareBytes(key, uncounted) < 0);
+    const counting = this.#quotasOf(key).filter(
+      ({ uncounted }) => uncounted === null || compareBytes(key, uncounted) < 0,
+    );
     tally(this.#unsettled, counting, sizeBefore, sizeAfter);
   }
 
@@ -102,7 +105,11 @@ export class PrefixQuotas {
     const quota = this.#byName.get(nameOf(prefix));
     let { keys, bytes, uncounted: start } = quota ?? { keys: 0, bytes: 0, uncounted: prefix };
     if (start === null || changedLimits(quota?.limits, limits) === null) return null;
-    const { entries, more } = await store.range({ range: { start, end: endOf(prefix) }, ...PAGE, isForEntry: true });
+    const { entries, more } = await store.range({
+      range: { start, end: endOf(prefix) },
+      ...PAGE,
+      isForEntry: true,
+    });
     keys += entries.length;
     for (const { key, value } of entries) bytes += key.length + value.length;
     const last = more ? entries.at(-1) : undefined;
@@ -116,9 +123,14 @@ export class PrefixQuotas {
     const limits = changedLimits(quota?.limits, change.limits);
     if (limits === null) this.#remove(name);
     else if (quota !== undefined) Object.assign(quota, { limits }, count);
-    else if (this.size >= PREFIX_QUOTAS_MAX) return refused("TOO_LARGE", { prefixQuotasMax: PREFIX_QUOTAS_MAX });
+    else if (this.size >= PREFIX_QUOTAS_MAX)
+      return refused("TOO_LARGE", { prefixQuotasMax: PREFIX_QUOTAS_MAX });
     else if (count !== null) this.#add({ name, limits, ...count });
-    return { kind: "quotaChange", existed: quota !== undefined, isCounted: (count?.uncounted ?? null) === null };
+    return {
+      kind: "quotaChange",
+      existed: quota !== undefined,
+      isCounted: (count?.uncounted ?? null) === null,
+    };
   }
 
   write(writer: ByteWriter): void {
@@ -143,7 +155,8 @@ export class PrefixQuotas {
 
   #plan(growth: Map<PrefixQuota, Use>, [key, valueBytes]: PlannedWrite, batch: MutationBatch): void {
     const quotas = this.#quotasOf(key);
-    if (quotas.length > 0) tally(growth, quotas, batch.sizeOf(key), valueBytes === null ? null : key.length + valueBytes);
+    if (quotas.length > 0)
+      tally(growth, quotas, batch.sizeOf(key), valueBytes === null ? null : key.length + valueBytes);
   }
 
   #quotasOf(key: Uint8Array): PrefixQuota[] {
@@ -173,7 +186,12 @@ export class PrefixQuotas {
   }
 }
 
-function tally(sums: Map<PrefixQuota, Use>, quotas: readonly PrefixQuota[], sizeBefore: number | null, sizeAfter: number | null): void {
+function tally(
+  sums: Map<PrefixQuota, Use>,
+  quotas: readonly PrefixQuota[],
+  sizeBefore: number | null,
+  sizeAfter: number | null,
+): void {
   for (const quota of quotas) {
     const sum = sums.get(quota) ?? { keys: 0, bytes: 0 };
     sum.keys += Number(sizeAfter !== null) - Number(sizeBefore !== null);
@@ -187,7 +205,8 @@ function refusalOf(growth: ReadonlyMap<PrefixQuota, Use>): Refused | null {
   for (const [quota, more] of [...growth].sort(([a], [b]) => (a.name < b.name ? -1 : 1))) {
     for (const limit of QUOTA_LIMITS.prefix) {
       const max = quota.limits[limit] ?? Infinity;
-      if (more[limit] > 0 && quota[limit] + more[limit] > max) return overQuota(quota.name, limit, max, quota[limit]);
+      if (more[limit] > 0 && quota[limit] + more[limit] > max)
+        return overQuota(quota.name, limit, max, quota[limit]);
     }
   }
   return null;
@@ -196,5 +215,7 @@ function refusalOf(growth: ReadonlyMap<PrefixQuota, Use>): Refused | null {
 /** Returns the lowest key above all keys with the prefix, or null if there is none. */
 function endOf(prefix: Uint8Array): Uint8Array | null {
   const last = prefix.findLastIndex((byte) => byte < 0xff);
-  return last < 0 ? null : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => (at === last ? byte + 1 : byte));
+  return last < 0
+    ? null
+    : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => (at === last ? byte + 1 : byte));
 }

@@ -35,10 +35,15 @@ export function readLimits(reader: ByteReader, scope: QuotaScope): QuotaChange["
 }
 
 /** Returns the limits after a change, or null if none is left. */
-export function changedLimits(before: QuotaFigures | undefined, change: QuotaChange["limits"]): QuotaFigures | null {
-  const limits = Object.values(QUOTA_LIMITS).flat().flatMap((limit) => {
-    const figure = change[limit] === undefined ? before?.[limit] : change[limit];
-    return typeof figure === "number" ? [[limit, figure] as const] : [];
-  });
+export function changedLimits(
+  before: QuotaFigures | undefined,
+  change: QuotaChange["limits"],
+): QuotaFigures | null {
+  const limits = Object.values(QUOTA_LIMITS)
+    .flat()
+    .flatMap((limit) => {
+      const figure = change[limit] === undefined ? before?.[limit] : change[limit];
+      return typeof figure === "number" ? [[limit, figure] as const] : [];
+    });
   return limits.length === 0 ? null : Object.fromEntries(limits);
 }

@@ -31,7 +31,9 @@ export function quotaMessage(name: string, limit: QuotaLimit, max: number, used:
 /** Words a refusal at a quota, or at the limit on leases, streams or sessions. Returns null for any other refusal. */
 export function sharingMessage({ code, facts, key = new Uint8Array() }: Refused): string | null {
   const [[fact, max] = ["", 0]] = Object.entries(facts);
-  const limit = Object.values(QUOTA_LIMITS).flat().find((one) => one === fact);
+  const limit = Object.values(QUOTA_LIMITS)
+    .flat()
+    .find((one) => one === fact);
   if (code === "QUOTA_EXCEEDED" && limit !== undefined)
     return quotaMessage(nameOf(key), limit, max, facts["used"] ?? 0);
   const things = fact.replace(/Max$/, "");

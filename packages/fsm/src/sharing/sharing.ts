@@ -55,7 +55,13 @@ export class Sharing {
   quotas(): QuotaStatus[] {
     const ofUsers = Array.from(this.#userQuotas, ([name, limits]): QuotaStatus => {
       const count = (kind: HeldKind): number => this.held(kind).holdings.of(userHolder(name));
-      return { scope: "user", name, limits, used: { leases: count("leases"), streams: count("streams") }, isCounted: true };
+      return {
+        scope: "user",
+        name,
+        limits,
+        used: { leases: count("leases"), streams: count("streams") },
+        isCounted: true,
+      };
     });
     return [...ofUsers, ...this.prefixes.list()];
   }
@@ -124,7 +130,9 @@ export class Sharing {
   }
 
   read(reader: ByteReader): void {
-    reader.list(() => this.#userQuotas.set(readName(reader), changedLimits({}, readLimits(reader, "user")) ?? {}));
+    reader.list(() =>
+      this.#userQuotas.set(readName(reader), changedLimits({}, readLimits(reader, "user")) ?? {}),
+    );
     this.prefixes.read(reader);
   }
 }

@@ -46,8 +46,7 @@ export async function planStreamCommand(
     if (refusal !== null) return refusalPlan(refusal);
     return {
       keys: [],
-      conclude: (revision) =>
-        changeResult(revision, stream !== null, createOrFence(command, change, state)),
+      conclude: (revision) => changeResult(revision, stream !== null, createOrFence(command, change, state)),
     };
   }
   if (stream === null || stream.isDeleting) {
@@ -95,7 +94,11 @@ async function refuseCreateOrFence(
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
 }
 
-function createOrFence({ name, nowMs }: ChangeCommand, change: CreateOrFence, { sharing, streams }: MachineState): Stream {
+function createOrFence(
+  { name, nowMs }: ChangeCommand,
+  change: CreateOrFence,
+  { sharing, streams }: MachineState,
+): Stream {
   let stream = streams.find(name);
   if (stream === null) {
     stream = streams.create(name, change.kind === "create" ? change.startSeq : 0, sharing.holder);

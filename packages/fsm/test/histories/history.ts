@@ -352,6 +352,20 @@ const withStamps = ([entries, raiseAt]: [EntrySpec[], number]): EntrySpec[] =>
     { ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 8 } } },
     ...entries.slice(raiseAt),
   ]);
+const quotaChange: Arbitrary<Command> = record({
+  kind: constant("quotaChange" as const),
+  change: record({
+    scope: constant("prefix" as const),
+    name: key,
+    limits: record(
+      { keys: constantFrom(0, 1, 2, 4, null), bytes: constantFrom(10, 150, 500, null) },
+      { requiredKeys: [] },
+    ),
+  }),
+});
+const commandOfFormat10 = oneof({ weight: 8, arbitrary: commandOfFormat8 }, quotaChange);
+const withQuotas = (entries: EntrySpec[]): EntrySpec[] =>
+  withCalendar([{ ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 10 } } }, ...entries]);
 const LENGTH = { minLength: 5, maxLength: 90, size: "max" } as const;
 
 export const history: Arbitrary<History> = record({
@@ -360,6 +374,7 @@ export const history: Arbitrary<History> = record({
     array(entryOf(commandOfFormat6), LENGTH).map((entries) => [RAISE, ...entries]),
     array(entryOf(commandOfFormat7), LENGTH).map(withCalendar),
     { weight: 2, arbitrary: tuple(array(entryOf(commandOfFormat8), LENGTH), nat(15)).map(withStamps) },
+    array(entryOf(commandOfFormat10), LENGTH).map(withQuotas),
   ),
   replicas: tuple(replica, replica),
 });

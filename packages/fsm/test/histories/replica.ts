@@ -185,6 +185,7 @@ export class Replica {
         .list({ prefix: new Uint8Array(), after: null, limit: 100 })
         .streams.map(plainStream),
       alarms: machine.alarms,
+      quotas: machine.sharing.quotas(),
       sessionsCount: machine.sessionsCount,
       settings: machine.settings,
       catalog: {

@@ -71,14 +71,24 @@ export function refusalOf(refused: Refused): RequestRefusal {
       return { code, message: `the latest revision is ${revision}`, revision };
     }
     case "QUOTA_EXCEEDED":
-      return { code, message: sharingMessage(refused) ?? named(facts), limit: Object.values(facts)[0] ?? null };
+      return {
+        code,
+        message: sharingMessage(refused) ?? named(facts),
+        limit: Object.values(facts)[0] ?? null,
+      };
     case "OVERLOADED": {
       const message = sharingMessage(refused) ?? `the limit is reached: ${named(facts)}`;
-      return { code, message, retryAfterMs: TABLE_FULL_RETRY_MS };
+      // A client warns of a refusal that has a limit, because only an operator may be able to free room.
+      const limit = facts["leasesMax"] ?? facts["sessionsMax"];
+      return { code, message, retryAfterMs: TABLE_FULL_RETRY_MS, ...(limit === undefined ? {} : { limit }) };
     }
     case "TOO_LARGE": {
       const [limit = null] = Object.values(facts);
-      return { code, message: sharingMessage(refused) ?? `the request exceeds a limit of the cluster: ${named(facts)}`, limit };
+      return {
+        code,
+        message: sharingMessage(refused) ?? `the request exceeds a limit of the cluster: ${named(facts)}`,
+        limit,
+      };
     }
     case "INVALID_ARGUMENT":
       return { code, message: `the request conflicts with the stored state: ${named(facts)}` };

@@ -1,4 +1,4 @@
-import type { ListOp, ListPage, QuotaOutcome } from "../cluster/quotas.js";
+import type { ListOp, ListPage, Owner, QuotaOutcome } from "../cluster/quotas.js";
 import type { PastReply } from "../past/past-replies.js";
 import type { ClientLoads, WireUsage } from "../cluster/usage.js";
 import type { AuthReply } from "../auth/auth.js";
@@ -104,6 +104,8 @@ export interface LeaseInfo {
   readonly lease: number;
   readonly ttlMs: number;
   readonly remainingMs: number;
+  /** Only root and the owner itself see it. A lease from before version 0.6.0 has none. */
+  readonly owner?: Owner;
 }
 export interface LeaseListReply extends ReplyFields {
   readonly op: typeof Op.leaseList;

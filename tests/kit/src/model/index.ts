@@ -6,3 +6,4 @@ export { infoOf, plainStream, recordsOf, trimPointOf } from "./streams.js";
 export type { ModelRecord, ModelStream, ModelStreams } from "./streams.js";
 export { stateOf, undoVerdict } from "./undo.js";
 export { DUE, isDue } from "./writes.js";
+export type { ModelQuota } from "./sharing.js";

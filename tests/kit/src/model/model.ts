@@ -9,6 +9,8 @@ import { Refusal, refuse } from "./refusal.js";
 import { ModelStreams, plainStream } from "./streams.js";
 import { ModelTxn, checkDeletion } from "./txn.js";
 import { ModelCalendar } from "./calendar.js";
+import { ModelSharing, ownerOf } from "./sharing.js";
+import type { ModelQuota, Owners, Sender } from "./sharing.js";
 import { undo } from "./undo.js";
 import { DUE, increment, isDue, put } from "./writes.js";
 import type { World } from "./writes.js";
@@ -22,16 +24,21 @@ export interface ModelEntry {
   readonly stampMs: number;
   /** The result of a command that is denied or that changes the users. The model does not know the users. */
   readonly given?: CommandResult;
+  /** The user whom the envelope names, with one character for each byte of the name. */
+  readonly user?: { readonly name: string | null; readonly isRoot: boolean };
   /** The most trimmed chunks that the entry deletes. By default, it deletes all. */
   readonly chunksMax?: number;
 }
 
 interface ModelLease {
   readonly ttlMs: number;
+  readonly owner: string | null;
   dueMs: number;
 }
 
 const GROUP = 1;
+const OWNERS_FORMAT = 10;
+const FIRST_CLIENT = 4;
 
 /** A naive reference model of the state machine, written from the documentation rather than from the code. */
 export class Model {
@@ -54,8 +61,42 @@ export class Model {
   catalog: Catalog = FIRST_CATALOG;
   readonly leases = new Map<number, ModelLease>();
   readonly sessions = new Map<number, ModelSession>();
+  readonly #sharing = new ModelSharing();
+  readonly #sessionOwners = new WeakMap<ModelSession, string | null>();
+  /** The labels of the clients, in the order of their first change. */
+  readonly #clients: string[] = [];
+  #sender: Sender = { user: null, client: null, isRoot: false };
 
   apply(entry: ModelEntry): CommandResult | null {
+    const {
+      envelope: { client = 0 },
+      user,
+    } = entry;
+    const label = typeof client === "string" ? client : (this.#clients[client - FIRST_CLIENT] ?? null);
+    const { revision, settings } = this;
+    if (settings.logFormat >= OWNERS_FORMAT)
+      this.#sender = { user: user?.name ?? null, client: label, isRoot: user?.isRoot ?? false };
+    const result = this.#apply(entry);
+    if (label !== null && this.revision > revision && !this.#clients.includes(label))
+      this.#clients.push(label);
+    return result;
+  }
+
+  /** The model does not know the users, so it must be told when one is gone. */
+  keepQuotasOf(exists: (user: string) => boolean): void {
+    for (const { name, scope } of this.quotas())
+      if (scope === "user" && !exists(name)) this.#sharing.userDeleted(name);
+  }
+
+  quotas(): ModelQuota[] {
+    return this.#sharing.list(this.keys, this.#leaseOwners, this.streams.owners);
+  }
+
+  get #leaseOwners(): Owners {
+    return [...this.leases.values()].map(({ owner }) => owner);
+  }
+
+  #apply(entry: ModelEntry): CommandResult | null {
     this.index += 1;
     if (entry.term !== this.term) this.#renew();
     if (entry.term !== this.term) this.calendar.lapse();
@@ -110,6 +151,7 @@ export class Model {
         })),
       streams: this.streams.all().map(plainStream),
       alarms: this.alarms,
+      quotas: this.quotas(),
       sessionsCount: this.sessions.size,
       settings: this.settings,
       catalog: this.catalog,
@@ -141,6 +183,7 @@ export class Model {
     try {
       const result = this.#carryOut(command, envelope.session, this.#world(keys, streams, chunksMax));
       this.#checkLeaseKeys(keys);
+      if (this.keys.changed) this.#sharing.demandWithinQuotas(keys, this.keys);
       if (this.keys.changed) this.#past.push({ revision: ++this.revision, keys: this.keys });
       if (this.keys.changed && (command.kind === "expire" || command.kind === "clock"))
         this.#expiryRevisions.add(this.revision);
@@ -165,7 +208,15 @@ export class Model {
       floor,
       chunksMax,
       revision: this.revision + 1,
-      streamsMax: settings.streamsMax ?? 100_000,
+      owner: ownerOf(this.#sender),
+      demandOneMore: (owners) =>
+        this.#sharing.demandOneMore(
+          "streams",
+          settings.streamsMax ?? 100_000,
+          this.#sender,
+          owners,
+          streamsBefore.owners,
+        ),
       hasLease: (lease) => this.leases.has(lease),
       keysAt: (at) => this.keysAt(at),
     };
@@ -229,6 +280,7 @@ export class Model {
       case "backupNote":
         return { kind: "upkeep", deleted: 0 };
       case "quotaChange":
+        return this.#sharing.change(command.change);
       case "authChange":
         throw new Error("users have a model of their own, in auth/plain-model.ts");
       case "alarm": {
@@ -258,8 +310,8 @@ export class Model {
         const usual = (this.settings.leaseBase ?? 0) + this.index;
         const lease = chosen?.lease ?? usual + (this.leases.has(usual) ? 2 ** 50 : 0);
         if (this.leases.has(lease)) refuse("LEASE_EXISTS", { lease });
-        if (this.leases.size >= leasesMax) refuse("OVERLOADED", { leasesMax });
-        this.leases.set(lease, { ttlMs, dueMs: this.logTimeMs + ttlMs });
+        this.#sharing.demandOneMore("leases", leasesMax, this.#sender, this.#leaseOwners);
+        this.leases.set(lease, { ttlMs, owner: ownerOf(this.#sender), dueMs: this.logTimeMs + ttlMs });
         if (chosen !== undefined) this.#ids.set(lease, chosen.id);
         return { kind: "leaseGrant", lease, ttlMs };
       }
@@ -273,8 +325,11 @@ export class Model {
       case "sessionOpen": {
         const { ttlMs } = command;
         const { sessionsMax } = this.settings;
-        if (this.sessions.size >= sessionsMax) refuse("OVERLOADED", { sessionsMax });
-        this.sessions.set(this.index, new ModelSession(ttlMs, this.logTimeMs + ttlMs));
+        const owners = [...this.sessions.values()].map((one) => this.#sessionOwners.get(one) ?? null);
+        this.#sharing.demandOneMore("sessions", sessionsMax, this.#sender, owners);
+        const opened = new ModelSession(ttlMs, this.logTimeMs + ttlMs);
+        this.sessions.set(this.index, opened);
+        this.#sessionOwners.set(opened, ownerOf(this.#sender));
         return { kind: "sessionOpen", session: this.index, ttlMs };
       }
       case "sessionKeepAlive": {
@@ -395,6 +450,7 @@ export interface Summary {
   }[];
   readonly streams: readonly unknown[];
   readonly alarms: readonly Alarm[];
+  readonly quotas: readonly ModelQuota[];
   readonly sessionsCount: number;
   readonly settings: Settings;
   readonly catalog: Catalog;

@@ -3,6 +3,7 @@ import { chunkKey, chunkRange, decodeChunk, measureRecords } from "@raftkv/proto
 import { contains, nameOf } from "./keys.js";
 import type { ModelKeys } from "./keys.js";
 import { refuse } from "./refusal.js";
+import type { Owners } from "./sharing.js";
 
 interface ModelChunk {
   readonly seq: number;
@@ -19,6 +20,7 @@ export interface ModelRecord {
 }
 
 export interface ModelStream {
+  readonly owner: string | null;
   readonly id: number;
   readonly version: number;
   readonly settings: StreamSettings;
@@ -39,7 +41,9 @@ export interface StreamWorld {
   /** The keys before the entry. */
   readonly before: ModelKeys;
   readonly revision: number;
-  readonly streamsMax: number;
+  readonly owner: string | null;
+  /** Refuses if there is no room for one more stream beside these. */
+  readonly demandOneMore: (owners: Owners) => void;
   readonly chunksMax: number;
 }
 
@@ -71,6 +75,10 @@ export class ModelStreams {
       .filter(([, { isDeleting }]) => !isDeleting)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, stream]) => infoOf(Buffer.from(name, "latin1"), stream));
+  }
+
+  get owners(): Owners {
+    return [...this.#streams.values()].map(({ owner }) => owner);
   }
 
   get wereUsed(): boolean {
@@ -176,13 +184,14 @@ export class ModelStreams {
     name: Uint8Array,
     startSeq: number,
     nowMs: number,
-    { before, streamsMax }: StreamWorld,
+    { before, demandOneMore, owner }: StreamWorld,
   ): ModelStream {
     if (before.in(chunkRange(name)).length > 0) refuse("RESERVED_KEY", { occupied: 1 }, name);
-    if (this.#streams.size >= streamsMax) refuse("TOO_LARGE", { streamsMax });
+    demandOneMore(this.owners);
     const id = ++this.#counter;
     return {
       id,
+      owner,
       version: id,
       settings: NO_SETTINGS,
       fence: Buffer.alloc(0),

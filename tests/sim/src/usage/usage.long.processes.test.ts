@@ -24,6 +24,7 @@ const RUNS = [
   ["past", "none", 5],
   ["retention", "none", 5],
   ["users", "none", 2],
+  ["quotas", "none", 5],
   ["mirror", "leases,transfer", 5],
   ["consumer", "wipe", 10],
   ["keeper", "none", 10],

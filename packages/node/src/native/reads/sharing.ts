@@ -21,10 +21,16 @@ export function sharingReply(
   const isRoot = rights?.isRoot === true;
   const bytesMax = Math.min(PAGE_BYTES, frameBytes >> 1);
   if (op === Op.leaseOwners)
-    return listPageReply(requestId, op, ownersPage(sharing.leaseOwners(), isRoot ? null : userHolder(name), from, bytesMax));
+    return listPageReply(
+      requestId,
+      op,
+      ownersPage(sharing.leaseOwners(), isRoot ? null : userHolder(name), from, bytesMax),
+    );
   // The use of a prefix tells about its keys, so only those who may read them all see it.
   const isShown = (quota: QuotaStatus): boolean =>
-    quota.scope === "user" ? quota.name === name : rights?.toRead(prefixRange(Buffer.from(quota.name, "latin1"))) === null;
+    quota.scope === "user"
+      ? quota.name === name
+      : rights?.toRead(prefixRange(Buffer.from(quota.name, "latin1"))) === null;
   const quotas = sharing.quotas().filter((quota) => isRoot || isShown(quota));
   let [to, bytes] = [from, 0];
   while (to < quotas.length && bytes < bytesMax) bytes += Buffer.byteLength(JSON.stringify(quotas[to++]));
@@ -32,7 +38,12 @@ export function sharingReply(
 }
 
 /** Lists the leases from the id `from` on. With `only`, it lists just those of that holder. */
-function ownersPage(owners: ReadonlyMap<number, Holder>, only: Holder | null, from: number, bytesMax: number): ListPage<OwnedLeases> {
+function ownersPage(
+  owners: ReadonlyMap<number, Holder>,
+  only: Holder | null,
+  from: number,
+  bytesMax: number,
+): ListPage<OwnedLeases> {
   const rows = new Map<Holder, OwnedLeases>();
   let bytes = 0;
   for (const lease of Float64Array.from(owners.keys()).sort()) {

@@ -1,7 +1,7 @@
-import { NO_SESSION, STAMPS_FORMAT, decode } from "@raftkv/fsm";
+import { MEMBER_USER, NO_SESSION, STAMPS_FORMAT, decode } from "@raftkv/fsm";
 import type { Catalog, Command, CommandResult } from "@raftkv/fsm";
 import { Model, trimPointOf } from "@raftkv/kit/model";
-import type { ModelChange, ModelKeys, ModelStreams } from "@raftkv/kit/model";
+import type { ModelChange, ModelKeys, ModelQuota, ModelStreams } from "@raftkv/kit/model";
 import type { Machine, World } from "@raftkv/kit/sim";
 import type { SmallStateSlices, Store } from "@raftkv/store";
 import { agrees, shown } from "./agrees.js";
@@ -32,6 +32,7 @@ export interface Step {
   readonly keys: ModelKeys;
   readonly streams: ModelStreams;
   readonly catalog: Catalog;
+  readonly quotas: readonly ModelQuota[];
 }
 
 /**
@@ -112,15 +113,29 @@ export class Ledger {
     // The permissions may have taken some leases out of a keep-alive.
     const command = allowed?.kind === "leaseKeepAlive" ? allowed : logged;
     this.#checkProposal(command);
-    const given = denial ?? (command.kind === "authChange" ? result : null);
+    const { users } = state;
+    const isAboutUsers =
+      command.kind === "authChange" || (result.kind === "refused" && result.code === "USER_NOT_FOUND");
+    const given = denial ?? (isAboutUsers ? result : null);
+    const { user: number = 0 } = envelope;
+    const name = users.numbered(number)?.name ?? null;
+    const isRoot = number === MEMBER_USER || (users.enabled && users.rightsOf(number)?.isRoot === true);
     const { keys } = model;
     const hasStamps = model.settings.logFormat >= STAMPS_FORMAT;
     // The seed decides how many chunks an entry deletes, so the model demands only that it makes progress.
     const chunksMax = Math.max(1, changes);
-    const expected = model.apply({ term, command, envelope, stampMs, chunksMax, ...(given && { given }) });
+    const expected = model.apply({
+      term,
+      command,
+      envelope,
+      stampMs,
+      chunksMax,
+      user: { name, isRoot },
+      ...(given && { given }),
+    });
+    if (isAboutUsers) model.keepQuotasOf((one) => users.named(one) !== null);
     const step = this.#note(command, expected, model.keys === keys ? [] : model.keys.changes);
-    const name = state.users.numbered(envelope.user ?? 0)?.name;
-    const user = name === undefined ? null : Buffer.from(name, "latin1").toString();
+    const user = name === null ? null : Buffer.from(name, "latin1").toString();
     this.stamps.note(step, {
       client: envelope.client,
       user,
@@ -161,6 +176,7 @@ export class Ledger {
       keys,
       streams,
       catalog,
+      quotas: this.model.quotas(),
     });
     return this.last;
   }
@@ -169,14 +185,15 @@ export class Ledger {
     when: string,
     store: Store,
     state: SmallState,
-    { elapsedMs, floor, keys, revision }: Step,
+    { elapsedMs, floor, keys, quotas, revision }: Step,
   ): void {
-    const expected = { revision, floor, keys: keys.all().length, elapsedMs };
+    const expected = { revision, floor, keys: keys.all().length, elapsedMs, quotas };
     const actual = {
       revision: store.revision,
       floor: store.compactionFloor,
       keys: store.keys,
       elapsedMs: state.elapsedMs,
+      quotas: state.sharing.quotas(),
     };
     if (!agrees(expected, actual)) this.#differs(when, "the position", expected, actual);
   }

@@ -8,6 +8,7 @@ import type { Ledger } from "./ledger.js";
 export interface SmallState {
   readonly elapsedMs: number;
   readonly users: UsersView;
+  readonly sharing: StateMachine["sharing"];
   encode(sliceBytes: number): SmallStateSlices;
 }
 

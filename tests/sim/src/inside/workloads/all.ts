@@ -7,6 +7,7 @@ import { startHandlerRuns } from "./handler-runs.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
 import { past, pastJobs, pastUsers } from "./past/past.js";
+import { quotas } from "./quotas.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
 import { space } from "./space.js";
@@ -60,6 +61,7 @@ export const WORKLOADS: readonly Workload[] = [
   past,
   pastJobs,
   pastUsers,
+  quotas,
   space,
 ];
 

@@ -1,0 +1,47 @@
+// The requests about quotas and the owners of leases, which need protocol version 7.
+import { Op, RaftKvError } from "@raftkv/protocol";
+import type { LeaseInfo } from "@raftkv/protocol";
+import { quotaChangeRequest } from "@raftkv/protocol/internal";
+import type { ListOp, ListPage, OwnedLeases, QuotaChange } from "@raftkv/protocol/internal";
+import type { RequestOptions } from "../options/options.js";
+import type { Call } from "./call.js";
+import { fieldsOf, leaseListCall, rareCall } from "./rare-calls.js";
+
+export type Submit = (call: Call, options: RequestOptions) => Promise<unknown>;
+
+export function needsVersion7({ op }: Call): boolean {
+  return op === Op.quotaChange || op === Op.quotaList || op === Op.leaseOwners;
+}
+
+export function quotaChangeCall(change: QuotaChange): Call {
+  return rareCall(Op.quotaChange, true, (id, ms) => quotaChangeRequest(id, ms, change), fieldsOf);
+}
+
+export async function allRows<Row>(submit: Submit, op: ListOp, options: RequestOptions): Promise<Row[]> {
+  const pages: (readonly Row[])[] = [];
+  for (let next: number | null = 0; next !== null;) {
+    const from: number = next;
+    const page = (await submit(
+      rareCall(op, false, (id, ms) => [id, op, ms, from], fieldsOf),
+      options,
+    )) as ListPage<Row>;
+    pages.push(page.rows);
+    next = page.next;
+  }
+  return pages.flat();
+}
+
+/** The owners are asked for separately, so that an older node still lists the leases. */
+export async function listLeases(submit: Submit, options: RequestOptions): Promise<readonly LeaseInfo[]> {
+  const leases = (await submit(leaseListCall(), options)) as readonly LeaseInfo[];
+  if (leases.length === 0) return leases;
+  const rows = await allRows<OwnedLeases>(submit, Op.leaseOwners, options).catch((error: unknown) => {
+    if (error instanceof RaftKvError && error.code === "NOT_UPGRADED") return [];
+    throw error;
+  });
+  const owners = new Map(rows.flatMap(({ leases: ids, owner }) => ids.map((id) => [id, owner] as const)));
+  return leases.map((info) => {
+    const owner = owners.get(info.lease);
+    return owner === undefined ? info : { ...info, owner };
+  });
+}

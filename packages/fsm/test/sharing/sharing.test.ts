@@ -1,0 +1,108 @@
+import { LOG_FORMAT } from "@raftkv/fsm";
+import type { Command } from "@raftkv/fsm";
+import { sharingMessage } from "@raftkv/fsm/internal";
+import { expect } from "chai";
+import { addUser, change, outcome } from "../auth/support.js";
+import { TestLog } from "../support/log.js";
+import type { Around } from "../support/log.js";
+import { bytes, del, delRange, put, removeDirectories, txn } from "../support/machine.js";
+
+const GRANT: Command = { kind: "leaseGrant", ttlMs: 1_000 };
+const SESSION: Command = { kind: "sessionOpen", ttlMs: 1_000 };
+
+describe("a shared cluster", () => {
+  let log: TestLog;
+  const raise = (logFormat: number) =>
+    log.apply({ kind: "settingsChange", settings: { logFormat, leasesMax: 8, sessionsMax: 8 } });
+  const quota = (scope: "user" | "prefix", name: string, limits: object) =>
+    log.apply({ kind: "quotaChange", change: { scope, name: bytes(name), limits } });
+  const used = () => log.machine.sharing.quotas().map((one) => one.used);
+  /** Returns how often the command is accepted. */
+  async function takeAll(command: Command, sender: Around): Promise<number> {
+    let count = 0;
+    while ((await log.apply(command, sender)).kind !== "refused") count += 1;
+    return count;
+  }
+  beforeEach(async () => {
+    log = await TestLog.open();
+  });
+  afterEach(async () => {
+    await log.close();
+    await removeDirectories();
+  });
+
+  for (const command of [GRANT, SESSION]) {
+    it(`keeps a bounded reserve of ${command.kind}s for those who hold little, and its end for root (F18)`, async () => {
+      await raise(LOG_FORMAT);
+      const root = await addUser(log, "root");
+      const users = [];
+      for (const name of "abcdefg") users.push(await addUser(log, name));
+      await change(log, { kind: "enable" });
+      const taken = [];
+      for (const user of [...users, root]) {
+        taken.push(await takeAll(command, { user, client: `10.0.0.1 of-${user}` }));
+        await log.restart();
+        expect(await takeAll(command, { user, client: "10.0.0.2 the-next-client" })).to.equal(0);
+      }
+      expect(taken).to.deep.equal([8, 2, 2, 2, 2, 2, 0, 2]);
+    });
+  }
+
+  it("has neither owners nor a reserve below log format 10 (F1)", async () => {
+    await raise(9);
+    expect(await takeAll(GRANT, { client: "10.0.0.1 job" })).to.equal(8);
+    expect(await takeAll(GRANT, { client: "10.0.0.1 shop" })).to.equal(0);
+    await raise(LOG_FORMAT);
+    expect(await takeAll(GRANT, { client: "10.0.0.1 shop" })).to.equal(2);
+    const { holdings, total } = log.machine.sharing.held("leases");
+    expect([total, [...holdings.all()]]).to.deep.equal([10, [["client 10.0.0.1 shop", 2]]]);
+  });
+
+  it("holds a user to its quota of leases through a new password, and frees those that expire", async () => {
+    await raise(LOG_FORMAT);
+    const user = await addUser(log, "bob");
+    await quota("user", "bob", { leases: 3 });
+    expect(await takeAll(GRANT, { user })).to.equal(3);
+    await change(log, { kind: "userPassword", name: "bob", secret: { hash: bytes("h"), key: bytes("k") } });
+    const refusal = await log.apply(GRANT, { user: log.machine.users.named("bob")?.number ?? 0 });
+    expect(refusal.kind === "refused" && sharingMessage(refusal)).to.match(
+      /"bob" has a quota of 3 leases and uses 3.*raftkv quota list/,
+    );
+    await log.apply({ kind: "clock" }, { stampMs: 2_000 });
+    expect(used()).to.deep.equal([{ leases: 0, streams: 0 }]);
+    await change(log, { kind: "userDelete", name: "bob" });
+    expect(used()).to.deep.equal([]);
+    expect(outcome(await quota("user", "bob", { leases: 3 }))).to.equal("USER_NOT_FOUND");
+  });
+
+  it("lets a prefix that is over its quota shrink, and judges a transaction by its net effect (F19)", async () => {
+    await raise(LOG_FORMAT);
+    for (const key of ["p/a", "p/b", "p/c", "q"]) await log.apply(put(key, "12345"));
+    await quota("prefix", "p/", { keys: 1, bytes: 10 });
+    const writes = [
+      put("p/d", ""),
+      put("p/a", "123456"),
+      put("p/a", "1"),
+      txn([], [put("p/d", "12345"), del("p/b")]),
+      del("p/c"),
+    ];
+    const outcomes = [];
+    for (const write of writes) outcomes.push(outcome(await log.apply(write)));
+    expect(outcomes).to.deep.equal(["QUOTA_EXCEEDED", "QUOTA_EXCEEDED", "put", "txn", "delete"]);
+    expect(used()).to.deep.equal([{ keys: 2, bytes: 12 }]);
+  });
+
+  it("counts a large prefix over several entries, while its keys change and the node restarts (F19)", async () => {
+    await raise(LOG_FORMAT);
+    const large = "v".repeat(1_000_000);
+    for (const digit of "1234567") await log.apply(put(`p/${digit}`, large));
+    expect(await quota("prefix", "p/", { keys: 100 })).to.include({ isCounted: false });
+    await log.restart();
+    for (const write of [put("p/0", "x"), del("p/1"), del("p/7"), put("p/8", "x")]) await log.apply(write);
+    expect(await quota("prefix", "p/", {})).to.include({ isCounted: true });
+    expect(used()).to.deep.equal([{ keys: 7, bytes: 7 * 3 + 5 * large.length + 2 }]);
+    await log.restart();
+    await log.apply(delRange("p", "q"));
+    expect(used()).to.deep.equal([{ keys: 0, bytes: 0 }]);
+  });
+});

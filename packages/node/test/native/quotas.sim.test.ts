@@ -1,0 +1,58 @@
+import { codeOf } from "@raftkv/kit";
+import { simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+
+async function teams(cluster: SimulatedCluster) {
+  const { auth } = await cluster.connect();
+  for (const name of ["root", "reports", "shop"]) {
+    await auth.addUser(name, name);
+    await auth.addRole(name);
+    if (name !== "root") await auth.allow(name, "readwrite", { prefix: `${name}/` });
+    await auth.grant(name, name);
+  }
+  await auth.enable();
+  const as = (user: string) => cluster.connect({ user, password: user });
+  return { root: await as("root"), reports: await as("reports"), shop: await as("shop") };
+}
+
+describe("teams that share a cluster", () => {
+  it("see only their own quotas and leases' owners, and only root sets quotas (A11)", () =>
+    simulate({}, async (cluster) => {
+      const { reports, root, shop } = await teams(cluster);
+      await root.quotas.set({ user: "reports" }, { leases: 1 });
+      await root.namespace("shop/").quotas.set({ prefix: "" }, { bytes: "1KiB" });
+      await reports.lease({ ttlSeconds: 60 });
+      expect(await codeOf(reports.lease({ ttlSeconds: 60 }))).to.equal("QUOTA_EXCEEDED");
+      expect(await codeOf(reports.quotas.remove({ user: "reports" }))).to.equal("PERMISSION_DENIED");
+      expect(await codeOf(root.quotas.set({ user: "root" }, { leases: 1 }))).to.equal("INVALID_ARGUMENT");
+      expect(await codeOf(root.quotas.set({ user: "shop" }, { keys: 1 }))).to.equal("INVALID_ARGUMENT");
+      const seen = [];
+      for (const client of [root, reports, shop]) {
+        const quotas = (await client.quotas.list()).map(({ prefix, user }) => user ?? prefix);
+        seen.push([quotas, (await client.leases())[0]?.owner?.user]);
+      }
+      expect(seen).to.deep.equal([
+        [["reports", "shop/"], "reports"],
+        [["reports"], "reports"],
+        [["shop/"], undefined],
+      ]);
+      await root.auth.deleteUser("reports");
+      expect((await root.leases())[0]?.owner?.user).to.equal("reports");
+    }));
+
+  it("keep their locks when one has taken all leases, whose own lock names the limit (F18)", () =>
+    simulate({ settings: { maxLeases: 4 } }, async (cluster) => {
+      const { reports, shop } = await teams(cluster);
+      for (let count = 0; count < 4; count++) await reports.lease({ ttlSeconds: 60 });
+      expect(await shop.withLock("shop/nightly", () => "ran")).to.equal("ran");
+      const soon = { timeoutMs: 500 };
+      for (const attempt of [
+        () => reports.lock("reports/nightly", soon),
+        () => reports.register("reports/me", "", soon),
+      ])
+        expect(await attempt().then(() => "", String)).to.match(
+          /leasesMax is 4 .*raftkv lease revoke --owner/,
+        );
+    }));
+});

@@ -1,0 +1,115 @@
+import type { Command, CommandResult } from "@raftkv/fsm";
+import { nameOf } from "./keys.js";
+import type { ModelKeys } from "./keys.js";
+import { Refusal, refuse } from "./refusal.js";
+
+type Change = (Command & { kind: "quotaChange" })["change"];
+type Limits = Readonly<Record<string, number>>;
+
+/** Who has sent an entry. Both names are null in the log formats that have no owners. */
+export interface Sender {
+  readonly user: string | null;
+  readonly client: string | null;
+  readonly isRoot: boolean;
+}
+
+/** The owner of each lease, stream or session. */
+export type Owners = readonly (string | null)[];
+
+export function ownerOf({ client, user }: Sender): string | null {
+  if (user !== null) return `user ${user}`;
+  return client === null ? null : `client ${client}`;
+}
+
+/** The quotas and the reserve. Nothing is counted as it changes: every figure is added up when it is needed. */
+export class ModelSharing {
+  readonly #quotas = { user: new Map<string, Limits>(), prefix: new Map<string, Limits>() };
+
+  change({ limits, name, scope }: Change): CommandResult {
+    const quotas = this.#quotas[scope];
+    const before = quotas.get(nameOf(name));
+    const after = Object.entries({ ...before, ...limits }).filter(([, figure]) => figure !== null);
+    if (after.length === 0) quotas.delete(nameOf(name));
+    else quotas.set(nameOf(name), Object.fromEntries(after) as Limits);
+    return { kind: "quotaChange", existed: before !== undefined, isCounted: true };
+  }
+
+  userDeleted(name: string): void {
+    this.#quotas.user.delete(name);
+  }
+
+  /** `now` includes what the entry has created so far, and `before` does not. */
+  demandOneMore(
+    kind: "leases" | "streams" | "sessions",
+    limit: number,
+    sender: Sender,
+    now: Owners,
+    before = now,
+  ): void {
+    const owner = ownerOf(sender);
+    const quota = sender.user === null ? undefined : this.#quotas.user.get(sender.user)?.[kind];
+    if (sender.user !== null && quota !== undefined && countOf(owner, now) >= quota)
+      refuseAtQuota(sender.user, { [kind]: quota, used: countOf(owner, before) });
+    const little = Math.max(Math.ceil(limit / 50), Math.min(8, Math.ceil(limit / 4)));
+    const holdsLittle = owner === null ? sender.isRoot : countOf(owner, now) < little;
+    const reserve = (holdsLittle ? 5 * little : 0) + (sender.isRoot ? little : 0);
+    if (now.length >= limit + reserve)
+      refuse(kind === "streams" ? "TOO_LARGE" : "OVERLOADED", { [`${kind}Max`]: limit });
+  }
+
+  /** No prefix has grown to more than its quota. */
+  demandWithinQuotas(before: ModelKeys, after: ModelKeys): void {
+    for (const prefix of [...this.#quotas.prefix.keys()].sort()) {
+      const [used, wanted] = [useOf(prefix, before), useOf(prefix, after)];
+      for (const limit of ["keys", "bytes"] as const) {
+        const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
+        if (wanted[limit] > Math.max(quota, used[limit]))
+          refuseAtQuota(prefix, { [limit]: quota, used: used[limit] });
+      }
+    }
+  }
+
+  list(keys: ModelKeys, leases: Owners, streams: Owners): ModelQuota[] {
+    const ofUsers = [...this.#quotas.user].map(([name, limits]) => {
+      const used = { leases: countOf(`user ${name}`, leases), streams: countOf(`user ${name}`, streams) };
+      return { scope: "user", name, limits, used, isCounted: true };
+    });
+    const ofPrefixes = [...this.#quotas.prefix].map(([name, limits]) => ({
+      scope: "prefix",
+      name,
+      limits,
+      used: useOf(name, keys),
+      isCounted: true,
+    }));
+    return [...ofUsers, ...ofPrefixes];
+  }
+}
+
+export interface ModelQuota {
+  readonly scope: string;
+  readonly name: string;
+  readonly limits: object;
+  readonly used: object;
+  readonly isCounted: boolean;
+}
+
+function countOf(owner: string | null, owners: Owners): number {
+  return owners.filter((one) => one === owner).length;
+}
+
+function useOf(prefix: string, keys: ModelKeys): { keys: number; bytes: number } {
+  const under = keys.all().filter(({ key }) => nameOf(key).startsWith(prefix));
+  return {
+    keys: under.length,
+    bytes: under.reduce((sum, { key, value }) => sum + key.length + value.length, 0),
+  };
+}
+
+function refuseAtQuota(name: string, facts: Limits): never {
+  throw new Refusal({
+    kind: "refused",
+    code: "QUOTA_EXCEEDED",
+    facts,
+    key: Uint8Array.from(Buffer.from(name, "latin1")),
+  });
+}
