@@ -3,5 +3,5 @@ export { COMMAND_KINDS } from "./command/command-kinds.js";
 export { QUOTAS_FORMAT } from "./command/log-format.js";
 export { Holdings, clientHolder, ownerOfHolder, userHolder } from "./sharing/holdings.js";
 export type { Holder, HoldingsView } from "./sharing/holdings.js";
-export { quotaMessage, sharingMessage } from "./sharing/refusals.js";
+export { quotaMessage } from "@raftkv/protocol/internal";
 export type { Held, HeldKind, SharingView } from "./sharing/sharing.js";

@@ -173,8 +173,8 @@ describe("The command codec", () => {
     const cases: [number[], RegExp][] = [
       [[], /the input ends after 0 bytes/],
       [[0, 1], /invalid command: format 0/],
-      [[1, 0], /kind 0 is not in the range 1 to 28/],
-      [[1, 29], /kind 29 is not in the range 1 to 28/],
+      [[1, 0], /kind 0 is not in the range 1 to 29/],
+      [[1, 30], /kind 30 is not in the range 1 to 29/],
       [[1, 1, ...stamp, 0, 0, 9, 1], /a field of 9 bytes does not fit at byte 11 of 12/],
       [[1, 12, ...stamp, 0, 1], /1 extra bytes at byte 9/],
       [[1, 10, ...stamp, 0, 255, 255, 255, 255, 255, 255, 255, 255, 1], /above 2\^53 - 1/],

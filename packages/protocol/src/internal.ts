@@ -25,3 +25,4 @@ export type {
   QuotaStatus,
 } from "./cluster/quotas.js";
 export type { ListPageRequest, QuotaChangeRequest } from "./request/request.js";
+export { quotaMessage, sharingMessage } from "./cluster/quota-messages.js";

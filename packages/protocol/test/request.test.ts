@@ -146,7 +146,7 @@ describe("request frames", () => {
         {
           requestId: 2,
           code: "INVALID_ARGUMENT",
-          message: "the operation is 99: 1 to 39 are known",
+          message: "the operation is 99: 1 to 42 are known",
           limit: null,
         },
         {

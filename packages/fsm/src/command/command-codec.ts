@@ -36,7 +36,7 @@ import {
 import { readRoute, writeRoute } from "./route-codec.js";
 import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
 import type { ClientRef } from "../past/authors.js";
-import { readQuotaChange, writeQuotaChange } from "../sharing/quota-codec.js";
+import { readQuotaChange, writeQuotaChange } from "../sharing/quota-limits.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readBackupNote, writeBackupNote } from "../state/backup-note.js";
 import { readSettings, writeSettings } from "../state/settings.js";

@@ -10,8 +10,7 @@ import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
-import { changedLimits, readLimits, writeLimits } from "./quota-codec.js";
-import { overQuota } from "./refusals.js";
+import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
@@ -103,15 +102,15 @@ export class PrefixQuotas {
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
   async countMore({ name: prefix, limits }: QuotaChange, store: Store): Promise<Count | null> {
     const quota = this.#byName.get(nameOf(prefix));
-    let { keys, bytes, uncounted: start } = quota ?? { keys: 0, bytes: 0, uncounted: prefix };
+    const start = quota === undefined ? prefix : quota.uncounted;
     if (start === null || changedLimits(quota?.limits, limits) === null) return null;
     const { entries, more } = await store.range({
       range: { start, end: endOf(prefix) },
       ...PAGE,
       isForEntry: true,
     });
-    keys += entries.length;
-    for (const { key, value } of entries) bytes += key.length + value.length;
+    const keys = (quota?.keys ?? 0) + entries.length;
+    const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, quota?.bytes ?? 0);
     const last = more ? entries.at(-1) : undefined;
     return { keys, bytes, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
   }

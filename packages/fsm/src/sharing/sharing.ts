@@ -13,8 +13,7 @@ import { encodePiece } from "../state/small-state.js";
 import { clientHolder, userHolder } from "./holdings.js";
 import type { Holder, HoldingsView } from "./holdings.js";
 import { PrefixQuotas } from "./prefix-quotas.js";
-import { changedLimits, readLimits, writeLimits } from "./quota-codec.js";
-import { overQuota } from "./refusals.js";
+import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
 
 export type HeldKind = "leases" | "streams" | "sessions";
 

@@ -32,6 +32,7 @@ function findWithoutValue(key: Uint8Array) {
 function run(op: object, settings: object = {}) {
   const defaults = new MachineState(1, () => null);
   const state = {
+    sharing: new MachineState(1, () => null).sharing,
     ownsAllKeys: true,
     streams: defaults.streams,
     settings: { ...defaults.settings, ...settings },

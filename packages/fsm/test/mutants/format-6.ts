@@ -4,8 +4,8 @@ import type { Mutant } from "@raftkv/kit";
 /** Streams, counters, keys that expire, and chosen lease ids. */
 export const FORMAT_6_MUTANTS: readonly Mutant[] = [
   mutant("F7", "a refused transaction moves its streams on", "apply/txn.ts", [
-    "  const outcome = runToEnd(plan.run(txn));\n",
-    '  const outcome = runToEnd(plan.run(txn));\n  if ("kind" in outcome) plan.commitAppends();\n',
+    "  const outcome = runToEnd(plan.run(txn, batch));\n",
+    '  const outcome = runToEnd(plan.run(txn, batch));\n  if ("kind" in outcome) plan.commitAppends();\n',
   ]),
   mutant("F7", "two appends of a transaction get the same number", "stream/append.ts", [
     "earlierAppends?.tail ?? stream?.tail",

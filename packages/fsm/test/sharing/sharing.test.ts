@@ -1,6 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
-import { sharingMessage } from "@raftkv/fsm/internal";
 import { expect } from "chai";
 import { addUser, change, outcome } from "../auth/support.js";
 import { TestLog } from "../support/log.js";
@@ -65,9 +64,7 @@ describe("a shared cluster", () => {
     expect(await takeAll(GRANT, { user })).to.equal(3);
     await change(log, { kind: "userPassword", name: "bob", secret: { hash: bytes("h"), key: bytes("k") } });
     const refusal = await log.apply(GRANT, { user: log.machine.users.named("bob")?.number ?? 0 });
-    expect(refusal.kind === "refused" && sharingMessage(refusal)).to.match(
-      /"bob" has a quota of 3 leases and uses 3.*raftkv quota list/,
-    );
+    expect(refusal).to.deep.include({ code: "QUOTA_EXCEEDED", facts: { leases: 3, used: 3 } });
     await log.apply({ kind: "clock" }, { stampMs: 2_000 });
     expect(used()).to.deep.equal([{ leases: 0, streams: 0 }]);
     await change(log, { kind: "userDelete", name: "bob" });

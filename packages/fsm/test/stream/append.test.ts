@@ -1,6 +1,7 @@
 // An append adds a chunk of records to a stream, alone or in a transaction, and creates the stream if there is none.
 import { closeWithTest } from "@raftkv/kit";
 import { expect } from "chai";
+import { MachineState } from "../../dist/state/machine-state.js";
 import { evaluateAppend } from "../../dist/stream/append.js";
 import { Stream } from "../../dist/stream/stream.js";
 import { bytes, removeDirectories, txn } from "../support/machine.js";
@@ -31,7 +32,7 @@ describe("an append (F7)", () => {
 
   it("is refused while the stream is being deleted", () => {
     const stream = Object.assign(new Stream(1, bytes("s"), 0), { isDeleting: true });
-    const result = evaluateAppend(append("s", ["a"]), stream, {} as never, {} as never);
+    const result = evaluateAppend(append("s", ["a"]), stream, {} as never, new MachineState(1, () => null));
     expect(codeOf(result)).to.equal("STREAM_DELETING");
   });
 });

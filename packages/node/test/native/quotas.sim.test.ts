@@ -23,7 +23,9 @@ describe("teams that share a cluster", () => {
       await root.quotas.set({ user: "reports" }, { leases: 1 });
       await root.namespace("shop/").quotas.set({ prefix: "" }, { bytes: "1KiB" });
       await reports.lease({ ttlSeconds: 60 });
-      expect(await codeOf(reports.lease({ ttlSeconds: 60 }))).to.equal("QUOTA_EXCEEDED");
+      expect(await reports.lease({ ttlSeconds: 60 }).then(() => "", String)).to.match(
+        /"reports" has a quota of 1 leases and uses 1.*raftkv quota list/,
+      );
       expect(await codeOf(reports.quotas.remove({ user: "reports" }))).to.equal("PERMISSION_DENIED");
       expect(await codeOf(root.quotas.set({ user: "root" }, { leases: 1 }))).to.equal("INVALID_ARGUMENT");
       expect(await codeOf(root.quotas.set({ user: "shop" }, { keys: 1 }))).to.equal("INVALID_ARGUMENT");

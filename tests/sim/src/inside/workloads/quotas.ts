@@ -55,6 +55,12 @@ export const quotas: Workload = {
       load.loop(own, pauseMs / 8, async () => void (await write(examiner, client, own)));
     }
   },
+  async finish({ cluster, ledger }) {
+    const refused = ledger.steps.filter(
+      ({ result }) => result?.kind === "refused" && result.code === "QUOTA_EXCEEDED",
+    );
+    cluster.world.tell(NAME, `${refused.length} of ${ledger.steps.length} entries have met a quota`);
+  },
   judge: judgedAtOnce,
 };
 

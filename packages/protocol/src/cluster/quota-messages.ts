@@ -1,9 +1,13 @@
-// The refusals at a quota or at a shared limit, and their wording, which is the same in every protocol.
-import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
-import type { QuotaLimit } from "@raftkv/protocol/internal";
-import { nameOf, textOf } from "../bytes/bytes.js";
-import { refused } from "../command/result.js";
-import type { Refused } from "../command/result.js";
+// Words the refusals at a quota or at a shared limit, which read the same in every protocol.
+import { QUOTA_LIMITS } from "./quotas.js";
+import type { QuotaLimit } from "./quotas.js";
+
+/** A refusal of the state machine. The first of its facts is the limit. */
+interface Refused {
+  readonly code: string;
+  readonly facts: Readonly<Record<string, number>>;
+  readonly key?: Uint8Array;
+}
 
 const UNITS: Partial<Record<QuotaLimit, string>> = {
   requestsPerSecond: "requests a second",
@@ -16,15 +20,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 /** @param name the user's name or the prefix, with one character for each byte. */
-export function overQuota(name: string, limit: QuotaLimit, max: number, used: number): Refused {
-  const key = Uint8Array.from(name, (character) => character.charCodeAt(0));
-  return { ...refused("QUOTA_EXCEEDED", { [limit]: max, used }), key };
-}
-
-/** @param name the user's name or the prefix, with one character for each byte. */
 export function quotaMessage(name: string, limit: QuotaLimit, max: number, used: number): string {
   const scope = limit === "keys" || limit === "bytes" ? "prefix" : "user";
-  const whose = `the ${scope} ${JSON.stringify(textOf(name))}`;
+  const whose = `the ${scope} ${JSON.stringify(Buffer.from(name, "latin1").toString())}`;
   return `${whose} has a quota of ${max} ${UNITS[limit] ?? limit} and uses ${used}, so the request had no effect: see \`raftkv quota list\``;
 }
 
@@ -35,7 +33,7 @@ export function sharingMessage({ code, facts, key = new Uint8Array() }: Refused)
     .flat()
     .find((one) => one === fact);
   if (code === "QUOTA_EXCEEDED" && limit !== undefined)
-    return quotaMessage(nameOf(key), limit, max, facts["used"] ?? 0);
+    return quotaMessage(Buffer.from(key).toString("latin1"), limit, max, facts["used"] ?? 0);
   const things = fact.replace(/Max$/, "");
   const remedy = REMEDIES[things];
   if (remedy === undefined) return null;

@@ -1,7 +1,10 @@
+// The limits of a quota: how they are encoded and changed, and the refusal at one.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaFigures, QuotaLimit, QuotaScope } from "@raftkv/protocol/internal";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
 
 /** Each limit has one of these tags, and a figure follows the last. */
 const [ABSENT, LIFTED, GIVEN] = [0, 1, 2];
@@ -46,4 +49,10 @@ export function changedLimits(
       return typeof figure === "number" ? [[limit, figure] as const] : [];
     });
   return limits.length === 0 ? null : Object.fromEntries(limits);
+}
+
+/** @param name the user's name or the prefix, with one character for each byte. */
+export function overQuota(name: string, limit: QuotaLimit, max: number, used: number): Refused {
+  const key = Uint8Array.from(name, (character) => character.charCodeAt(0));
+  return { ...refused("QUOTA_EXCEEDED", { [limit]: max, used }), key };
 }
