@@ -14,7 +14,7 @@ const GROUPS = {
     "import",
   ],
   "Deploy:": ["setup", "node"],
-  "Operate:": ["member", "leader", "auth", "user", "role", "admin"],
+  "Operate:": ["member", "leader", "auth", "user", "role", "quota", "admin"],
   "Recover:": ["backup", "snapshot"],
   "Inspect:": ["status", "health", "top", "routes", "wal"],
 };

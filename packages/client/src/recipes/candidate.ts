@@ -19,7 +19,7 @@ import {
 import { LocalWaiters } from "./local-waiters.js";
 import { isInLine } from "./waiting-line.js";
 import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
-import { limitMetUnder } from "../base/met-limits.js";
+import { limitMetUnder, reportLimitsUnder } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { RENEWALS } from "../base/renewals.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -59,6 +59,7 @@ class Candidate {
     this.#client = client;
     this.#candidacy = candidacy;
     this.#cancellation = cancellation;
+    reportLimitsUnder(cancellation);
     this.#outageWarning = new OutageWarning(client, "a lock or an election");
   }
 

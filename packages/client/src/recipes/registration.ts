@@ -2,7 +2,7 @@ import type { RaftKvError } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
-import { limitMetUnder } from "../base/met-limits.js";
+import { limitMetUnder, reportLimitsUnder } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
 import type { Lease } from "../model/lease.js";
@@ -117,6 +117,7 @@ export class Registration {
     toSignal(options.signal)?.throwIfAborted();
     if (closed.aborted) throw closedError();
     const stop = registration.#stop.signal;
+    reportLimitsUnder(stop);
     const forgetClient = whenAborted(closed, () => registration.#end());
     const isPresent = registration.#nextPass();
     registration.#loop = registration.#keepPresent().finally(forgetClient);

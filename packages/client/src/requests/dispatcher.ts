@@ -251,8 +251,8 @@ export class Dispatcher implements SessionTransport {
     });
     request.refusals += 1;
     if (reply.code !== "OUTCOME_UNKNOWN") request.refusal = { reply, address: connection.address };
-    if (reply.code === "OVERLOADED" && reply.limit !== null)
-      noteMetLimit(this, refusalError(reply, connection.address), request.signal);
+    if (reply.code === "OVERLOADED" && typeof reply.limit === "number")
+      noteMetLimit(this, refusalError(reply, connection.address), request.signal, call.op === Op.sessionOpen);
     if (reply.code === "UNAUTHENTICATED" && this.#logins !== null) {
       void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
       return;

@@ -209,6 +209,8 @@ export class FakeState {
         const all = [...this.leases].map(([lease, { ttlMs }]) => ({ lease, ttlMs, remainingMs: ttlMs }));
         return leaseListReply(id, all);
       }
+      case Op.leaseOwners:
+        return [id, Op.leaseOwners, JSON.stringify({ rows: [], next: null })];
       case Op.sessionOpen:
         this.#lastId += 1;
         this.sessions.set(this.#lastId, { results: new Map(), answeredBelow: 1 });

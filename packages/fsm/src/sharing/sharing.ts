@@ -96,9 +96,12 @@ export class Sharing {
       const [max = Infinity, used] = [this.#userQuotas.get(name)?.[kind], holdings.of(userHolder(name))];
       if (used + pending >= max) return overQuota(name, kind, max, used);
     }
-    const hasRootRights = user === MEMBER_USER || (users.enabled && users.rightsOf(user)?.isRoot === true);
+    const { holder } = this;
+    // Without users, the session in which a member forwards writes is the one that names no client.
+    const isMember = user === MEMBER_USER || (kind === "sessions" && holder === null);
+    const hasRootRights = isMember || (users.enabled && users.rightsOf(user)?.isRoot === true);
     const isRoot = hasRootRights && settings.logFormat >= QUOTAS_FORMAT;
-    if (holdings.admits(this.holder, isRoot, total, limit, pending)) return null;
+    if (holdings.admits(holder, isRoot, total, limit, pending)) return null;
     return refused(kind === "streams" ? "TOO_LARGE" : "OVERLOADED", { [`${kind}Max`]: limit });
   }
 

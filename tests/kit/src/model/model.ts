@@ -326,7 +326,9 @@ export class Model {
         const { ttlMs } = command;
         const { sessionsMax } = this.settings;
         const owners = [...this.sessions.values()].map((one) => this.#sessionOwners.get(one) ?? null);
-        this.#sharing.demandOneMore("sessions", sessionsMax, this.#sender, owners);
+        const isOfMember = this.settings.logFormat >= OWNERS_FORMAT && ownerOf(this.#sender) === null;
+        const sender = { ...this.#sender, isRoot: this.#sender.isRoot || isOfMember };
+        this.#sharing.demandOneMore("sessions", sessionsMax, sender, owners);
         const opened = new ModelSession(ttlMs, this.logTimeMs + ttlMs);
         this.sessions.set(this.index, opened);
         this.#sessionOwners.set(opened, ownerOf(this.#sender));

@@ -22,8 +22,6 @@ const EXPIRY_INTERVAL_MS = 50;
 
 const NO_LEADER = unavailable("no leader is known");
 const LEADER_UNREACHABLE = unavailable("the leader could not be reached in time");
-/** It makes the members the owner of their sessions, so that they can use the reserve (F18). */
-const OWN_LABEL = "cluster raftkv-member";
 const NO_SESSION_LEFT = overloaded(
   "this node needs a session to pass writes on, and the cluster has --max-sessions",
 );
@@ -318,7 +316,6 @@ export class Forwarder {
     const user = this.#toSend.some((call) => call.user !== 0) ? MEMBER_USER : 0;
     const origin = {
       user,
-      client: OWN_LABEL,
       caller: { closed: false, permitted: ended, ended },
       expiresAtMs,
       answer: { done, refused },
