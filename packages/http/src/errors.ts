@@ -48,6 +48,8 @@ function expectedError(error: unknown): HttpError | null {
     if (code === "STREAM_NOT_FOUND") return notFound();
     if (code === "STREAM_TRIMMED")
       return new HttpError(410, code, "the data at this offset has been trimmed");
+    if (code === "QUOTA_EXCEEDED")
+      return new HttpError(403, code, "the request exceeds a quota, which `raftkv quota list` shows");
     if (code === "TOO_LARGE") return new HttpError(413, code, `the request exceeds a limit of ${limit}`);
   }
   return null;

@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { usageError } from "../base/errors.js";
+import { CliError, usageError } from "../base/errors.js";
 import { encodedBytes, textArgument } from "../input/byte-text.js";
 import type { Encoding } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
@@ -73,9 +73,12 @@ async function revokeAllOf(context: Context, argv: ClusterOptions, name: string)
     };
     await Promise.all(Array.from({ length: REVOKES_AT_ONCE }, work));
   });
+  if (done.revoked === 0) {
+    const why = "only root sees the owners of others' leases, and a lease from before 0.6.0 has none";
+    const message = `${JSON.stringify(name)} owns no lease in \`raftkv lease list\`; ${why}`;
+    throw new CliError("LEASE_NOT_FOUND", EXIT.refused, message);
+  }
   if (argv.json) sayJson(context, done);
-  else if (done.revoked === 0)
-    say(context, `${JSON.stringify(name)} owns no lease that you can see in \`raftkv lease list\``);
   else say(context, `revoked ${counted(done.revoked, "lease")}, with ${counted(done.deleted, "key")}`);
   return EXIT.done;
 }

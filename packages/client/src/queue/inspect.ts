@@ -93,7 +93,8 @@ export async function timeOf(context: QueueContext, options: RequestOptions): Pr
     return clock.latestMs;
   } catch (error) {
     const { code } = error as Partial<RaftKvError>;
-    if (code === "PERMISSION_DENIED" || code === "NO_SPACE" || code === "TOO_LARGE") return Date.now();
+    if (["PERMISSION_DENIED", "NO_SPACE", "TOO_LARGE", "QUOTA_EXCEEDED"].includes(code ?? ""))
+      return Date.now();
     throw error;
   }
 }

@@ -15,6 +15,8 @@ import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limit
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
+/** A queue has one key under `due/` for each job that is waiting or running. */
+const QUEUE_KEY = /queues\/[^/]+\/v1\/(due\/)?/;
 
 interface Use {
   keys: number;
@@ -86,17 +88,17 @@ export class PrefixQuotas {
 
   refusePut(key: Uint8Array, valueBytes: number, batch: MutationBatch): Refused | null {
     if (this.#byName.size === 0) return null;
-    const growth = new Map<PrefixQuota, Use>();
-    this.#plan(growth, [key, valueBytes], batch);
-    return refusalOf(growth);
+    const plan = new Plan();
+    this.#plan(plan, [key, valueBytes], batch);
+    return refusalOf(plan.growth);
   }
 
   /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
   *refuseWrites(writes: Iterable<PlannedWrite>, batch: MutationBatch): Generator<void, Refused | null, void> {
     if (this.#byName.size === 0) return null;
-    const growth = new Map<PrefixQuota, Use>();
-    for (const write of writes) yield this.#plan(growth, write, batch);
-    return refusalOf(growth);
+    const plan = new Plan();
+    for (const write of writes) yield this.#plan(plan, write, batch);
+    return refusalOf(plan.growth);
   }
 
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
@@ -152,10 +154,10 @@ export class PrefixQuotas {
     });
   }
 
-  #plan(growth: Map<PrefixQuota, Use>, [key, valueBytes]: PlannedWrite, batch: MutationBatch): void {
+  #plan(plan: Plan, [key, valueBytes]: PlannedWrite, batch: MutationBatch): void {
     const quotas = this.#quotasOf(key);
     if (quotas.length > 0)
-      tally(growth, quotas, batch.sizeOf(key), valueBytes === null ? null : key.length + valueBytes);
+      plan.add(key, quotas, batch.sizeOf(key), valueBytes === null ? null : key.length + valueBytes);
   }
 
   #quotasOf(key: Uint8Array): PrefixQuota[] {
@@ -182,6 +184,34 @@ export class PrefixQuotas {
     if (!this.#byName.delete(name)) return;
     this.#root = { quota: null, next: new Map() };
     for (const quota of this.#byName.values()) this.#add(quota);
+  }
+}
+
+/**
+ * Adds up what an entry would change. Workers must write claims and outcomes before a queue can shrink, so the growth of
+ * a queue's own keys is judged only if the entry adds a job (F19).
+ */
+class Plan {
+  readonly #all = new Map<PrefixQuota, Use>();
+  readonly #withoutQueueGrowth = new Map<PrefixQuota, Use>();
+  #newJobs = 0;
+
+  get growth(): ReadonlyMap<PrefixQuota, Use> {
+    return this.#newJobs > 0 ? this.#all : this.#withoutQueueGrowth;
+  }
+
+  add(
+    key: Uint8Array,
+    quotas: readonly PrefixQuota[],
+    sizeBefore: number | null,
+    sizeAfter: number | null,
+  ): void {
+    const queueKey = QUEUE_KEY.exec(nameOf(key));
+    if (queueKey?.[1] !== undefined)
+      this.#newJobs += Number(sizeAfter !== null) - Number(sizeBefore !== null);
+    tally(this.#all, quotas, sizeBefore, sizeAfter);
+    if (queueKey === null || (sizeAfter ?? 0) < (sizeBefore ?? 0))
+      tally(this.#withoutQueueGrowth, quotas, sizeBefore, sizeAfter);
   }
 }
 

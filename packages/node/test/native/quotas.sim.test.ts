@@ -1,4 +1,4 @@
-import { codeOf } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -17,6 +17,37 @@ async function teams(cluster: SimulatedCluster) {
 }
 
 describe("teams that share a cluster", () => {
+  for (const limits of [{ keys: 30 }, { bytes: 6_000 }])
+    it(`drain a queue that has filled the quota ${JSON.stringify(limits)}, and run each job once (F19)`, () =>
+      simulate({ nodes: 1 }, async (cluster) => {
+        const client = await cluster.connect();
+        await client.quotas.set({ prefix: "reports/" }, limits);
+        const queue = client.namespace("reports/").queue<number>("mail");
+        const add = (job: number) => queue.add(job, { attempts: 2, backoffMs: 10, keepMs: 60_000 });
+        let jobs = 0;
+        while (
+          await add(jobs).then(
+            () => true,
+            () => false,
+          )
+        )
+          jobs += 1;
+        expect([jobs > 5, await codeOf(add(jobs))]).to.deep.equal([true, "QUOTA_EXCEEDED"]);
+        expect(await queue.counts()).to.include({ waiting: jobs });
+        const runs: number[] = [];
+        const handler = ({ data }: { data: number }): string => {
+          runs.push(data);
+          if (data === 0) throw new Error("a long message ".repeat(100));
+          return "a long result ".repeat(50);
+        };
+        queue.work(handler, { concurrency: 4 });
+        await until("the queue is drained", async () => {
+          const { active, delayed, waiting } = await queue.counts();
+          return active + delayed + waiting === 0;
+        });
+        expect(runs.toSorted((a, b) => a - b)).to.deep.equal([0, ...Array(jobs).keys()]);
+      }));
+
   it("see only their own quotas and leases' owners, and only root sets quotas (A11)", () =>
     simulate({}, async (cluster) => {
       const { reports, root, shop } = await teams(cluster);

@@ -57,10 +57,26 @@ export class ModelSharing {
       refuse(kind === "streams" ? "TOO_LARGE" : "OVERLOADED", { [`${kind}Max`]: limit });
   }
 
-  /** No prefix has grown to more than its quota. */
+  /** No prefix has grown to more than its quota. Unless a job is added, a queue's own keys count as if they had not grown. */
   demandWithinQuotas(before: ModelKeys, after: ModelKeys): void {
-    for (const prefix of [...this.#quotas.prefix.keys()].sort()) {
-      const [used, wanted] = [useOf(prefix, before), useOf(prefix, after)];
+    const prefixes = [...this.#quotas.prefix.keys()].sort();
+    if (prefixes.length === 0) return;
+    const jobsIn = (keys: ModelKeys): number =>
+      keys
+        .all()
+        .map(({ key }) => nameOf(key))
+        .filter(
+          (name) => /queues\/[^/]+\/v1\/due\//.test(name) && prefixes.some((one) => name.startsWith(one)),
+        ).length;
+    const judged = after.copy();
+    for (const { key, value } of jobsIn(after) > jobsIn(before) ? [] : after.all()) {
+      const earlier = /queues\/[^/]+\/v1\//.test(nameOf(key)) ? before.get(key) : undefined;
+      if (earlier === null) judged.delete(key);
+      else if (earlier !== undefined && earlier.value.length < value.length)
+        judged.put(key, earlier.value, 0, 0);
+    }
+    for (const prefix of prefixes) {
+      const [used, wanted] = [useOf(prefix, before), useOf(prefix, judged)];
       for (const limit of ["keys", "bytes"] as const) {
         const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
         if (wanted[limit] > Math.max(quota, used[limit]))
