@@ -59,6 +59,39 @@ describe("snapshot restore --config", () => {
   });
   afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 
+  itLong("keeps the quotas, their counts and the owners of leases (F18, F19)", async () => {
+    const run = async (line: string): Promise<string> => {
+      const { code, err, out } = await raftkv([...line.split(" "), "--endpoints", endpoint, PATIENTLY], {
+        cwd,
+      });
+      return code === 0 ? out.toString() : err;
+    };
+    const listed = async (): Promise<unknown> => [
+      JSON.parse(await run("quota list --json")),
+      (await run("lease list")).match(/raftkv-cli /g),
+    ];
+    let before: unknown;
+    await serve(async () => {
+      for (const line of [
+        "kv put team/a 1",
+        "quota set prefix team/ --keys 2",
+        "kv put team/b 2",
+        "lease grant 1h",
+      ])
+        await run(line);
+      before = await listed();
+      rmSync(join(cwd, "backup.snap"));
+      await run("snapshot save backup.snap");
+      await run("kv del team/b");
+    });
+    expect(before).to.have.nested.property("[1].length", 1);
+    expect((await restore("--bump-revision", "1000")).code).to.equal(0);
+    await serve(async () => {
+      expect(await listed()).to.deep.equal(before);
+      expect(await run("kv put team/c 3")).to.contain("QUOTA_EXCEEDED");
+    });
+  });
+
   itLong(
     "repeats no lease id, even after two restores of one backup or force-new-cluster (F12)",
     async () => {
