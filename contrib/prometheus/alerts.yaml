@@ -150,3 +150,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.node }} cannot use the backup's location; raftkv status gives the reason"
+
+      # The holder is "#1" unless Prometheus scrapes as root, or the cluster has no users.
+      - alert: RaftkvLimitNearlyReached
+        expr: >-
+          (raftkv_limit_used_ratio >= 0.8) * on (instance, kind) group_left (holder) (topk by (instance, kind) (1, raftkv_held) > bool 0)
+          or on (instance, kind) raftkv_limit_used_ratio >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} has used {{ $value | humanizePercentage }} of its limit on {{ $labels.kind }}, and the largest holder is {{ $labels.holder }}; cap it with raftkv quota set user, and see raftkv health for how to free them"

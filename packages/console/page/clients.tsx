@@ -1,3 +1,4 @@
+import { Holders } from "./holders.js";
 import { useCall } from "./parts/calls.js";
 import type { Result } from "./parts/calls.js";
 import { number, size } from "./parts/format.js";
@@ -23,6 +24,7 @@ function Loads() {
           <Panel title="Now, per second">
             {seconds === null ? <Empty>Measuring…</Empty> : <Rows loads={recent} seconds={seconds} />}
           </Panel>
+          <Holders recent={recent} seconds={seconds} />
           <Panel title="Since the members started">
             <Rows loads={totals} seconds={1} />
           </Panel>

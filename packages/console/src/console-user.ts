@@ -53,6 +53,11 @@ export class ConsoleUser {
     return users !== undefined && users.rightsOf(this.login.numberIn(users)) !== null;
   }
 
+  get isRoot(): boolean {
+    const users = this.service.data()?.machine.users;
+    return users?.rightsOf(this.login.numberIn(users))?.isRoot === true;
+  }
+
   /** Identifies the person for fair shares: by the account if there is one, and otherwise by the address. */
   get sender(): string {
     const userNumber = this.login.numberIn(this.service.data()?.machine.users ?? null);

@@ -31,9 +31,9 @@ describeInBrowser("the console's clients and sizes", () => {
     ]);
     await expectText();
     await page.getByRole("link", { name: "Clients" }).click();
-    await until("the client has a rate and a total", async () => {
+    await until("the client has a rate, a total and its holdings", async () => {
       await client.get("key");
-      return (await page.getByRole("cell", { name: SHOWN }).count()) === 2;
+      return (await page.getByRole("cell", { name: SHOWN }).count()) === 3;
     });
     await expectText();
   });
@@ -48,9 +48,10 @@ describeInBrowser("the console's clients and sizes", () => {
       const call = await visit(cluster, { user });
       const codes = [
         await codeOf(call("clients", {})),
+        await codeOf(call("holders", {})),
         await codeOf(call("folderSizes", { prefix: "team/" })),
       ];
-      expect(codes).to.deep.equal([code, code]);
+      expect(codes).to.deep.equal([code, code, code]);
     }
   });
 });

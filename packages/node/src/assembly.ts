@@ -25,6 +25,9 @@ import { earlier } from "./settings/certificate-end.js";
 import type { CertificateEnd } from "./settings/certificate-end.js";
 import { segmentBytes } from "./settings/limits.js";
 import type { NodeOptions } from "./settings/options.js";
+import type { HolderFigures } from "./metrics/holder-metrics.js";
+import type { NearLimit } from "./service/holders/limit-findings.js";
+import { holdersReport, largestHolders, nearLimits, sharedLimits } from "./service/holders/report.js";
 
 /** The calls through which the assembled parts read the node's state and report events to it. */
 interface NodeCallbacks {
@@ -124,7 +127,12 @@ export function assemble(
     onLess: () => frontend.admission.spaceLost(),
   });
   const recovery = new SpaceRecovery(space, transport.rooms, () => frontend.vitals.intactStores(), onFailed);
+  const holderFigures: HolderFigures = {
+    limits: () => sharedLimits(frontend.holders),
+    largest: (count) => largestHolders(frontend.holders, count),
+  };
   const metrics = createMetrics({
+    holders: holderFigures,
     node: options.name,
     fsmSyncMode: options.fsmSyncMode,
     historyKeepMs: options.historyKeepMs,
@@ -145,7 +153,16 @@ export function assemble(
   });
   const certificateEnd = (): CertificateEnd | null =>
     earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
-  const source = { certificateEnd, options, formation, space: () => space, serving, failure, backup };
+  const source = {
+    certificateEnd,
+    options,
+    formation,
+    space: () => space,
+    serving,
+    failure,
+    backup,
+    nearLimits: (): NearLimit[] => nearLimits(frontend.holders),
+  };
   const whyNot = (): string => whyNotServing(source, authority);
   const authority: Authority = new Authority({
     options,
@@ -168,12 +185,18 @@ export function assemble(
     serving: callbacks.servingNow,
     whyNot,
     status: async (hash) => forAnybody(await nodeStatus(source, hash), authority),
+    machine: () => {
+      const replica = serving()?.data?.replica;
+      return replica?.users ? replica.machine : null;
+    },
     peers: transport,
     parts,
     onPage: httpRoutes({
       ...source,
       authority,
       metrics: () => metrics.registry,
+      holderFigures,
+      holders: () => holdersReport(frontend.holders).holders,
       service: () => frontend.service,
       isStopping: callbacks.isStopping,
       linkTo: (name) => transport.linkTo(name),

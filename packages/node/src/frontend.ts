@@ -24,6 +24,9 @@ import type { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { FindingsLog } from "./service/findings-log.js";
 import { Forwarding } from "./service/forward/forwarding.js";
+import { Holders } from "./service/holders/holders.js";
+import type { HoldersOptions } from "./service/holders/holders.js";
+import { holdersReport, nearLimits } from "./service/holders/report.js";
 import { NodeService } from "./service/node-service.js";
 import type { NodeServiceOptions } from "./service/node-service.js";
 import { ReadPath } from "./service/reads/read-path.js";
@@ -65,6 +68,8 @@ export interface FrontendOptions extends Pick<NodeServiceOptions, ServiceOptions
   readonly group: () => Group | null;
   readonly peers: PeerTransport;
   readonly parts: NodeParts;
+  /** Returns the state machine as applied here, even while the node does not serve. */
+  readonly machine: HoldersOptions["machine"];
   readonly onPage: (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void;
 }
 
@@ -82,6 +87,7 @@ export class Frontend {
   readonly service: NodeService;
   readonly native: NativeListener;
   readonly vitals: VitalsExchange;
+  readonly holders: Holders;
   readonly #activity: Activity;
   readonly #options: FrontendOptions;
   readonly #dispatcher: NativeDispatcher;
@@ -123,8 +129,22 @@ export class Frontend {
       onFailed,
     });
     const ledger = new LoadLedger(options.name, authority.users);
+    const holders = new Holders({
+      address,
+      machine: frontend.machine,
+      store: () => serving()?.store ?? null,
+    });
     // The native protocol's dispatcher and the service behind the other protocols both take these.
-    const sharedOptions = { ...frontend, admission, ledger, limits, readPath, requestTimeoutMs, watches };
+    const sharedOptions = {
+      ...frontend,
+      admission,
+      holders,
+      ledger,
+      limits,
+      readPath,
+      requestTimeoutMs,
+      watches,
+    };
     const leader = (): LeaderHint | null => {
       const hint = group()?.leader ?? null;
       // A halted group remembers that it led. A client behind a load balancer would believe that, and never move on.
@@ -155,6 +175,7 @@ export class Frontend {
     });
     const { forwarder } = this.forwarding;
     this.address = address;
+    this.holders = holders;
     this.readPath = readPath;
     this.admission = admission;
     this.watches = watches;
@@ -163,8 +184,19 @@ export class Frontend {
     const relays = new Relays({ address, name: options.name, leader, laneTo });
     const pages = new RelayedPages(address, authority);
     const { traffic } = frontend;
-    this.native = new NativeListener({ address, dispatcher, ledger, pages, relays, scheduler, traffic });
-    this.#findings = new FindingsLog(() => frontend.status(false), logger);
+    this.native = new NativeListener({
+      address,
+      dispatcher,
+      holders,
+      ledger,
+      pages,
+      relays,
+      scheduler,
+      traffic,
+    });
+    // The log is the operator's, so it names the holders.
+    const ownStatus = async () => ({ ...(await frontend.status(false)), nearLimits: nearLimits(holders) });
+    this.#findings = new FindingsLog(ownStatus, logger);
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
     this.#activity = new Activity({
       name: options.name,
@@ -176,6 +208,7 @@ export class Frontend {
     this.vitals = new VitalsExchange({
       ...frontend,
       activity: this.#activity,
+      holders: () => holdersReport(holders),
       ledger,
       clientCertificateEndMs: () => address.certificateExpiresAtMs,
     });
@@ -231,6 +264,7 @@ export class Frontend {
 
   /** Publishes the newly applied entries. Watch events are sent with the replies of the same event-loop turn. */
   applied(): void {
+    this.holders.look();
     this.watches.applied();
     this.forwarding.applied();
     this.native.flush();
@@ -239,6 +273,7 @@ export class Frontend {
 
   /** `hasSpare` is true while the disk has room to keep compacted history for slow readers. */
   tick(nowMs: number, hasSpare: boolean): void {
+    this.holders.look();
     this.admission.tick(nowMs);
     this.watches.tick(nowMs);
     this.#dispatcher.tick(nowMs, hasSpare);

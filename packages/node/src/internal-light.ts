@@ -1,9 +1,10 @@
 // This is the part of ./internal that loads neither the store nor the server, for commands and embedding services.
 export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
-export { loadBetween, opNamesOf } from "@raftkv/protocol/internal";
-export type { ClientLoad } from "@raftkv/protocol/internal";
+export { HELD_KINDS, holdersTogether, loadBetween, opNamesOf } from "@raftkv/protocol/internal";
+export type { ClientLoad, HolderRow } from "@raftkv/protocol/internal";
 export { findingLine, findingsOf } from "./service/findings.js";
+export { limitFindings } from "./service/holders/limit-findings.js";
 export type { Finding } from "./service/findings.js";
 export { backupConcerns, backupOf } from "./service/backup-concerns.js";
 export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup-keys.js";

@@ -2,7 +2,7 @@
 export * from "./for-console.js";
 export { answerMemoryBytes } from "./settings/memory-limit.js";
 export { JsonError, JsonReader } from "./net/json-reader.js";
-export { bodiesOf, clientsOf } from "./service/node-service.js";
+export { bodiesOf, clientsOf, holdersOf } from "./service/node-service.js";
 export { formerClusterOf, membersToRestore, requireStopped, restoreNode } from "./offline/restore-node.js";
 export { Destination } from "./backup/destination.js";
 export { openLocation } from "./backup/location/open-location.js";
@@ -18,3 +18,4 @@ export type { Work } from "./backup/replay/to-point.js";
 export { verify as verifyBackup } from "./backup/replay/verify.js";
 export { Replay } from "./backup/replay/replay.js";
 export { ElectionWait } from "./service/reads/election-wait.js";
+export type { SocketClient } from "./service/connection.js";

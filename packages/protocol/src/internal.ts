@@ -26,3 +26,5 @@ export type {
 } from "./cluster/quotas.js";
 export type { ListPageRequest, QuotaChangeRequest } from "./request/request.js";
 export { quotaMessage, sharingMessage } from "./cluster/quota-messages.js";
+export { HELD_KINDS, byHoldings, holdersTogether } from "./cluster/holders.js";
+export type { HeldKind, HolderRow } from "./cluster/holders.js";

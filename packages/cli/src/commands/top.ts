@@ -165,13 +165,16 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("timeout", timeoutOption("1s", "how long to wait for each node"))
         .option("interval", timeoutOption("1s", "the refresh interval"))
         .option("once", flagOption("print one interval's figures and exit (the default in a pipe)"))
-        .option("clients", flagOption("show which clients make the load, instead of the members"))
+        .option(
+          "clients",
+          flagOption("show which clients make the load, and who holds what, instead of the members"),
+        )
         .epilogue(
           "Press q or Ctrl-C to quit. Rates and latencies cover the last interval. Lag is in log entries, as " +
             "reported by the leader. --json prints one object per interval.",
         )
         .example("$0 top", "a live view of every member")
-        .example("$0 top --clients", "the busiest clients, by user, name and address")
+        .example("$0 top --clients", "the busiest clients, and the largest holders")
         .example("$0 top --once --interval 5s", "averages over five seconds, printed once")
         .example("$0 top --json | jq .writesPerSecond", "one number per second"),
     chosen.runs(run),

@@ -1,8 +1,8 @@
 // The figures and the table of `raftkv top --clients`. Nodes count requests per "author": a user, a client name and an
 // address. The entry whose address is null sums up the authors for whom a node had no room.
 import { visible } from "@raftkv/node/visible-text";
-import { loadBetween } from "@raftkv/node/internal/light";
-import type { ClientLoad } from "@raftkv/node/internal/light";
+import { HELD_KINDS, holdersTogether, loadBetween } from "@raftkv/node/internal/light";
+import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";
 import { httpRequest, probeReason } from "../connect/probe.js";
 import type { Probe, Question } from "../connect/probe.js";
 import type { NodeRow } from "../connect/node-table.js";
@@ -11,6 +11,7 @@ import { shownCount, shownSize, table } from "./view.js";
 import type { Column, ViewSize } from "./view.js";
 
 const TOO_OLD = "it runs a version before 0.4.0, which counts no clients: upgrade it";
+const MISSED_SAMPLE = "it did not answer when this interval began";
 /** A longer name is cut, so that it cannot push the figures off the screen. */
 const NAME_WIDTH_MAX = 32;
 
@@ -24,10 +25,17 @@ interface ClientRates extends Pick<ClientLoad, "user" | "name" | "address"> {
 export interface ClientFigures {
   /** The authors that were active in the interval, with the most requests first. */
   readonly clients: readonly ClientRates[];
+  /** Who holds what, whether active or not, with the largest holder first. */
+  readonly holders: readonly HolderRow[];
+  /** The members that run a version before 0.6.0, whose connections and watches `holders` lacks. */
+  readonly uncounted: readonly string[];
   readonly missing: readonly { readonly name: string; readonly reason: string }[];
 }
 
-export async function probeClients(row: NodeRow, question: Question): Promise<Probe<readonly ClientLoad[]>> {
+/** `holders` is null if the member is too old to count them. */
+export type ClientsProbe = Probe<readonly ClientLoad[]> & { readonly holders?: readonly HolderRow[] | null };
+
+export async function probeClients(row: NodeRow, question: Question): Promise<ClientsProbe> {
   if (row.status === null) return { ok: false, reason: row.reason ?? "it is down" };
   if (row.status.witness) return { ok: true, value: [] };
   const answer = await httpRequest(row.route, "/v1/clients", question);
@@ -36,8 +44,8 @@ export async function probeClients(row: NodeRow, question: Question): Promise<Pr
   if (status !== 200)
     return { ok: false, reason: status === 404 ? TOO_OLD : (probeReason(body) ?? `HTTP ${status}`) };
   try {
-    const { clients } = JSON.parse(body) as { clients: unknown };
-    if (Array.isArray(clients)) return { ok: true, value: clients as ClientLoad[] };
+    const { clients, holders = null } = JSON.parse(body) as { clients: unknown; holders?: HolderRow[] };
+    if (Array.isArray(clients)) return { ok: true, value: clients as ClientLoad[], holders };
   } catch {
     // A body that is not a JSON object is reported below.
   }
@@ -59,6 +67,11 @@ export function clientFiguresOf(before: readonly NodeSample[], now: readonly Nod
     members.flatMap(({ from }) => from),
     members.flatMap(({ to }) => to),
   );
+  const holdersByMember = new Map(
+    now.flatMap(({ clients, row }) =>
+      clients?.ok === true ? [[row.name ?? row.endpoint, clients.holders] as const] : [],
+    ),
+  );
   return {
     clients: intervalLoads
       .filter(({ bytesOut, reads, writes }) => reads + writes + bytesOut > 0)
@@ -69,9 +82,15 @@ export function clientFiguresOf(before: readonly NodeSample[], now: readonly Nod
         bytesInPerSecond: bytesIn / seconds,
         bytesOutPerSecond: bytesOut / seconds,
       })),
-    missing: now.flatMap(({ clients, row }) =>
-      clients?.ok === false ? { name: row.name ?? row.endpoint, reason: clients.reason } : [],
-    ),
+    holders: holdersTogether([...holdersByMember.values()].flatMap((holders) => holders ?? [])),
+    uncounted: [...holdersByMember].flatMap(([name, holders]) => (holders === null ? name : [])),
+    missing: now.flatMap(({ clients, row }) => {
+      const name = row.name ?? row.endpoint;
+      if (clients?.ok === false) return { name, reason: clients.reason };
+      // A rate takes two samples. The first screen has only one, of every member.
+      const isLeftOut = before.length > 0 && !members.some((member) => member.name === row.name);
+      return isLeftOut ? { name, reason: MISSED_SAMPLE } : [];
+    }),
   };
 }
 
@@ -80,7 +99,7 @@ function shownName(name: string | null): string {
 }
 
 export function clientLines(
-  { clients, missing }: ClientFigures,
+  { clients, holders, missing, uncounted }: ClientFigures,
   { columns, rows }: ViewSize,
 ): readonly string[] {
   const cut = (name: string): string =>
@@ -99,7 +118,26 @@ export function clientLines(
     { head: "out/s", cell: ({ bytesOutPerSecond }) => shownSize(bytesOutPerSecond) },
   ];
   const notes = missing.map(({ name, reason }) => visible(`the clients of ${name} are missing: ${reason}`));
+  if (uncounted.length > 0)
+    notes.push(
+      visible(`${uncounted.join(", ")} cannot say who holds connections and watches before version 0.6.0`),
+    );
+  const holderColumns: readonly Column<HolderRow>[] = [
+    {
+      head: "holder",
+      isText: true,
+      cell: ({ address, name, user }) =>
+        user === null ? `${cut(shownName(name))}, ${shownName(address)}` : cut(shownName(user)),
+    },
+    ...HELD_KINDS.map((kind) => ({ head: kind, cell: (row: HolderRow) => String(row[kind]) })),
+  ];
+  const holderLines =
+    holders.length === 0 ? [] : ["", ...table(holderColumns, holders.slice(0, rows), columns)];
+  // The holders get up to half of a screen that is too small for both tables.
+  const clientRows = Math.max(1, rows - notes.length - 1 - Math.min(holderLines.length, rows / 2));
   const lines =
-    clients.length === 0 ? ["no client is active"] : table(tableColumns, clients.slice(0, rows), columns);
-  return [...notes, ...lines].slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
+    clients.length === 0
+      ? ["no client is active"]
+      : table(tableColumns, clients.slice(0, clientRows), columns);
+  return [...notes, ...lines, ...holderLines].slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
 }

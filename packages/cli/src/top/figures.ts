@@ -52,6 +52,8 @@ export interface ClusterFigures {
   readonly streamBytes: number | null;
   readonly recordsPerSecond: number | null;
   readonly nodes: readonly NodeFigures[];
+  /** The nodes that are up, but that the rates leave out, because their metrics are missing at an end of the interval. */
+  readonly missing: readonly string[];
 }
 
 const WRITES = opNamesOf("write");
@@ -189,5 +191,8 @@ export function figuresOf(before: readonly NodeSample[], now: readonly NodeSampl
         ? null
         : perSecond(pairWithPrevious(before, leader), recordsOf),
     nodes: now.map((sample, at) => nodeFigures(sample, pairs[at] ?? null, lags)),
+    missing: now.flatMap(({ row }, at) =>
+      before.length > 0 && row.reachable && pairs[at] === null ? (row.name ?? row.endpoint) : [],
+    ),
   };
 }

@@ -1,6 +1,4 @@
-import type { ClientLoad } from "@raftkv/node/internal/light";
 import { probeMetrics } from "../connect/probe.js";
-import type { Probe } from "../connect/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
 import type { Login } from "../connect/login.js";
 import { requireAccess, readNodeRows } from "../connect/node-table.js";
@@ -8,6 +6,7 @@ import type { NodeRow } from "../connect/node-table.js";
 import { throughOf } from "../connect/node-warnings.js";
 import type { Tls } from "../connect/tls.js";
 import { probeClients } from "./clients.js";
+import type { ClientsProbe } from "./clients.js";
 import { MetricsText } from "./metrics-text.js";
 
 export interface NodeSample {
@@ -17,7 +16,7 @@ export interface NodeSample {
   /** Null if the node was unreachable. */
   readonly metrics: MetricsText | null;
   /** With --clients, a sample has these counts instead of the metrics. */
-  readonly clients?: Probe<readonly ClientLoad[]>;
+  readonly clients?: ClientsProbe;
 }
 
 async function sampleNode(

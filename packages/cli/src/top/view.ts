@@ -116,6 +116,8 @@ export function viewLines(figures: ClusterFigures, { columns, rows }: ViewSize):
   const reasons = down.map(
     ({ endpoint, name, reason }) => `${name ?? endpoint} is down: ${reason ?? "unknown"}`,
   );
+  if (figures.missing.length > 0)
+    reasons.push(`the rates leave out ${figures.missing.join(", ")}, for lack of metrics in this interval`);
   const lines = [...summary(figures), "", ...table(COLUMNS, figures.nodes, columns)];
   if (reasons.length > 0) lines.push("", ...reasons);
   return lines.slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
@@ -126,6 +128,7 @@ const BOLD = "\u001b[1m";
 const PLAIN = "\u001b[0m";
 
 export function emphasized(line: string, columns: number): string {
-  if (/^NODE +ROLE|^CLIENT +WRITES/.test(line)) return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
+  if (/^NODE +ROLE|^CLIENT +WRITES|^HOLDER +CONN/.test(line))
+    return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
   return / DOWN | is down: |no leader/.test(line) ? `${BOLD}${line}${PLAIN}` : line;
 }

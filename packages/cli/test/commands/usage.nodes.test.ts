@@ -125,6 +125,30 @@ describe("raftkv top --clients", () => {
     ]);
   });
 
+  it("lists the holders of all members, and names a member that missed the interval's start", () => {
+    const held = {
+      user: "ann",
+      name: null,
+      address: null,
+      connections: 2,
+      sessions: 1,
+      watches: 3,
+      leases: 9,
+      streams: 0,
+    };
+    const sample = (name: string, clients: NonNullable<NodeSample["clients"]>): NodeSample => ({
+      row: { name, endpoint: name, route: { address: name }, reachable: true, reason: null, status: null },
+      atMs: 0,
+      metrics: null,
+      clients,
+    });
+    const answered = { ok: true, value: [], holders: [held] } as const;
+    const before = [sample("n1", answered), sample("n2", { ok: false, reason: "it is slow" })];
+    const figures = clientFiguresOf(before, [sample("n1", answered), sample("n2", answered)]);
+    expect(figures.holders).to.deep.equal([{ ...held, connections: 4, watches: 6 }]);
+    expect(figures.missing.map(({ name }) => name)).to.deep.equal(["n2"]);
+  });
+
   it("adds up the members' rates, through a restart, and fits a small screen", () => {
     const sample = (name: string, given: { atMs: number; pid: number; writes: Record<string, number> }) => {
       const counts = { member: name, user: null, address: "::1", reads: 0, bytesIn: 0, bytesOut: 0 };

@@ -1,4 +1,6 @@
 import type { Service } from "@raftkv/node";
+import { holdersOf } from "@raftkv/node/internal";
+import { limitFindings } from "@raftkv/node/internal/light";
 import { defineCall } from "../call.js";
 import { Overview } from "../cluster/overview.js";
 
@@ -8,12 +10,21 @@ const overviews = new WeakMap<Service, Overview>();
 const cluster = defineCall({
   kind: "read",
   takes: { since: "count" },
-  run(user, { since }) {
+  async run(user, { since }) {
     const { service } = user;
     if (service.options.statusAccess === "root") user.admit("root");
     const overview = overviews.get(service) ?? new Overview(service);
     overviews.set(service, overview);
-    return overview.since(since);
+    const state = await overview.since(since);
+    // All users share the overview, so it names no holders. Root's copy gets them here (A10).
+    if (!user.isRoot || !state.findings.some(({ title }) => title.includes(" is running out of ")))
+      return state;
+    const named = limitFindings((await holdersOf(service)).map(({ answer, name }) => ({ name, ...answer })));
+    const findings = state.findings.map((finding) => {
+      const reason = named.find(({ title }) => title === finding.title)?.reason;
+      return reason === undefined ? finding : { ...finding, reason: `${reason}.` };
+    });
+    return { ...state, findings };
   },
 });
 

@@ -1,4 +1,5 @@
 import type { ServiceConnection, Service, Login } from "@raftkv/node";
+import type { SocketClient } from "@raftkv/node/internal";
 import type { Call, Connection } from "../calls/call.js";
 
 /** The size of the identity cache. A proxy sends the tokens of many users over one connection. */
@@ -24,14 +25,16 @@ export class Identities {
   #rejected: Identity | null = null;
 
   constructor(node: Service, connection: Connection) {
-    const link = node.connect({
+    const client: SocketClient = {
       name: "etcd",
+      socket: connection.socket,
       get unsentBytes() {
         return connection.unsentBytes;
       },
       kept: connection.kept,
       onFull: (isFull) => connection.setFull(isFull),
-    });
+    };
+    const link = node.connect(client);
     connection.whenClosed(() => link.close());
     const login = node.auth.ofSocket(connection.socket);
     this.#auth = node.auth;

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { performance } from "@raftkv/protocol/timers";
+import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { Authority } from "./authority.js";
@@ -10,6 +10,8 @@ import { NOT_CURRENT, WRONG_TICKET } from "./refusals.js";
 import { snapshotRefusal } from "./snapshot-guard.js";
 
 const COLON = 0x3a;
+/** This is half of the time that `raftkv top` gives a node. */
+const OPTIONAL_LOGIN_MS = 500;
 
 /** Authorizes a request by its `authorization` header (RFC 7617, 6750) or certificate. Returns null if allowed. */
 export async function httpRefusal(
@@ -68,6 +70,21 @@ export async function httpLogin(
 ): Promise<Login | RequestRefusal> {
   if (!authority.enabled) return authority.ofSocket(request.socket);
   return loginOf(request, authority, performance.now() + requestTimeoutMs);
+}
+
+/**
+ * Returns whether a page that needs no login may name users and clients (A10). Such a page must stay quick, so a login
+ * that takes long counts as none.
+ */
+export async function maySeeHolders(
+  request: IncomingMessage,
+  authority: Authority,
+  options: NodeOptions,
+): Promise<boolean> {
+  if (!authority.enabled) return authority.users() !== null;
+  const late = delay(OPTIONAL_LOGIN_MS, { ref: false });
+  const login = await Promise.race([httpLogin(request, authority, options), late]);
+  return login instanceof Login && authority.users() !== null && authority.authorize(login, "root") === null;
 }
 
 export function httpStatusOf({ code }: RequestRefusal): number {

@@ -2,8 +2,15 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { WORDING } from "@raftkv/protocol/internal";
+import type { HolderRow } from "@raftkv/protocol/internal";
 import type { Authority } from "../auth/authority.js";
-import { httpLogin, httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
+import {
+  httpLogin,
+  httpRefusal,
+  httpSnapshotRefusal,
+  httpStatusOf,
+  maySeeHolders,
+} from "../auth/http-guard.js";
 import { whyNotFormed, whyRefused } from "../peer/formation/why-not-formed.js";
 import type { CombinedHandler } from "../net/protocol-handler.js";
 import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
@@ -23,6 +30,8 @@ import { ResumableSaves } from "./resumable-saves.js";
 import { sendSaved } from "./snapshot-response.js";
 import { announceSize } from "./snapshot-size.js";
 import { setHistoryLimit } from "./history-route.js";
+import { withHolderNames } from "../metrics/holder-metrics.js";
+import type { HolderFigures } from "../metrics/holder-metrics.js";
 
 const READY_TIMEOUT_MS = 1_000;
 
@@ -38,6 +47,8 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 export interface HttpRoutesOptions extends StatusSource, ReachedSource {
   readonly authority: Authority;
   readonly metrics: () => Registry;
+  readonly holderFigures: HolderFigures;
+  readonly holders: () => readonly HolderRow[];
   readonly service: () => NodeService;
 }
 
@@ -107,7 +118,7 @@ async function answer(
     case "/v1/clients":
       // A node without a store has let the request pass unchecked, because it knows no users.
       if (options.authority.users() === null) sendJson(response, 503, { error: "this node holds no data" });
-      else sendJson(response, 200, { clients: options.service().ledger.list() });
+      else sendJson(response, 200, { clients: options.service().ledger.list(), holders: options.holders() });
       return;
     case "/v1/admin/checkpoint":
       await checkpoint(options, response);
@@ -125,8 +136,7 @@ async function answer(
       await snapshot(options, saves, request, response, url);
       return;
     case "/metrics":
-      response.writeHead(200, { "content-type": options.metrics().contentType });
-      response.end(await options.metrics().metrics());
+      await metrics(options, request, response);
       return;
     default:
       if (protocols.page(request, response)) return;
@@ -227,7 +237,24 @@ async function status(
   const report = await (hash
     ? enqueue(request, () => nodeStatus(options, revisionText === null ? true : revision))
     : nodeStatus(options, false));
-  sendJson(response, 200, report && forAnybody(report, options.authority));
+  const { nearLimits = [] } = report ?? {};
+  const isNamed = nearLimits.length > 0 && (await maySeeHolders(request, options.authority, options.options));
+  sendJson(
+    response,
+    200,
+    report && { ...forAnybody(report, options.authority), ...(isNamed ? { nearLimits } : {}) },
+  );
+}
+
+async function metrics(
+  options: HttpRoutesOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const isNamed = await maySeeHolders(request, options.authority, options.options);
+  response.writeHead(200, { "content-type": options.metrics().contentType });
+  const text = await options.metrics().metrics();
+  response.end(isNamed ? withHolderNames(text, options.options.name, options.holderFigures) : text);
 }
 
 /** Concurrent requests are served in sequence. Each checkpoint covers all entries applied when it starts. */

@@ -19,6 +19,8 @@ import type { Timings } from "../base/timings.js";
 import { VERSION } from "../base/version.js";
 import type { LogWriter } from "raft-ts";
 import type { SnapshotCounts } from "../group/snapshot/group-snapshots.js";
+import { registerHolderMetrics } from "./holder-metrics.js";
+import type { HolderFigures } from "./holder-metrics.js";
 
 export interface MetricsSource {
   readonly node: string;
@@ -34,6 +36,7 @@ export interface MetricsSource {
     } | null;
   } | null;
   readonly clients: () => ClientAddress;
+  readonly holders: HolderFigures;
   readonly peers: () => AcceptedPeers;
   readonly traffic: ClientTraffic;
   readonly timings: Timings;
@@ -108,6 +111,7 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   gauge(registry, "raftkv_ranges_waiting", "Range reads and large reads that are queued", rangesWaiting);
   timings.register(registry);
   traffic.register(registry);
+  registerHolderMetrics(registry, source.holders);
   registerProtocolCalls(registry, () => source.clients().handler);
   registerFollowerMetrics(registry, {
     tickMs: source.tickMs,
@@ -333,12 +337,17 @@ function registerConnections(registry: Registry, { clients }: MetricsSource): vo
     "Memory held by watches and waiting requests",
     () => clients().kept.bytes,
   );
-  gauge(registry, "raftkv_client_connections", "Open client connections", () => clients().connections);
+  gauge(
+    registry,
+    "raftkv_client_connections",
+    "Open client connections",
+    () => clients().connections - clients().guests.size,
+  );
   gauge(
     registry,
     "raftkv_connections_waiting",
     "Connections that have not finished their handshake, and idle HTTP connections",
-    () => clients().gate.waiting,
+    () => clients().gate.waiting + clients().guests.size,
   );
   counter(
     registry,

@@ -1,3 +1,4 @@
+import { NO_SESSION, encodedSize } from "@raftkv/fsm";
 import type { ClientRef, Command, Envelope } from "@raftkv/fsm";
 import { Op, isReadOnly, leaseOfId } from "@raftkv/protocol";
 import type {
@@ -23,6 +24,8 @@ import type {
 } from "@raftkv/protocol";
 import { OP_KINDS } from "@raftkv/protocol/internal";
 import type { QuotaChangeRequest } from "@raftkv/protocol/internal";
+import type { Store } from "@raftkv/store";
+import { isUpkeep } from "../service/scheduling/user-rate.js";
 
 export type WriteRequest =
   | PutRequest
@@ -123,4 +126,13 @@ export function missingSessionMessage(request: WriteRequest): string | null {
 export function isWrite(request: ClientRequest): boolean {
   const kind = OP_KINDS[request.op];
   return request.op === Op.txn ? !isReadOnly(request) : kind === "write" || kind === "controlWrite";
+}
+
+/** Returns the bytes that a request writes, or null if it is none that a user's rate holds back. */
+export function ratedBytes(request: ClientRequest, store: Pick<Store, "get"> | null): number | null {
+  const kind = OP_KINDS[request.op];
+  if (kind !== "write") return kind === "read" ? 0 : null;
+  const command = commandOf(request as WriteRequest);
+  if (isUpkeep(command, store)) return null;
+  return isWrite(request) ? encodedSize(command, NO_SESSION) : 0;
 }

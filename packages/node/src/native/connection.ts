@@ -4,6 +4,7 @@ import {
   CLOSE_PROTOCOL_ERROR,
   CLOSE_REFUSED,
   CLOSE_TRY_LATER,
+  Op,
   ProtocolError,
   VERSION_OF_SHARED_EVENTS,
   VERSION_OF_WARNINGS,
@@ -13,14 +14,23 @@ import {
   encodeWarning,
   replyBytes,
 } from "@raftkv/protocol";
-import type { ClientOrigin, EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
+import type {
+  ClientOrigin,
+  ClientRequest,
+  EncodedEvent,
+  LeaderHint,
+  PackedFrame,
+  SessionPlace,
+  WireReply,
+} from "@raftkv/protocol";
 import { WebSocket } from "ws";
-import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { WORDING } from "@raftkv/protocol/internal";
 import { clientLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";
 import { isDenial } from "../auth/refusals.js";
+import { overloaded } from "../base/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { ClientAddress } from "../net/client-address.js";
@@ -30,16 +40,21 @@ import type { Requester } from "./requester.js";
 import type { RequestScheduler } from "../service/scheduling/request-scheduler.js";
 import { Meter } from "../service/vitals/load-ledger.js";
 import type { LoadLedger } from "../service/vitals/load-ledger.js";
-import { isWrite } from "./commands.js";
+import { isWrite, ratedBytes } from "./commands.js";
 import { Inbox } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
-import { KeptRequests } from "./kept-requests.js";
+import { KeptRequests, detach } from "./kept-requests.js";
 import type { NativeDispatcher } from "./dispatcher.js";
 import { Outbox } from "./outbox.js";
 import type { Throttled } from "../service/scheduling/request-throttle.js";
 import type { ThrottledSocket } from "../net/socket-throttle.js";
 import { resultReply } from "./replies.js";
 import { refusalReply } from "../service/refusals.js";
+import type { Holders } from "../service/holders/holders.js";
+import { NODE_FULL } from "../service/holders/seat.js";
+import type { Seat } from "../service/holders/seat.js";
+import type { UserRate } from "../service/scheduling/user-rate.js";
+import { withTimeLeft } from "../service/time-left.js";
 
 /** How long a client has to complete the close handshake. */
 const CLOSE_HANDSHAKE_MS = 1_000;
@@ -56,6 +71,7 @@ export interface ConnectionHost {
   readonly dispatcher: NativeDispatcher;
   readonly traffic: ClientTraffic;
   readonly ledger: LoadLedger;
+  readonly holders: Holders;
   readonly scheduler: RequestScheduler;
   /** Called after a valid hello. Returns false if the node has too many clients. */
   readonly onGreeted: (connection: ClientConnection) => boolean;
@@ -87,6 +103,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #keepAlive: KeepAlive;
   readonly #inbox: Inbox;
   readonly #keptRequests: KeptRequests;
+  readonly #seat: Seat;
   #isHelloAccepted = false;
   /** Counts this client's requests and bytes. Null until the hello has named the client. */
   #meter: Meter | null = null;
@@ -111,15 +128,11 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#outbox = new Outbox(host.dispatcher.limits.frameBytes);
     this.kept = host.address.kept.account();
     this.#keptRequests = new KeptRequests(this.kept);
+    this.#seat = host.holders.seatOf(socket, this.kept);
     this.#inbox = new Inbox({
       limits: host.dispatcher.limits,
       scheduler: host.scheduler,
-      serve: (request, session, pinsFrame) => {
-        this.#meter?.of(this.login).request(isWrite(request));
-        const refusal = pinsFrame ? this.#keptRequests.keep(request) : null;
-        if (refusal === null) host.dispatcher.serve(request, session, this);
-        else this.refused(request.requestId, refusal);
-      },
+      serve: (request, session, pinsFrame) => this.#serve(request, session, pinsFrame),
       refuse: (requestId, refusal) => this.refused(requestId, refusal),
       onFull: (isFull) => {
         this.#isInboxFull = isFull;
@@ -132,6 +145,57 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       host.address.limits.handshakeMs,
     );
     this.#listen();
+  }
+
+  #serve(request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean): void {
+    const { dispatcher, holders } = this.#host;
+    this.#meter?.of(this.login).request(isWrite(request));
+    const refusal =
+      (request.op === Op.login ? null : this.#seat.claim(this.login, this.label)) ??
+      (pinsFrame ? this.#keptRequests.keep(request) : null);
+    if (refusal !== null) return this.refused(request.requestId, refusal);
+    const rate = holders.rateOf(this.login);
+    const bytes = rate === null ? null : ratedBytes(request, holders.store);
+    if (rate === null || bytes === null || rate.tryStart(bytes)) dispatcher.serve(request, session, this);
+    else this.#delay(request, session, rate, bytes);
+  }
+
+  /** The request leaves the inbox as if it were answered, so that the client's renewals do not queue behind it. */
+  #delay(request: ClientRequest, session: SessionPlace | null, rate: UserRate, bytes: number): void {
+    const { dispatcher } = this.#host;
+    const [{ login }, sinceMs, keptBytes] = [this, performance.now(), detach(request)];
+    this.#repliesInTurn += 1;
+    this.#wantTurnEnd();
+    const refuse = (refusal: RequestRefusal): void => {
+      this.#inbox.slowDown();
+      this.#inbox.takeBack(0);
+      this.refused(request.requestId, refusal);
+    };
+    const start = (): void => {
+      // A request must not run as a user who has logged in after it was sent (A5).
+      if (this.login.proof !== login.proof) return refuse(overloaded("the connection's user has changed"));
+      this.#inbox.takeBack(keptBytes);
+      dispatcher.serve(withTimeLeft(request, performance.now() - sinceMs), session, this);
+    };
+    rate.wait(
+      { client: this, bytes, keptBytes, start, refuse },
+      request.deadlineMs || dispatcher.requestTimeoutMs,
+    );
+  }
+
+  loggedIn(): RequestRefusal | null {
+    const refusal = this.#seat.claim(this.login, this.label);
+    if (refusal === NODE_FULL) this.#cut(`there are ${WORDING.tooManyClients}`, null, CLOSE_TRY_LATER);
+    return refusal;
+  }
+
+  whyNoWatch(): RequestRefusal | null {
+    const { tenant } = this.#seat;
+    return tenant && this.#host.holders.whyNoMore(tenant, "watches");
+  }
+
+  watched(change: 1 | -1): void {
+    this.#seat.watched(change);
   }
 
   #listen(): void {
@@ -336,13 +400,15 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       this.#startCloseHandshake(CLOSE_REFUSED, "");
       return;
     }
+    this.label = clientLabel(hello.clientName, this.login.address);
     if (!onGreeted(this)) {
       this.#cut(`there are ${WORDING.tooManyClients}`, null, CLOSE_TRY_LATER);
       return;
     }
-    this.label = clientLabel(hello.clientName, this.login.address);
     if (login !== null) this.login = login;
     else if (hello.ticket !== undefined) dispatcher.auth.passedOver(hello.ticket, this);
+    // A user beyond its quota is greeted all the same, since the refusal of its first request can name the quota.
+    if (this.loggedIn() === NODE_FULL) return;
     this.#sendNow(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
     this.isOld = answer.version < VERSION_OF_WARNINGS;

@@ -65,6 +65,10 @@ export class NativeDispatcher {
     return this.#options.limits;
   }
 
+  get requestTimeoutMs(): number {
+    return this.#options.requestTimeoutMs;
+  }
+
   get authority(): Authority {
     return this.#options.authority;
   }

@@ -84,6 +84,17 @@ export class Inbox {
     else this.#window.noMore();
   }
 
+  /** Counts a request as in progress again, after `sent` has reported it to let it wait elsewhere. */
+  takeBack(bytes: number): void {
+    this.#window.frameReceived(bytes);
+    this.#window.began(bytes, performance.now(), 1);
+  }
+
+  /** Sends the client's next requests through the throttle. */
+  slowDown(): void {
+    this.#window.beginThrottling();
+  }
+
   close(): void {
     this.#undecodedFrames = [];
     this.#currentFrame = null;

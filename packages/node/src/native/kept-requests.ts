@@ -54,7 +54,7 @@ export class KeptRequests {
 }
 
 /** Replaces every buffer view in a decoded request with a copy. Returns the total size of the copies. */
-function detach(part: object): number {
+export function detach(part: object): number {
   const fields = part as Record<string, unknown>;
   let bytes = 0;
   for (const name of Object.keys(fields)) {

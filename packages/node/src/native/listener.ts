@@ -32,6 +32,7 @@ const MEMBER_HEADER = "x-raftkv-member";
 export interface NativeListenerOptions {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
+  readonly holders: ConnectionHost["holders"];
   readonly ledger: ConnectionHost["ledger"];
   readonly pages: RelayedPages;
   readonly relays: Relays;
@@ -150,7 +151,7 @@ export class NativeListener implements UpgradeHandler {
 
   /** Refuses the upgrade and returns false if the node has too many clients. */
   #hasRoomFor(socket: Socket): boolean {
-    if (this.#address.hasRoom) return true;
+    if (this.#address.hasRoom || this.#address.takesGuests) return true;
     this.#address.turnAway("too many clients", socket);
     refuseUpgrade(socket, "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n");
     return false;
@@ -169,7 +170,7 @@ export class NativeListener implements UpgradeHandler {
 
   /** The limit is checked again, since other clients may have completed their handshake since the upgrade. */
   #admit(connection: ClientConnection): boolean {
-    if (!this.#address.hasRoom) return false;
+    if (!this.#address.makeRoom(connection.socket, connection.label)) return false;
     this.#acceptedConnections.add(connection);
     this.#address.gate.admitted(connection.socket);
     return true;

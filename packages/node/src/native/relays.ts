@@ -26,7 +26,8 @@ export interface RelaysOptions {
 /**
  * Relays the connections of clients that cannot reach the leader (C13). This node copies bytes and reads no frame, so
  * the leader authenticates, limits and serves a relayed client as it does any other. A request for another member's
- * page (an HTTP endpoint such as `/health`) is relayed in the same way.
+ * page (an HTTP endpoint such as `/health`) is relayed in the same way. Since this node never learns the login, a relay
+ * beyond the limit on connections remains a guest (see `Guests`).
  */
 export class Relays {
   readonly #options: RelaysOptions;
@@ -157,7 +158,7 @@ class Relay implements MonitoredConnection {
     this.#state = "dialing";
     const { address, dial, onAnswered } = this.#options;
     // The second socket counts as a client too, because the limit on clients guards the file descriptors (C7).
-    if (!address.hasRoom) {
+    if (!address.hasRoom && !address.takesGuests) {
       address.turnAway("too many clients", this.#client);
       return this.refuse("503 Too Many Connections");
     }

@@ -21,6 +21,8 @@ export interface NativeSink extends EventSink, Pick<Requester, "closed" | "answe
   tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void;
   /** Sends a frame after all earlier replies and events. */
   send(frame: PackedFrame): void;
+  /** Returns a refusal if the client's user has all the watches that its quota allows. */
+  whyNoWatch?(): RequestRefusal | null;
 }
 
 export interface NativeWatchesOptions {
@@ -98,6 +100,7 @@ export class NativeWatches {
       watches.whyNot() ??
       watches.denialOf(request.range, sink.login) ??
       this.#idRefusal(watchId, sink) ??
+      sink.whyNoWatch?.() ??
       watches.whyNoRoom(request.range, sink);
     if (refusal !== null) {
       sink.refused(requestId, refusal);

@@ -6,13 +6,14 @@ import type { Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { KeptBytes } from "../pace/kept-bytes.js";
-import { openFilesMax, withinFiles } from "../settings/file-limit.js";
+import { openFilesMax, placesMax, withinFiles } from "../settings/file-limit.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { ClientAddressLimits } from "../settings/limits.js";
 import { ConnectionGate, remoteOf } from "./connection-gate.js";
 import type { Entrance } from "./connection-gate.js";
 import { ConnectionMonitor } from "./connection-monitor.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
+import { Guests } from "./guests.js";
 import { createHttpServer } from "./http-server.js";
 import { listen } from "./listen.js";
 import { combineHandlers } from "./protocol-handler.js";
@@ -28,6 +29,8 @@ const DRAIN_POLL_MS = 2;
 const CHECK_MS = 250;
 /** A node that holds too many unread replies overall refuses reads from clients with more unread than this. */
 const UNREAD_BYTES_MIN = 256 * 1024;
+/** A limit on connections below this is exact, since a reserve would not be small beside it. */
+const RESERVE_FROM_CONNECTIONS = 8;
 
 /** The native protocol's handler, which receives all WebSocket upgrades on the client address. */
 export interface UpgradeHandler {
@@ -67,6 +70,8 @@ export class ClientAddress implements Entrance {
   /** The connections that protocols have registered with `enter`, by socket. */
   readonly entered = new WeakMap<Socket, ProtocolConnection>();
   readonly gate: ConnectionGate;
+  readonly guests: Guests;
+  readonly placesMax: number;
   handler: CombinedHandler = combineHandlers([]);
   /** The number of connections that were closed for violating the protocol or a limit. */
   cutCount = 0;
@@ -86,7 +91,8 @@ export class ClientAddress implements Entrance {
 
   constructor(options: ClientAddressOptions) {
     const { certificates, logger } = options;
-    const limits = withinFiles(options.limits, openFilesMax());
+    const filesMax = openFilesMax();
+    const limits = withinFiles(options.limits, filesMax);
     if (limits !== options.limits) {
       const { connections, httpRequests, waitingConnections } = limits;
       logger.warn(
@@ -96,8 +102,10 @@ export class ClientAddress implements Entrance {
     }
     this.#options = options;
     this.limits = limits;
+    this.placesMax = placesMax(limits, filesMax);
     this.kept = options.kept;
     this.lines = new RepeatedLines(logger, options.logRepeatMs);
+    this.guests = new Guests(limits.handshakeMs, (socket) => this.turnAway("too many clients", socket));
     this.gate = new ConnectionGate({
       who: "clients",
       handshakeMs: limits.handshakeMs,
@@ -118,8 +126,18 @@ export class ClientAddress implements Entrance {
     return this.#nonNativeSockets.size + (this.#native?.connections ?? 0);
   }
 
+  /** The connections that have a place, within the limit or in its reserve. */
+  get placed(): number {
+    return this.connections - this.guests.size - this.guests.tolerated;
+  }
+
   get hasRoom(): boolean {
-    return this.connections < this.limits.connections;
+    return this.placed < this.limits.connections;
+  }
+
+  /** Whether a client that finds no room may stay as a guest. */
+  get takesGuests(): boolean {
+    return this.limits.connections >= RESERVE_FROM_CONNECTIONS;
   }
 
   get isCrowded(): boolean {
@@ -157,15 +175,24 @@ export class ClientAddress implements Entrance {
       certificates?.look(nowMs);
       this.#monitor.look(nowMs, CHECK_MS);
       this.gate.look(nowMs);
+      this.guests.look(nowMs);
       onLook(nowMs);
     }, CHECK_MS);
     return bound;
   }
 
+  /** Returns false if a new client must be refused. On a full node, the client becomes a guest. */
+  makeRoom(socket: Socket, sender: string): boolean {
+    if (this.placed + this.guests.tolerated >= this.limits.connections) this.guests.displace();
+    if (this.hasRoom) return true;
+    if (this.takesGuests) this.guests.add(socket, sender);
+    return this.takesGuests;
+  }
+
   admit(socket: Socket): boolean {
     if (this.#nonNativeSockets.has(socket)) return true;
     if (socket.destroyed) return false;
-    if (!this.hasRoom) {
+    if (!this.makeRoom(socket, socket.remoteAddress ?? "")) {
       this.turnAway("too many clients", socket);
       return false;
     }

@@ -26,6 +26,10 @@ export class KeptAccount {
     this.#all = all;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get bytesMax(): number {
     return Math.floor(this.#all.bytesMax / 2);
   }

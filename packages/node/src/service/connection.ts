@@ -1,9 +1,11 @@
 // Implements `ServiceConnection` (service.ts), through which protocols other than the native one, such as etcd's API
-// and `/kv`, read, write and watch. A request first waits for room in the client's `share` of the node. A write then
-// takes a permit from the write budget, and is forwarded to the leader.
+// and `/kv`, read, write and watch. A request first waits for its user's rate, if there is one, and for room in the
+// client's `share` of the node. A write then takes a permit from the write budget, and is forwarded to the leader.
+import type { Socket } from "node:net";
 import type { Command, CommandLimits, CommandResult, UsersView } from "@raftkv/fsm";
 import { REPLY_ERROR, REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";
+import { OP_KINDS } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
 import { authorize } from "../auth/authorize.js";
@@ -15,13 +17,13 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { Timings } from "../base/timings.js";
 import type { ServingData, ServingGroup } from "../group/serving.js";
 import type { KeptAccount, KeptBytes } from "../pace/kept-bytes.js";
-import { RequestCall, WriteCall } from "./forward/call.js";
+import { RequestCall, WriteCall, decodedReply } from "./forward/call.js";
 import type { Caller } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import { adaptLentRead } from "./reads/lent-read.js";
 import type { LentRead } from "./reads/lent-read.js";
 import type { PathRead, ReadContext, ReadPath, Reader } from "./reads/read-path.js";
-import { refusalOf } from "./refusals.js";
+import { refusalOf, refusalReply } from "./refusals.js";
 import { ClientShare } from "./scheduling/client-share.js";
 import type { RequestScheduler } from "./scheduling/request-scheduler.js";
 import type {
@@ -39,6 +41,10 @@ import { WatchSet } from "./watch/watch-set.js";
 import type { Watches } from "./watch/watches.js";
 import { whyInvalid } from "./writes/validate.js";
 import type { WriteBudget } from "./writes/write-budget.js";
+import type { Holders } from "./holders/holders.js";
+import type { Seat } from "./holders/seat.js";
+import { isUpkeep } from "./scheduling/user-rate.js";
+import type { Delayed } from "./scheduling/user-rate.js";
 
 export interface ConnectionOptions {
   readonly authority: Authority;
@@ -53,11 +59,17 @@ export interface ConnectionOptions {
   readonly requestTimeoutMs: number;
   readonly traffic: { served(kind: "write" | "read" | "failed"): void };
   readonly ledger: LoadLedger;
+  readonly holders: Holders;
   readonly timings: Timings;
   readonly serving: () => ServingGroup | null;
   /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
   readonly isBehind: (unsentBytes: number) => boolean;
+}
+
+/** raftkv's own protocols name their socket, so that it counts as a connection of its user. */
+export interface SocketClient extends ServiceClient {
+  readonly socket?: Socket;
 }
 
 /** The state of one client, which all of its logins share. */
@@ -70,12 +82,14 @@ export class ClientState implements Caller, Reader {
   readonly share: ClientShare;
   readonly kept: KeptAccount;
   readonly watchSets = new Set<WatchSet>();
+  readonly seat: Seat | null;
   readonly #client: ServiceClient;
 
-  constructor(options: ConnectionOptions, client: ServiceClient) {
+  constructor(options: ConnectionOptions, client: SocketClient) {
     this.options = options;
     this.#client = client;
     this.kept = client.kept ?? options.kept.account();
+    this.seat = client.socket === undefined ? null : options.holders.seatOf(client.socket, this.kept);
     this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
@@ -115,18 +129,18 @@ export class Connection implements ServiceConnection {
   }
 
   as(login: Login): ServiceConnection {
-    return new Connection(this.#client, login);
+    const connection = new Connection(this.#client, login);
+    // The connection counts from now on. If it may not stay, each of its requests is told why.
+    connection.#whyUnseated();
+    return connection;
   }
 
   write(command: Command, deadlineMs: number, answer: WriteAnswer): void {
     const caller = this.#client;
     if (caller.closed) return;
-    const { authority, budget, commandLimits, timings, traffic } = this.#options;
-    const validationRefusal = whyInvalid(command, commandLimits);
-    if (validationRefusal !== null) {
-      traffic.served("failed");
-      return answer.refused(validationRefusal);
-    }
+    const { authority, budget, commandLimits, holders, timings, traffic } = this.#options;
+    const refusal = whyInvalid(command, commandLimits) ?? this.#whyUnseated();
+    if (refusal !== null) return this.#refuse(answer, refusal);
     const beganMs = performance.now();
     const call = new WriteCall(command, {
       caller,
@@ -139,17 +153,27 @@ export class Connection implements ServiceConnection {
       account: { budget, traffic, took: timings.write, beganMs },
     });
     this.#tally.request(true, call.commandBytes);
-    if (caller.share.tryStart(call.commandBytes, beganMs)) this.#beginWrite(call);
-    else caller.share.wait(call.commandBytes, () => this.#beginWrite(call));
+    const rate = holders.rateOf(this.#login);
+    if (rate === null || isUpkeep(command, holders.store) || rate.tryStart(call.commandBytes))
+      this.#scheduleWrite(call, beganMs);
+    else {
+      const start = (): void => this.#scheduleWrite(call, performance.now());
+      rate.wait(this.#delayed(call.commandBytes, start, answer), call.expiresAtMs - beganMs);
+    }
   }
 
   query<Result>(read: Read<Result>): void {
-    const { closed, share } = this.#client;
-    if (closed) return;
+    if (this.#client.closed) return;
+    const refusal = this.#whyUnseated();
+    if (refusal !== null) return this.#refuse(read, refusal);
     this.#tally.request(false);
     const nowMs = performance.now();
-    if (share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) this.#beginRead(read, nowMs);
-    else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, nowMs));
+    const rate = this.#options.holders.rateOf(this.#login);
+    if (rate === null || rate.tryStart(0)) this.#scheduleRead(read, nowMs);
+    else {
+      const start = (): void => this.#scheduleRead(read, nowMs);
+      rate.wait(this.#delayed(0, start, read), expiryOf(read.deadlineMs, this.#options, 0));
+    }
   }
 
   read(read: LentRead): void {
@@ -177,13 +201,21 @@ export class Connection implements ServiceConnection {
       if (serving() === null) call.refused(unavailable(whyNot()));
       else forwarder.add(call, caller.share.isLight);
     };
-    if (caller.share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
-    else caller.share.wait(REQUEST_OVERHEAD_BYTES, begin);
+    const start = (): void => {
+      if (caller.share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
+      else caller.share.wait(REQUEST_OVERHEAD_BYTES, begin);
+    };
+    const rate = OP_KINDS[request[1]] === "read" ? this.#options.holders.rateOf(this.#login) : null;
+    if (rate === null || rate.tryStart(0)) return start();
+    const refused = (refusal: RequestRefusal): void =>
+      onReply(decodedReply(refusalReply(request[0], refusal)));
+    rate.wait(this.#delayed(0, start, { refused }), call.expiresAtMs - nowMs);
   }
 
   watches(sink: WatchSink): WatchGroup {
     const client = this.#client;
-    const { authority, forwarder, limits, requestTimeoutMs, watches } = this.#options;
+    const { authority, forwarder, holders, limits, requestTimeoutMs, watches } = this.#options;
+    const tenant = holders.tenantOf(this.#login, this.#label);
     const { watchesPerConnection: limit } = limits;
     const message = `${limit} watches are open on this connection`;
     const watchSet = new WatchSet(
@@ -194,9 +226,15 @@ export class Connection implements ServiceConnection {
         login: this.#login,
         kept: client.kept,
         onDenied: (denial) => authority.audit.refused(this.#login, denial),
-        whyNoMore: () => (client.watches < limit ? null : { code: "TOO_LARGE", message, limit }),
+        whyNoMore: () =>
+          client.watches < limit
+            ? (this.#whyUnseated() ?? holders.whyNoMore(tenant, "watches"))
+            : { code: "TOO_LARGE", message, limit },
         onEvents: (bytes) => this.#tally.sent(bytes),
-        onCount: (change) => (client.watches += change),
+        onCount: (change) => {
+          client.watches += change;
+          holders.watches.add(tenant.holder, change);
+        },
         onClosed: (closed) => client.watchSets.delete(closed),
       },
       sink,
@@ -262,6 +300,33 @@ export class Connection implements ServiceConnection {
 
   get #userNumber(): number {
     return this.#login.numberIn(this.#options.authority.users());
+  }
+
+  #whyUnseated(): RequestRefusal | null {
+    return this.#client.seat?.share(this.#login, this.#label) ?? null;
+  }
+
+  /** Refuses a request that has not entered the client's share. */
+  #refuse(answer: Pick<WriteAnswer, "refused">, refusal: RequestRefusal): void {
+    this.#options.traffic.served("failed");
+    answer.refused(refusal);
+  }
+
+  #delayed(bytes: number, start: () => void, answer: Pick<WriteAnswer, "refused">): Delayed {
+    const refuse = (refusal: RequestRefusal): void => this.#refuse(answer, refusal);
+    return { client: this.#client, bytes, keptBytes: bytes, start, refuse };
+  }
+
+  #scheduleWrite(call: WriteCall, nowMs: number): void {
+    const { share } = this.#client;
+    if (share.tryStart(call.commandBytes, nowMs)) this.#beginWrite(call);
+    else share.wait(call.commandBytes, () => this.#beginWrite(call));
+  }
+
+  #scheduleRead<Result>(read: Read<Result>, beganMs: number): void {
+    const { share } = this.#client;
+    if (share.tryStart(REQUEST_OVERHEAD_BYTES, beganMs)) this.#beginRead(read, beganMs);
+    else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, beganMs));
   }
 
   #beginWrite(call: WriteCall): void {

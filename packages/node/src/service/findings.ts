@@ -2,6 +2,7 @@
 // console and each node's log take their findings from here, so that they agree. The advice follows
 // docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
 import { backupConcerns } from "./backup-concerns.js";
+import { limitFindings } from "./holders/limit-findings.js";
 import type { NodeStatus } from "./status.js";
 
 /** A certificate is reported this long before it expires, as in contrib/prometheus/alerts.yaml. */
@@ -56,6 +57,8 @@ export function findingsOf(
       ...certificateFindings(status, nowMs),
     ]),
     ...clusterFindings(statuses),
+    // The leader comes last, so that its counts replace those of a member that lags.
+    ...limitFindings([...statuses, ...(leader === undefined ? [] : [leader])]),
     ...(leader === undefined ? [] : leaderFindings(leader)),
   ];
 }

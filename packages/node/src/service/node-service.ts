@@ -43,6 +43,11 @@ export function clientsOf(service: Service): Promise<ClientLoads> {
   return (service as NodeService).clients();
 }
 
+/** Asks every member who holds what. Only root may see the result (A10). */
+export function holdersOf(service: Service): ReturnType<VitalsExchange["holders"]> {
+  return (service as NodeService).allHolders();
+}
+
 /** Implements `Service`, the interface through which protocols use the node. service.ts documents its members. */
 export class NodeService implements Service {
   readonly options: NodeOptions;
@@ -110,6 +115,10 @@ export class NodeService implements Service {
 
   clients(): Promise<ClientLoads> {
     return this.#parts.vitals.clients();
+  }
+
+  allHolders(): ReturnType<VitalsExchange["holders"]> {
+    return this.#parts.vitals.holders();
   }
 
   async saveSnapshot(

@@ -15,6 +15,7 @@ import type { DiskSpace } from "../data-dir/disk-space.js";
 import type { CertificateEnd } from "../settings/certificate-end.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../base/version.js";
+import type { NearLimit } from "./holders/limit-findings.js";
 
 /** The response of `GET /v1/status`. Indexes and revisions are 0 until the cluster has formed. */
 export interface NodeStatus {
@@ -80,6 +81,7 @@ export interface NodeStatus {
   readonly diskLow?: "bytes" | "inodes" | null;
   /** The earliest expiry among the certificates of both addresses and their CAs, or null without TLS. */
   readonly certificateEnd?: CertificateEnd | null;
+  readonly nearLimits?: readonly NearLimit[];
   readonly members: readonly StatusMember[];
   /** The nodes of other clusters that this node lists as members, or that list this node. */
   readonly foreignMembers?: readonly {
@@ -107,6 +109,7 @@ export interface StatusSource {
     readonly store: Store | null;
     readonly data: { readonly hashChecks: HashChecks; readonly logFormat: number } | null;
   } | null;
+  readonly nearLimits?: () => readonly NearLimit[];
   readonly failure: () => Error | null;
   readonly backup: Pick<NodeBackup, "member" | "promise" | "accept">;
 }
@@ -165,6 +168,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     diskFull: !source.space().admits,
     diskLow: source.space().low,
     certificateEnd: source.certificateEnd(),
+    nearLimits: source.nearLimits?.() ?? [],
     members: formation.members,
     foreignMembers: formation.foreign.all,
   };
@@ -205,11 +209,14 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Sto
   }
 }
 
-/** Removes stored keys from the status's error messages, so that any client may see the status (A3). */
+/** Removes stored keys and the names of holders from the status, so that any client may see it (A3, A10). */
 export function forAnybody(status: NodeStatus, authority: Authority): NodeStatus {
   const { backup = null, failure, hashAlarm, healing } = status;
   return {
     ...status,
+    ...(status.nearLimits?.length && authority.users()?.enabled !== false
+      ? { nearLimits: status.nearLimits.map((near) => ({ ...near, holder: null })) }
+      : {}),
     backup: backup && { ...backup, failure: backupFailureForAnybody(backup, authority) },
     failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
     hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),

@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 const FILES_BESIDE = 1_500;
 /** No connection limit is scaled below this number, because the node would then be useless. */
 const CONNECTIONS_MIN = 16;
+/** The reserve of connections may always take this many of `FILES_BESIDE`. */
+const RESERVE_FILES_MIN = 64;
 
 /** Returns the open-file limit, or null if unknown. Node.js raises the soft limit to the hard limit at startup. */
 export function openFilesMax(limits: () => string = processLimits): number | null {
@@ -43,6 +45,15 @@ export function withinFiles<T extends ConnectionLimits>(limits: T, filesMax: num
     waitingConnections: part(waitingConnections),
     httpRequests: part(httpRequests),
   };
+}
+
+/** Returns how many connections there may be with the reserve beyond the limit, which must fit the open files too. */
+export function placesMax(
+  { connections, httpRequests, waitingConnections }: ConnectionLimits,
+  filesMax: number | null,
+): number {
+  const room = (filesMax ?? Infinity) - FILES_BESIDE - waitingConnections - httpRequests;
+  return Math.max(room, connections + RESERVE_FILES_MIN);
 }
 
 function processLimits(): string {

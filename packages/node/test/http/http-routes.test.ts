@@ -52,6 +52,7 @@ function leader() {
   const source = {
     formation,
     authority,
+    holders: () => [],
     options: { snapshotIdleMs: 1_000 },
     failure: () => null,
     isStopping: () => true,

@@ -77,6 +77,7 @@ function accepted() {
     scheduler: { window: () => window },
     traffic: INERT,
     ledger: INERT,
+    holders: { seatOf: () => ({ claim: () => null }), rateOf: () => null },
     onGreeted: () => true,
     onReplies: note("schedule"),
   };

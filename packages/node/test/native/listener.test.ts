@@ -24,6 +24,7 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
   const reasons: string[] = [];
   const address = {
     hasRoom: true,
+    makeRoom: (): boolean => address.hasRoom,
     turnAway: (why: string) => reasons.push(why),
     gate: { wantsCertificates, adopt: ignore, admitted: ignore },
     limits: { handshakeMs: 60_000 },
@@ -50,7 +51,7 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
   });
   const dispatcher = { limits: DEFAULT_LIMITS, identity, disconnected: ignore };
   const listener = new NativeListener(
-    standIn({ address, dispatcher, pages, relays, ledger: INERT, scheduler: INERT }),
+    standIn({ address, dispatcher, pages, relays, holders: INERT, ledger: INERT, scheduler: INERT }),
   );
 
   const requestOf = (headers: object, url: string = CLIENT_PATH) =>

@@ -4,6 +4,7 @@ import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";
 import type { RequestCall, WriteCall } from "../../dist/service/forward/call.js";
 import type { PathRead } from "../../dist/service/reads/read-path.js";
+import { Holders } from "../../dist/service/holders/holders.js";
 import { LoadLedger } from "../../dist/service/vitals/load-ledger.js";
 import { ANN, twoUsers } from "../auth/two-users.js";
 import { put } from "../support/service-calls.js";
@@ -63,6 +64,7 @@ function connect({
     },
     limits: { watchesPerConnection: 1 },
     scheduler: { window: () => window },
+    holders: new Holders({ address: standIn({}), machine: () => null, store: () => null }),
     ledger: new LoadLedger("a", () => null),
     timings: { write: { observe() {} } },
     traffic: { served: (kind: string) => actions.push(kind) },

@@ -15,6 +15,7 @@ export function idleSource(): MetricsSource {
     clients: () =>
       ({
         connections: 0,
+        guests: { size: 0 },
         kept: { bytes: 0 },
         gate: { waiting: 0 },
         handler: { callCounts: () => [] },
@@ -23,6 +24,7 @@ export function idleSource(): MetricsSource {
         certificateExpiresAtMs: null,
       }) as never,
     peers: () => ({ waiting: 0, cutCount: 0, refused: 0, certificateExpiresAtMs: null }),
+    holders: { limits: () => [], largest: () => [] },
     proposed: () => 0,
     rangesWaiting: () => 0,
     failure: () => null,

@@ -8,6 +8,8 @@ export type VitalsMessage = { readonly group: GroupId; readonly poll: number } &
   | { readonly kind: "vitalsRequest"; readonly seconds: number }
   /** Asks for the load of the member's clients, which comes in a `vitalsResponse`. It needs log format 8. */
   | { readonly kind: "clientsRequest" }
+  /** Asks who holds what. A member before 0.6.0 takes it for a `clientsRequest`, and answers with a list. */
+  | { readonly kind: "holdersRequest" }
   | { readonly kind: "vitalsResponse"; readonly json: string }
 );
 
@@ -16,10 +18,11 @@ const REQUEST_CODE = 11;
 const RESPONSE_CODE = 12;
 const CLIENTS_CODE = 13;
 
-/** The wire forms are `[group, 11, poll, seconds]`, `[group, 12, poll, json]` and `[group, 13, poll, 0]`. */
+/** The wire forms are `[group, 11, poll, seconds]`, `[group, 12, poll, json]` and `[group, 13, poll, 0 or 1]`. */
 export function encodeVitalsMessage(message: VitalsMessage): PackedFrame {
   const { group, poll } = message;
   if (message.kind === "clientsRequest") return pack([group, CLIENTS_CODE, poll, 0]);
+  if (message.kind === "holdersRequest") return pack([group, CLIENTS_CODE, poll, 1]);
   return message.kind === "vitalsRequest"
     ? pack([group, REQUEST_CODE, poll, message.seconds])
     : pack([group, RESPONSE_CODE, poll, message.json]);
@@ -30,7 +33,7 @@ export function vitalsFrom(fields: readonly unknown[]): VitalsMessage | null {
   if (fields[1] !== REQUEST_CODE && fields[1] !== RESPONSE_CODE && fields[1] !== CLIENTS_CODE) return null;
   const [group, code, poll, last] = tuple(fields, 4, "a message about vitals");
   const head = { group: count(group, "the group") as GroupId, poll: count(poll, "the poll") };
-  if (code === CLIENTS_CODE) return { kind: "clientsRequest", ...head };
+  if (code === CLIENTS_CODE) return { kind: last === 1 ? "holdersRequest" : "clientsRequest", ...head };
   return code === REQUEST_CODE
     ? { kind: "vitalsRequest", ...head, seconds: count(last, "the seconds") }
     : { kind: "vitalsResponse", ...head, json: text(last, "the vitals") };

@@ -3,13 +3,14 @@ import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { MonitoredConnection } from "../../net/connection-monitor.js";
-import type { KeptAccount, Service, ServiceClient, ServiceConnection } from "../../service/service.js";
+import type { SocketClient } from "../../service/connection.js";
+import type { KeptAccount, Service, ServiceConnection } from "../../service/service.js";
 
 /**
  * The state of one connection that sends requests to `/kv`. It accounts for the connection's memory, and drops a client
  * that has stalled (C5, C7).
  */
-export class HttpClient implements ServiceClient, MonitoredConnection {
+export class HttpClient implements SocketClient, MonitoredConnection {
   readonly name = "http";
   /** `RequestBodies` accounts for the bodies. */
   readonly partialBytes = 0;
@@ -25,7 +26,7 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   readonly waiters = new Set<() => void>();
   /** The latest request over HTTP/1.1, and the end of its reply. Pipelined requests must take effect in order. */
   latest: { readonly request: IncomingMessage; readonly ended: Promise<unknown> } | null = null;
-  readonly #socket: Socket;
+  readonly socket: Socket;
   readonly #http2: MonitoredConnection | undefined;
   /** The values of the writes that the service has not answered, even if their requests are cancelled. */
   readonly #values = new Set<Buffer>();
@@ -35,13 +36,13 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
 
   constructor(socket: Socket, service: Service, kept: KeptAccount, http2: MonitoredConnection | undefined) {
     this.#http2 = http2;
-    this.#socket = socket;
+    this.socket = socket;
     this.kept = kept;
     this.connection = service.connect(this);
   }
 
   get unsentBytes(): number {
-    return this.#socket.destroyed ? 0 : (this.#http2?.unsentBytes ?? this.#socket.writableLength);
+    return this.socket.destroyed ? 0 : (this.#http2?.unsentBytes ?? this.socket.writableLength);
   }
 
   /** No backpressure is needed here: the requests wait in the service, and `unanswered` limits their number. */
@@ -49,7 +50,7 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
 
   /** Charges a value's size to `kept` until `release`. Returns null, or the reason why the value does not fit. */
   keep(value: Buffer): string | null {
-    const whyNot = this.#socket.destroyed ? "the client has gone" : this.kept.whyNoRoom(value.length);
+    const whyNot = this.socket.destroyed ? "the client has gone" : this.kept.whyNoRoom(value.length);
     if (whyNot !== null) return whyNot;
     this.kept.take(value.length);
     this.#values.add(value);
@@ -70,7 +71,7 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
    * means that this process was stalled, which does not count against the client.
    */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
-    const socket = this.#socket;
+    const socket = this.socket;
     const hasMoved = this.#progress.hasMoved(socket) || socket.bytesRead !== this.#bytesRead;
     this.#bytesRead = socket.bytesRead;
     const awaitsClient = this.unsentBytes > 0 || this.latest?.request.complete === false;
@@ -82,7 +83,7 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   goAway(): void {
     this.isClosing = true;
     this.wake();
-    if (this.latest !== null && this.requests === 0) this.#socket.destroySoon();
+    if (this.latest !== null && this.requests === 0) this.socket.destroySoon();
   }
 
   wake(): void {
@@ -90,6 +91,6 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   }
 
   drop(): void {
-    this.#socket.destroy();
+    this.socket.destroy();
   }
 }

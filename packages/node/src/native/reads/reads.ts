@@ -50,6 +50,7 @@ import { listingReply } from "./listings.js";
 import type { ListingRequest } from "./listings.js";
 import { pastReply } from "./past.js";
 import { sharingReply } from "./sharing.js";
+import type { Holders } from "../../service/holders/holders.js";
 
 /** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
 const RANGE_REPLY_BYTES = 1024 * 1024;
@@ -77,6 +78,7 @@ export interface ReadsOptions {
   readonly limits: Limits;
   readonly requestTimeoutMs: number;
   readonly clients: () => Promise<ClientLoads>;
+  readonly holders: Holders;
 }
 
 /**
@@ -148,7 +150,7 @@ export class Reads {
         return this.#usage(request, data, context);
       case Op.quotaList:
       case Op.leaseOwners:
-        return sharingReply(request, machine, requester.login, this.#options.limits);
+        return sharingReply(request, machine, requester.login, this.#options);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
         if ("code" in view) return view;

@@ -7,6 +7,7 @@ import type { Limits, WireReply } from "@raftkv/protocol";
 import { listPageReply } from "@raftkv/protocol/internal";
 import type { ListPage, ListPageRequest, OwnedLeases, QuotaStatus } from "@raftkv/protocol/internal";
 import type { Login } from "../../auth/login.js";
+import type { Holders } from "../../service/holders/holders.js";
 
 const PAGE_BYTES = 512 * 1024;
 
@@ -14,7 +15,7 @@ export function sharingReply(
   { from, op, requestId }: ListPageRequest,
   { sharing, users }: StateMachine,
   login: Login | undefined,
-  { frameBytes }: Limits,
+  { holders, limits: { frameBytes } }: { readonly holders: Holders; readonly limits: Limits },
 ): WireReply {
   const number = login?.numberIn(users) ?? 0;
   const [rights, name = ""] = [users.rightsOf(number), users.numbered(number)?.name];
@@ -31,7 +32,10 @@ export function sharingReply(
     quota.scope === "user"
       ? quota.name === name
       : rights?.toRead(prefixRange(Buffer.from(quota.name, "latin1"))) === null;
-  const quotas = sharing.quotas().filter((quota) => isRoot || isShown(quota));
+  const quotas = sharing
+    .quotas()
+    .filter((quota) => isRoot || isShown(quota))
+    .map((quota) => holders.withOwnUse(quota));
   let [to, bytes] = [from, 0];
   while (to < quotas.length && bytes < bytesMax) bytes += Buffer.byteLength(JSON.stringify(quotas[to++]));
   return listPageReply(requestId, op, { rows: quotas.slice(from, to), next: to < quotas.length ? to : null });

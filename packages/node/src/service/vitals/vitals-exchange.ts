@@ -17,6 +17,7 @@ import { errorOf } from "../../group/time/clock-readings.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { Formation } from "../../peer/formation/formation.js";
 import type { PeerTransport } from "../../peer/transport.js";
+import type { HoldersReport } from "../holders/report.js";
 import { forAnybody } from "../status.js";
 import type { NodeStatus } from "../status.js";
 import type { Activity } from "./activity.js";
@@ -35,6 +36,7 @@ export interface VitalsExchangeOptions {
   readonly activity: Activity;
   readonly authority: Authority;
   readonly formation: Formation;
+  readonly holders: () => HoldersReport;
   readonly ledger: LoadLedger;
   readonly logger: Logger;
   readonly peers: Pick<PeerTransport, "accepted" | "logFormatOf" | "send" | "whyUnreachable">;
@@ -96,31 +98,39 @@ export class VitalsExchange {
 
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */
   async clients(): Promise<ClientLoads> {
-    const { formation, ledger, peers } = this.#options;
-    const missing: string[] = [];
-    const lists = formation.members.map(async ({ name, serverId: id }) => {
-      if (name === formation.record.name) return ledger.list();
+    const answers = await this.#askAll("clientsRequest", this.#options.ledger.list(), parseClients);
+    const missing = answers.flatMap(({ answer, name }) => (answer === null ? name : []));
+    return { clients: answers.flatMap(({ answer }) => answer ?? []).sort(byLoad), missing: missing.sort() };
+  }
+
+  /** Asks every member who holds what. The answer is null if the member is late, or runs a version before 0.6.0. */
+  holders(): Promise<{ readonly name: string; readonly answer: HoldersReport | null }[]> {
+    return this.#askAll("holdersRequest", this.#options.holders(), parseHolders);
+  }
+
+  #askAll<Answer>(kind: "clientsRequest" | "holdersRequest", own: Answer, parse: (json: string) => Answer) {
+    const { formation, peers } = this.#options;
+    const answers = formation.members.map(async ({ name, serverId: id }) => {
+      if (name === formation.record.name) return { name, answer: own };
       const canBeAsked = id !== null && (peers.logFormatOf(serverId(id)) ?? 0) >= CLIENTS_FORMAT;
-      const list = canBeAsked
-        ? await this.#poll(serverId(id), { kind: "clientsRequest" }, parseClients)
-        : null;
-      if (list === null) missing.push(name);
-      return list ?? [];
+      return { name, answer: canBeAsked ? await this.#poll(serverId(id), { kind }, parse) : null };
     });
-    return { clients: (await Promise.all(lists)).flat().sort(byLoad), missing: missing.sort() };
+    return Promise.all(answers);
   }
 
   /** @throws if a response is malformed. The caller closes the connection (C6). */
   received(from: ServerId, message: VitalsMessage): void {
     const { group, poll } = message;
-    const { ledger, logger, onFailed, peers } = this.#options;
+    const { holders, ledger, logger, onFailed, peers } = this.#options;
     if (message.kind === "vitalsResponse") {
       this.#pendingPolls.get(poll)?.(message.json);
       return;
     }
-    // Both kinds of request are answered with a "vitalsResponse".
+    // All kinds of request are answered with a "vitalsResponse".
     const answer: Promise<unknown> =
-      message.kind === "clientsRequest" ? Promise.resolve(ledger.list()) : this.#ownReport(message.seconds);
+      message.kind === "vitalsRequest"
+        ? this.#ownReport(message.seconds)
+        : Promise.resolve(message.kind === "clientsRequest" ? ledger.list() : holders());
     answer
       .then((report) => JSON.stringify(report))
       .then((json) =>
@@ -150,7 +160,7 @@ export class VitalsExchange {
     member: ServerId,
     question:
       | { readonly kind: "vitalsRequest"; readonly seconds: number }
-      | { readonly kind: "clientsRequest" },
+      | { readonly kind: "clientsRequest" | "holdersRequest" },
     parse: (json: string) => Answer,
   ): Promise<Answer | null> {
     const poll = (this.#lastPoll += 1);
@@ -229,4 +239,11 @@ function parseClients(json: string): ClientLoad[] {
   const list: unknown = JSON.parse(json);
   if (Array.isArray(list) && !list.includes(null)) return list as ClientLoad[];
   throw new ProtocolError("a member's clients are no list");
+}
+
+function parseHolders(json: string): HoldersReport | null {
+  const report = JSON.parse(json) as Partial<HoldersReport> | null;
+  return Array.isArray(report?.holders) && Array.isArray(report.nearLimits)
+    ? (report as HoldersReport)
+    : null;
 }

@@ -19,6 +19,8 @@ export interface EventSink {
   readonly login?: Login;
   /** The memory account that the watches' keys are charged to. */
   readonly kept?: KeptAccount;
+  /** Called when one of the sink's watches begins or ends. */
+  watched?(change: 1 | -1): void;
 }
 
 export type WatchParameters = Omit<WatchRequest, "op" | "requestId" | "deadlineMs">;

@@ -211,6 +211,7 @@ export class Watches {
     }
     watchers.set(watcher.watchId, watcher);
     this.#size += 1;
+    sink.watched?.(1);
     sink.kept?.take(watcher.keptBytes);
     this.#progress.add(watcher, performance.now());
     this.#updateSubscription();
@@ -336,6 +337,7 @@ export class Watches {
     const watchers = this.#bySink.get(watcher.sink);
     if (watchers?.delete(watcher.watchId) === true) {
       this.#size -= 1;
+      watcher.sink.watched?.(-1);
       watcher.sink.kept?.give(watcher.keptBytes);
     }
     if (watchers?.size === 0) this.#bySink.delete(watcher.sink);

@@ -1,0 +1,54 @@
+import { itLong } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { bytes, etcdOf, failureOf, simulatedClient } from "../support/served.js";
+
+const SUCCESS = "0: it succeeded";
+
+/** Turns authentication on. `logIn` opens a connection for a user, and returns a function that puts a key over it. */
+async function withTeams(cluster: SimulatedCluster) {
+  const { Auth, KV } = etcdOf(cluster);
+  const root = await cluster.connect({ user: "root", password: "p" });
+  await root.auth.addRole("team");
+  await root.auth.allow("team", "readwrite", { prefix: "" });
+  for (const user of ["root", "reports", "shop"]) {
+    await root.auth.addUser(user, "p");
+    await root.auth.grant(user, user === "root" ? "root" : "team");
+  }
+  await root.auth.enable({ force: true });
+  async function logIn(name: string) {
+    const client = simulatedClient(cluster, "n1");
+    const { token } = await client.call(Auth.Authenticate, { name, password: bytes("p") });
+    return () => failureOf(client.call(KV.Put, { key: bytes(name) }, { metadata: { token } }));
+  }
+  return { logIn, root };
+}
+
+describe("etcd's clients as holders (F18)", () => {
+  itLong("get the reserve of connections only if their user holds few, and lose them with their user", () =>
+    simulate({ nodes: 1, settings: { maxConnections: 8 } }, async (cluster) => {
+      const { logIn, root } = await withTeams(cluster);
+      for (let at = 0; at < 7; at += 1) await logIn("reports");
+      expect(await (await logIn("reports"))()).to.match(/^14: /);
+      const put = await logIn("shop");
+      await pause(10_000);
+      expect(await put()).to.equal(SUCCESS);
+      await root.auth.deleteUser("reports");
+      await pause(1_000);
+      expect(await cluster.metric("n1", "raftkv_client_connections")).to.equal(2);
+    }),
+  );
+
+  itLong("are held to their user's connections and rate", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { logIn, root } = await withTeams(cluster);
+      await root.quotas.set({ user: "reports" }, { connections: 1, requestsPerSecond: 2 });
+      const put = await logIn("reports");
+      expect(await (await logIn("reports"))()).to.match(/^8: .*quota of 1 connections/);
+      const answers = await Promise.all(Array.from({ length: 20 }, put));
+      expect(answers.filter((answer) => answer === SUCCESS).length).to.be.within(6, 7);
+      expect(answers.at(-1)).to.match(/^8: .*quota of 2 requests a second/);
+    }),
+  );
+});

@@ -1,0 +1,80 @@
+// Reports who holds what, for `top --clients`, the console, the metrics and the findings.
+import { Holdings, ownerOfHolder } from "@raftkv/fsm/internal";
+import type { Holder, HoldingsView } from "@raftkv/fsm/internal";
+import { HELD_KINDS, byHoldings } from "@raftkv/protocol/internal";
+import type { HeldKind, HolderRow } from "@raftkv/protocol/internal";
+import type { Holders } from "./holders.js";
+import type { NearLimit } from "./limit-findings.js";
+
+/** A limit is reported once this much of it is used, as in contrib/prometheus/alerts.yaml. */
+const NEAR_RATIO = 0.8;
+/** A report lists this many of the largest holders of each kind. */
+const ROWS_MAX = 200;
+
+/** What one member knows: its own connections and watches, and the cluster's sessions, leases and streams. */
+export interface HoldersReport {
+  readonly holders: readonly HolderRow[];
+  readonly nearLimits: readonly NearLimit[];
+}
+
+function holdingsOf(holders: Holders, kind: NearLimit["kind"] | HeldKind): HoldingsView {
+  if (kind === "connections" || kind === "watches") return holders[kind];
+  if (kind !== "keptBytes") return holders.machine?.sharing.held(kind).holdings ?? new Holdings();
+  const bytes = new Holdings();
+  for (const { kept, tenant } of holders.seats.values())
+    if (tenant !== null) bytes.add(tenant.holder, kept.bytes);
+  return bytes;
+}
+
+function nameOf(holder: Holder): string {
+  const { address, client, user } = ownerOfHolder(holder);
+  return user ?? `${client}, ${address}`;
+}
+
+function largestOf(holdings: HoldingsView, count: number): (readonly [Holder, number])[] {
+  return [...holdings.all()].sort((one, other) => other[1] - one[1]).slice(0, count);
+}
+
+export function sharedLimits({ address, machine }: Holders): Pick<NearLimit, "kind" | "used" | "limit">[] {
+  const replicated = (["sessions", "leases", "streams"] as const).flatMap((kind) => {
+    const held = machine?.sharing.held(kind);
+    return held === undefined ? [] : { kind, used: held.total, limit: held.limit };
+  });
+  return [
+    { kind: "connections", used: address.placed, limit: address.limits.connections },
+    { kind: "keptBytes", used: address.kept.bytes, limit: address.kept.bytesMax },
+    ...replicated,
+  ];
+}
+
+/** The result names holders, which only root may see (A10). */
+export function nearLimits(holders: Holders): NearLimit[] {
+  return sharedLimits(holders)
+    .filter(({ limit, used }) => used > 0 && used >= NEAR_RATIO * limit)
+    .map((near) => {
+      const largest = holdingsOf(holders, near.kind).largest();
+      return { ...near, holder: largest && nameOf(largest.holder), held: largest?.count ?? 0 };
+    });
+}
+
+/** Returns the `count` largest holders of each kind, largest first. */
+export function largestHolders(holders: Holders, count: number) {
+  return [...HELD_KINDS, "keptBytes" as const].flatMap((kind) =>
+    largestOf(holdingsOf(holders, kind), count).map(([holder, held], at) => ({
+      kind,
+      rank: at + 1,
+      holder: nameOf(holder),
+      held,
+    })),
+  );
+}
+
+export function holdersReport(holders: Holders): HoldersReport {
+  const listed = HELD_KINDS.flatMap((kind) => largestOf(holdingsOf(holders, kind), ROWS_MAX));
+  const rows = [...new Map(listed).keys()].map((holder): HolderRow => {
+    const { address, client: name, user } = ownerOfHolder(holder);
+    const counts = HELD_KINDS.map((kind) => [kind, holdingsOf(holders, kind).of(holder)]);
+    return { user, name, address, ...(Object.fromEntries(counts) as Record<HeldKind, number>) };
+  });
+  return { holders: rows.sort(byHoldings), nearLimits: nearLimits(holders) };
+}

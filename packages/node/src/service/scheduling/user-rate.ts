@@ -1,0 +1,146 @@
+import type { Command } from "@raftkv/fsm";
+import { isSingleKey } from "@raftkv/protocol";
+import { quotaMessage } from "@raftkv/protocol/internal";
+import type { QuotaFigures } from "@raftkv/protocol/internal";
+import { performance, setTimeout } from "@raftkv/protocol/timers";
+import type { Store } from "@raftkv/store";
+import type { RequestRefusal } from "../../base/refusals.js";
+
+/** How often the waiting requests are looked at. */
+const STEP_MS = 10;
+/** These bound the memory of one user's waiting requests. A request beyond them is refused at once. */
+const WAITING_MAX = 10_000;
+const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+
+/** A request that waits for its user's rate. */
+export interface Delayed {
+  readonly client: { readonly closed: boolean };
+  /** The bytes that it writes, which are 0 for a read. */
+  readonly bytes: number;
+  /** The bytes that it keeps in memory while it waits. */
+  readonly keptBytes: number;
+  start(): void;
+  refuse(refusal: RequestRefusal): void;
+}
+
+/**
+ * Keeps one user's requests at this member to a number of requests and of written bytes a second. Each has a bucket
+ * that holds one second's worth. A write may overdraw the bytes, so that a value of any size gets its turn.
+ *
+ * The requests wait here in order, and not in their connections, whose renewals thus pass them. A request waits for up
+ * to half of its deadline, which leaves it time to be served, or its refusal time to arrive.
+ */
+export class UserRate {
+  readonly #user: string;
+  readonly #quota: () => QuotaFigures | null;
+  /** The time at which each request gives up, oldest request first. */
+  readonly #waiting = new Map<Delayed, number>();
+  #waitingBytes = 0;
+  #requestsLeft = Infinity;
+  #bytesLeft = Infinity;
+  #filledAtMs = performance.now();
+
+  /** @param user the name as the state machine stores it. */
+  constructor(user: string, quota: () => QuotaFigures | null) {
+    this.#user = user;
+    this.#quota = quota;
+  }
+
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Returns true if the request may start now. Otherwise pass it to `wait`. */
+  tryStart(bytes: number): boolean {
+    if (this.#waiting.size > 0) return false;
+    this.#fill(performance.now());
+    return this.#take(bytes);
+  }
+
+  wait(request: Delayed, deadlineMs: number): void {
+    if (this.#waiting.size >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX)
+      return request.refuse(this.#refusal());
+    this.#waitingBytes += request.keptBytes;
+    if (this.#waiting.set(request, performance.now() + deadlineMs / 2).size === 1) this.#stepSoon();
+  }
+
+  #stepSoon(): void {
+    setTimeout(() => this.#step(), STEP_MS).unref();
+  }
+
+  #step(): void {
+    const nowMs = performance.now();
+    this.#fill(nowMs);
+    const due: [Delayed, RequestRefusal | null][] = [];
+    let isBlocked = false;
+    for (const [request, givesUpAtMs] of this.#waiting) {
+      if (!request.client.closed) {
+        isBlocked ||= !this.#take(request.bytes);
+        if (isBlocked && nowMs < givesUpAtMs) continue;
+        const refusal = isBlocked ? this.#refusal() : null;
+        due.push([request, refusal]);
+      }
+      this.#waiting.delete(request);
+      this.#waitingBytes -= request.keptBytes;
+    }
+    if (this.#waiting.size > 0) this.#stepSoon();
+    // The callbacks run last, because an answer may lead to a new request at once.
+    for (const [request, refusal] of due) {
+      if (request.client.closed) continue;
+      if (refusal === null) request.start();
+      else request.refuse(refusal);
+    }
+  }
+
+  #fill(nowMs: number): void {
+    const seconds = (nowMs - this.#filledAtMs) / 1_000;
+    const quota = this.#quota();
+    this.#filledAtMs = nowMs;
+    this.#requestsLeft = filled(this.#requestsLeft, quota?.requestsPerSecond, seconds);
+    this.#bytesLeft = filled(this.#bytesLeft, quota?.bytesPerSecond, seconds);
+  }
+
+  #take(bytes: number): boolean {
+    if (this.#requestsLeft < 1 || (bytes > 0 && this.#bytesLeft <= 0)) return false;
+    this.#requestsLeft -= 1;
+    this.#bytesLeft -= bytes;
+    return true;
+  }
+
+  #refusal(): RequestRefusal {
+    const quota = this.#quota();
+    const isOfBytes =
+      quota?.requestsPerSecond === undefined || (this.#bytesLeft <= 0 && this.#requestsLeft >= 1);
+    const kind = isOfBytes ? "bytesPerSecond" : "requestsPerSecond";
+    const limit = quota?.[kind] ?? 0;
+    return { code: "QUOTA_EXCEEDED", message: quotaMessage(this.#user, kind, limit, limit), limit };
+  }
+}
+
+function filled(left: number, perSecond: number | undefined, seconds: number): number {
+  return perSecond === undefined ? Infinity : Math.min(perSecond, left + perSecond * seconds);
+}
+
+/** Returns true for the commands by which a client keeps or gives up a lease or a lock. No rate holds them back. */
+export function isUpkeep(command: Command, store: Pick<Store, "get"> | null): boolean {
+  if (command.kind === "leaseKeepAlive" || command.kind === "leaseRevoke") return true;
+  if (command.kind !== "txn") return isRelease(command, store);
+  const [only, ...more] = [...command.then, ...command.else];
+  if (more.length > 0 || command.compares.length > 2) return false;
+  // With each renewal, a holder checks its key in a transaction without operations.
+  return only === undefined
+    ? command.compares.every(({ range }) => isSingleKey(range))
+    : isRelease(only, store);
+}
+
+/** etcd's clients release a lock by deleting its key, which has a lease. */
+function isRelease(change: { readonly kind: string }, store: Pick<Store, "get"> | null): boolean {
+  if (change.kind !== "delete") return false;
+  const { range } = change as Extract<Command, { kind: "delete" }>;
+  try {
+    return isSingleKey(range) && (store?.get(range.start)?.lease ?? 0) !== 0;
+  } catch {
+    // A store that cannot be read reports that to the request itself.
+    return false;
+  }
+}

@@ -1,0 +1,99 @@
+import { codeOf, failure, itLong } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { addTeams, as, headersOf } from "../../support/teams.js";
+
+async function limited(cluster: SimulatedCluster, limits: object) {
+  const root = await addTeams(cluster);
+  await root.quotas.set({ user: "reports" }, limits);
+  const keyCount = async () => (await root.getRange({ prefix: "k/" })).entries.length;
+  return { keyCount, root, reports: await cluster.connect({ ...as("reports"), timeoutMs: 10_000 }) };
+}
+
+const times = <T>(count: number, act: (at: number) => T): T[] =>
+  Array.from({ length: count }, (_, at) => act(at));
+
+describe("a user's rate (F18)", () => {
+  it("delays requests in their order, and refuses those that would wait too long, without effect", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { keyCount, reports } = await limited(cluster, { requestsPerSecond: 10 });
+      const puts = times(100, (at) =>
+        reports.put(`k/${at}`, "").then(
+          ({ revision }) => revision,
+          () => null,
+        ),
+      );
+      const last = failure(reports.put("k/last", ""));
+      await pause(2_000);
+      expect(await keyCount()).to.be.within(28, 31);
+      await (await cluster.connect(as("shop"))).put("other", "", { timeoutMs: 200 });
+      const revisions = (await Promise.all(puts)).filter((revision) => revision !== null);
+      expect(revisions).to.deep.equal(revisions.toSorted((one, other) => one - other));
+      expect(await keyCount())
+        .to.equal(revisions.length)
+        .and.to.be.within(55, 61);
+      expect((await last).message).to.match(/quota of 10 requests a second.*raftkv quota list/);
+    }));
+
+  it("of written bytes lets a value through that exceeds it, and delays no read for that", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { keyCount, reports } = await limited(cluster, { bytesPerSecond: 1_000 });
+      await reports.put("k/large", "v".repeat(3_000), { timeoutMs: 200 });
+      await reports.get("k/large", { timeoutMs: 200 });
+      const put = reports.put("k/small", "");
+      await pause(1_500);
+      expect(await keyCount()).to.equal(1);
+      await put;
+    }));
+
+  itLong("holds back no renewal, check or release of a lock behind the requests of its connection", () =>
+    simulate({ nodes: 1, settings: { maxInflightRequests: 64 } }, async (cluster) => {
+      const { reports, root } = await limited(cluster, { requestsPerSecond: 1_000 });
+      const [kept, taken] = [
+        await reports.lock("kept", { ttlSeconds: 2 }),
+        await reports.lock("taken", { ttlSeconds: 2 }),
+      ];
+      await root.quotas.set({ user: "reports" }, { requestsPerSecond: 1 });
+      const flood = times(500, (at) => codeOf(reports.put(`k/${at}`, "", { timeoutMs: 20_000 })));
+      await root.delete({ prefix: "taken" });
+      await pause(5_000);
+      expect([kept.signal.aborted, taken.signal.aborted]).to.deep.equal([false, true]);
+      await kept.release({ timeoutMs: 200 });
+      expect((await root.getRange({ prefix: "kept" })).entries).to.deep.equal([]);
+      expect(await Promise.all(flood)).to.include("QUOTA_EXCEEDED");
+    }),
+  );
+
+  it("lets the waiting requests go when it is removed", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { keyCount, reports, root } = await limited(cluster, { requestsPerSecond: 1 });
+      const puts = times(50, (at) => reports.put(`k/${at}`, ""));
+      await pause(500);
+      await root.quotas.remove({ user: "reports" });
+      await pause(200);
+      expect(await keyCount()).to.equal(50);
+      await Promise.all(puts);
+    }));
+
+  itLong(
+    "holds for /kv at a follower, where the deletion of a leased key passes it, as etcd's unlock needs",
+    () =>
+      simulate({}, async (cluster) => {
+        const { keyCount, root } = await limited(cluster, { requestsPerSecond: 2 });
+        await root.put("lock", "", { lease: await root.lease({ ttlSeconds: 60 }) });
+        const [follower = ""] = cluster.others((await cluster.settled()).name);
+        const ask = async (line: string) =>
+          (await cluster.request(follower, line, headersOf("reports"))).status;
+        const puts = times(20, (at) => ask(`PUT /kv/k/${at}`));
+        await pause(500);
+        void ask("DELETE /kv/lock");
+        await pause(300);
+        expect(await root.get("lock")).to.equal(null);
+        const refused = (await Promise.all(puts)).filter((status) => status === 403).length;
+        expect(refused)
+          .to.be.within(10, 15)
+          .and.to.equal(20 - (await keyCount()));
+      }),
+  );
+});
