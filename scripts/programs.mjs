@@ -38,7 +38,7 @@ export const PROGRAMS = {
     age: [45, "files, memory and costs stay level over 30,000 checkpoints and a million uses", check("age/main")],
     steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", check("memory/steady-main")],
     users: [6, "revocation takes effect, no secret leaks, and logins cost little", check("users/main")],
-    teams: [7, "one team's leaks and floods fail no other team, and with quotas hardly slow it", check("teams/main")],
+    teams: [8, "one team's leaks and floods fail no other team, and with quotas hardly slow it", check("teams/main")],
     hostile: [7, "misbehaving clients do not harm a well-behaved one", check("hostile/main")],
     http2: [4, "the HTTP/2 server passes h2spec and survives damaged frames", check("hostile/http2/main")],
     etcd: [1, "raftkv answers random requests as etcd does (needs etcd)", check("etcd/main")],

@@ -110,7 +110,7 @@ async function cleanUp(root: Client): Promise<void> {
   await Promise.all(deletions);
 }
 
-/** Has one team commit each accident, first without quotas and then with them. Returns what has gone wrong. */
+/** Has one team commit each accident, first with quotas and then without. Returns what has gone wrong. */
 export async function runAccidents(scale: Scale, log: (line: string) => void): Promise<string[]> {
   const nodes = await startCluster({
     ...AS_DEPLOYED,
@@ -127,11 +127,13 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
   };
   const root = await connect({ ...as("root"), timeoutMs: 60_000 });
   const faults: string[] = [];
+  let quiet: Record<string, number> | null = null;
 
   async function tryAccident(accident: Accident, hasQuotas: boolean): Promise<void> {
     const title = `${accident} ${hasQuotas ? "with" : "without"} quotas`;
     const isLeak = LEAKS.some((leak) => leak === accident);
-    const quiet = scale.judgesTime ? await work(as("shop"), scale) : null;
+    await cleanUp(root);
+    if (scale.judgesTime && hasQuotas) quiet = await work(as("shop"), scale);
     const steps = isLeak ? Number.MAX_SAFE_INTEGER : FLOOD_STEPS;
     const damage = (await tell({ accident, login: as("reports"), steps })) as Damage;
     if (isLeak && (damage.refusal === "QUOTA_EXCEEDED") !== hasQuotas)
@@ -160,7 +162,6 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
       faults.push(`${title}: ${codeOf(error)}: ${(error as Error).message}`);
     }
     await tell("stop");
-    await cleanUp(root);
   }
 
   try {
@@ -168,8 +169,8 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
     await Promise.all(
       Array.from({ length: scale.tableKeys }, (_, at) => root.put(`reports/table/${at}`, "v".repeat(100))),
     );
-    for (const accident of [...LEAKS, ...FLOODS]) await tryAccident(accident, false);
-    // Where only counts are judged, a rate would just make each leak take longer.
+    // The quotas come first, so that no aftermath of an unbounded accident slows the quiet cluster. Where only
+    // counts are judged, a rate would just make each leak take longer.
     await root.quotas.set(
       { user: "reports" },
       { ...QUOTA, requestsPerSecond: scale.judgesTime ? QUOTA.requestsPerSecond : null },
@@ -178,6 +179,9 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
     await root.quotas.set({ user: "reports" }, QUOTA);
     await root.quotas.set({ prefix: "reports/" }, { bytes: "1GiB" });
     for (const accident of FLOODS) await tryAccident(accident, true);
+    await root.quotas.remove({ user: "reports" });
+    await root.quotas.remove({ prefix: "reports/" });
+    for (const accident of [...FLOODS, ...LEAKS]) await tryAccident(accident, false);
     return faults;
   } finally {
     culprit.kill();
