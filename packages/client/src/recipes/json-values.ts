@@ -1,3 +1,4 @@
+import { namesLease } from "@raftkv/protocol/internal";
 import { invalid } from "../base/invalid.js";
 import type { KeyValueClient } from "../kv/key-value-client.js";
 import { Attempt } from "./stm-attempt.js";
@@ -12,7 +13,6 @@ import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 import { decodeJson, encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
-import { namesLease } from "./waiting-line.js";
 
 type Client = KeyValueClient & {
   stm<Result>(body: StmBody<Result>, options?: RequestOptions): Promise<Result>;

@@ -1,4 +1,4 @@
-import { leaseOfId } from "@raftkv/protocol";
+import { LEASE_DIGITS, namesLease } from "@raftkv/protocol/internal";
 import { toBytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import type { RecipeClient } from "./recipe-client.js";
@@ -9,10 +9,6 @@ import { toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 
-/** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
-const LEASE_DIGITS = 14;
-/** raftkv pads the lease id with zeros. etcd's own recipe writes it as a signed 64-bit number without padding. */
-const ENTRY_SUFFIX = new RegExp(`^(?:([0-9a-f]{${LEASE_DIGITS}})|(-?)([1-9a-f][0-9a-f]{0,15}))$`);
 
 /** A search for entries begins with a small page, and reads larger ones while it finds only data. */
 const PAGE_KEYS = { first: 3, factor: 8, last: 16_384 };
@@ -40,12 +36,6 @@ export interface Ahead {
   readonly end: Uint8Array;
   readonly hasOwn: boolean;
   readonly revision: number;
-}
-
-/** Returns whether the rest of a key, after its line's prefix, names the lease that the key is attached to (C22). */
-export function namesLease(suffix: string, lease: number): boolean {
-  const [, padded, sign, digits = padded] = (lease === 0 ? null : ENTRY_SUFFIX.exec(suffix)) ?? [];
-  return digits !== undefined && lease === leaseOfId(BigInt(`0x${digits}`) * (sign === "-" ? -1n : 1n));
 }
 
 /** Returns the conditions under which an entry is still in its line. A put without the lease ends it too. */

@@ -15,8 +15,9 @@ import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limit
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
-/** A queue has one key under `due/` for each job that is waiting or running. */
-const QUEUE_KEY = /queues\/[^/]+\/v1\/(due\/)?/;
+/** These are the keys of a queue's stored format. It has one under `due/` for each job that is waiting or running. */
+const QUEUE_KEY =
+  /queues\/[^/]+\/v1\/(?:(due)|claim|claimed|claimer|control|cron|dead|delay|job|payload|progress|quota|rate|result)\//;
 
 interface Use {
   keys: number;
@@ -189,15 +190,17 @@ export class PrefixQuotas {
 
 /**
  * Adds up what an entry would change. Workers must write claims and outcomes before a queue can shrink, so the growth of
- * a queue's own keys is judged only if the entry adds a job (F19).
+ * a queue's own keys is judged only if the entry adds a job under that quota (F19).
  */
 class Plan {
   readonly #all = new Map<PrefixQuota, Use>();
   readonly #withoutQueueGrowth = new Map<PrefixQuota, Use>();
-  #newJobs = 0;
+  readonly #entries = new Map<PrefixQuota, Use>();
 
   get growth(): ReadonlyMap<PrefixQuota, Use> {
-    return this.#newJobs > 0 ? this.#all : this.#withoutQueueGrowth;
+    if (this.#entries.size === 0) return this.#withoutQueueGrowth;
+    const gainingJobs = [...this.#all].filter(([quota]) => (this.#entries.get(quota)?.keys ?? 0) > 0);
+    return new Map([...this.#withoutQueueGrowth, ...gainingJobs]);
   }
 
   add(
@@ -207,8 +210,7 @@ class Plan {
     sizeAfter: number | null,
   ): void {
     const queueKey = QUEUE_KEY.exec(nameOf(key));
-    if (queueKey?.[1] !== undefined)
-      this.#newJobs += Number(sizeAfter !== null) - Number(sizeBefore !== null);
+    if (queueKey?.[1] !== undefined) tally(this.#entries, quotas, sizeBefore, sizeAfter);
     tally(this.#all, quotas, sizeBefore, sizeAfter);
     if (queueKey === null || (sizeAfter ?? 0) < (sizeBefore ?? 0))
       tally(this.#withoutQueueGrowth, quotas, sizeBefore, sizeAfter);

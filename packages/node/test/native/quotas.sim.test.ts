@@ -1,3 +1,4 @@
+import { del, put } from "@raftkv/client";
 import { codeOf, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -47,6 +48,17 @@ describe("teams that share a cluster", () => {
         });
         expect(runs.toSorted((a, b) => a - b)).to.deep.equal([0, ...Array(jobs).keys()]);
       }));
+
+  it("cannot fill a prefix with jobs from another queue, or with keys that only resemble a queue's (F19)", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const client = await cluster.connect();
+      const [from, to] = ["a/queues/q/v1/due/1", "b/queues/q/v1/due/1"];
+      await Promise.all([client.put(from, ""), client.put("b/full", "")]);
+      for (const prefix of ["a/", "b/"]) await client.quotas.set({ prefix }, { keys: 1 });
+      const move = client.txn().then(del(from), put(to, "")).commit();
+      expect(await codeOf(move)).to.equal("QUOTA_EXCEEDED");
+      expect(await codeOf(client.put("b/queues/q/v1/blob", ""))).to.equal("QUOTA_EXCEEDED");
+    }));
 
   it("see only their own quotas and leases' owners, and only root sets quotas (A11)", () =>
     simulate({}, async (cluster) => {

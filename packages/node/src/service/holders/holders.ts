@@ -8,12 +8,14 @@ import type { Store } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ClientAddress } from "../../net/client-address.js";
+import { KeptBytes } from "../../pace/kept-bytes.js";
 import type { KeptAccount } from "../../pace/kept-bytes.js";
 import { UserRate } from "../scheduling/user-rate.js";
 import { Seat } from "./seat.js";
 
 /** A program of root's that has this many connections is no command that comes to help. */
 const COMMAND_CONNECTIONS_MAX = 8;
+const COMMAND_NAME = " raftkv-cli ";
 
 /** Who a connection or a watch counts for. `user` is 0 for a client that has not logged in. */
 export interface Tenant {
@@ -37,11 +39,13 @@ export class Holders {
   machine: StateMachine | null = null;
   readonly #options: HoldersOptions;
   readonly #rates = new Map<number, UserRate>();
+  readonly #delayed: KeptBytes;
   #checkedUsers: { readonly users: UsersView; readonly changes: number } | null = null;
 
   constructor(options: HoldersOptions) {
     this.address = options.address;
     this.#options = options;
+    this.#delayed = new KeptBytes(options.address.kept.bytesMax);
   }
 
   get store(): Store | null {
@@ -100,7 +104,8 @@ export class Holders {
     const isRoot = users?.enabled === true && users.rightsOf(user)?.isRoot === true;
     if (placed < placesMax && this.connections.admits(holder, isRoot, placed, limits.connections))
       return "place";
-    if (!isRoot) return "leave";
+    // Without users, a leak that is spread over processes can fill the reserve, and only its name marks a command.
+    if (!isRoot && (users?.enabled === true || !label.includes(COMMAND_NAME))) return "leave";
     // Root's own programs may be the ones that leak, and its commands must get in even then.
     const alike = [...this.seats.values()].filter(
       (seat) => seat.label === label && seat.tenant?.user === user,
@@ -120,7 +125,7 @@ export class Holders {
       return null;
     }
     if (known !== undefined) return known;
-    const rate = new UserRate(this.#nameOf(user), () => this.machine?.sharing.quotaOf(user) ?? null);
+    const rate = new UserRate(this.#nameOf(user), () => this.machine?.sharing.quotaOf(user) ?? null, this.#delayed);
     this.#rates.set(user, rate);
     return rate;
   }
@@ -134,8 +139,9 @@ export class Holders {
     this.#checkedUsers = { users, changes: users.changes };
     for (const seat of this.seats.values()) {
       const { holder = "", user = 0 } = seat.tenant ?? {};
+      if (user === 0) seat.usersChanged();
       // A new password gives a user a new number too, so the name decides.
-      if (user !== 0 && users.named(holder.slice(userHolder("").length)) === null) seat.userDeleted();
+      else if (users.named(holder.slice(userHolder("").length)) === null) seat.userDeleted();
     }
     for (const user of this.#rates.keys()) if (users.numbered(user) === null) this.#rates.delete(user);
   }

@@ -82,8 +82,17 @@ export class Seat {
 
   /** Closes the connection, unless it is a proxy's that serves other users too. */
   userDeleted(): void {
-    if (!this.#isShared) setTimeout(() => this.#socket.destroy(), FAREWELL_MS).unref();
     this.#leave();
+    if (this.#isShared) return;
+    setTimeout(() => {
+      // A proxy may have begun to use it for another user in the meantime.
+      if ((this.tenant?.user ?? 0) === 0) this.#socket.destroy();
+    }, FAREWELL_MS).unref();
+  }
+
+  /** A certificate that named no user may name one now, so the next request claims the seat anew. */
+  usersChanged(): void {
+    this.#login = null;
   }
 
   closed(): void {

@@ -1,16 +1,20 @@
 import type { Command } from "@raftkv/fsm";
 import { isSingleKey } from "@raftkv/protocol";
-import { quotaMessage } from "@raftkv/protocol/internal";
+import { namesLease, quotaMessage } from "@raftkv/protocol/internal";
 import type { QuotaFigures } from "@raftkv/protocol/internal";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
 import type { RequestRefusal } from "../../base/refusals.js";
+import type { KeptBytes } from "../../pace/kept-bytes.js";
 
 /** How often the waiting requests are looked at. */
 const STEP_MS = 10;
 /** These bound the memory of one user's waiting requests. A request beyond them is refused at once. */
 const WAITING_MAX = 10_000;
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+/** A user may have this much waiting even if the others have used up the node's limit. */
+const WAITING_BYTES_MIN = 1024 * 1024;
+const SLASH = 0x2f;
 
 /** A request that waits for its user's rate. */
 export interface Delayed {
@@ -32,6 +36,7 @@ export interface Delayed {
  */
 export class UserRate {
   readonly #user: string;
+  readonly #all: KeptBytes;
   readonly #quota: () => QuotaFigures | null;
   /** The time at which each request gives up, oldest request first. */
   readonly #waiting = new Map<Delayed, number>();
@@ -40,8 +45,12 @@ export class UserRate {
   #bytesLeft = Infinity;
   #filledAtMs = performance.now();
 
-  /** @param user the name as the state machine stores it. */
-  constructor(user: string, quota: () => QuotaFigures | null) {
+  /**
+   * @param user the name as the state machine stores it.
+   * @param all the bytes of all users' waiting requests at this member (C7).
+   */
+  constructor(user: string, quota: () => QuotaFigures | null, all: KeptBytes) {
+    this.#all = all;
     this.#user = user;
     this.#quota = quota;
   }
@@ -58,10 +67,17 @@ export class UserRate {
   }
 
   wait(request: Delayed, deadlineMs: number): void {
-    if (this.#waiting.size >= WAITING_MAX || this.#waitingBytes >= WAITING_BYTES_MAX)
+    const bytesMax = this.#all.bytes < this.#all.bytesMax ? WAITING_BYTES_MAX : WAITING_BYTES_MIN;
+    if (this.#waiting.size >= WAITING_MAX || this.#waitingBytes >= bytesMax)
       return request.refuse(this.#refusal());
-    this.#waitingBytes += request.keptBytes;
+    this.#count(request, 1);
     if (this.#waiting.set(request, performance.now() + deadlineMs / 2).size === 1) this.#stepSoon();
+  }
+
+  #count({ bytes, keptBytes }: Delayed, sign: 1 | -1): void {
+    const change = sign * Math.max(bytes, keptBytes);
+    this.#waitingBytes += change;
+    this.#all.bytes += change;
   }
 
   #stepSoon(): void {
@@ -81,7 +97,7 @@ export class UserRate {
         due.push([request, refusal]);
       }
       this.#waiting.delete(request);
-      this.#waitingBytes -= request.keptBytes;
+      this.#count(request, -1);
     }
     if (this.#waiting.size > 0) this.#stepSoon();
     // The callbacks run last, because an answer may lead to a new request at once.
@@ -133,12 +149,13 @@ export function isUpkeep(command: Command, store: Pick<Store, "get"> | null): bo
     : isRelease(only, store);
 }
 
-/** etcd's clients release a lock by deleting its key, which has a lease. */
+/** etcd's clients release a lock by deleting its key. The deletion of any other key must stay behind its puts. */
 function isRelease(change: { readonly kind: string }, store: Pick<Store, "get"> | null): boolean {
   if (change.kind !== "delete") return false;
   const { range } = change as Extract<Command, { kind: "delete" }>;
   try {
-    return isSingleKey(range) && (store?.get(range.start)?.lease ?? 0) !== 0;
+    const suffix = Buffer.from(range.start.subarray(range.start.lastIndexOf(SLASH) + 1)).toString();
+    return isSingleKey(range) && namesLease(suffix, store?.get(range.start)?.lease ?? 0);
   } catch {
     // A store that cannot be read reports that to the request itself.
     return false;

@@ -39,6 +39,14 @@ describe("the reserve of connections (F18)", () => {
       expect(await leak(cluster, { clientName: "shop" })).to.have.length(3);
     }));
 
+  it("lets a command in without users, when a leak of many processes has filled the reserve", () =>
+    simulate(SMALL, async (cluster) => {
+      let processes = 0;
+      while ((await leak(cluster, { clientName: `worker-${processes}` })).length > 0) processes += 1;
+      await (await cluster.connect({ clientName: "raftkv-cli ann@laptop" })).put("k", "v");
+      expect(processes).to.be.above(1);
+    }));
+
   it("lets root's command in when root's own program has leaked", () =>
     simulate(SMALL, async (cluster) => {
       await (await addTeams(cluster)).close();

@@ -65,6 +65,28 @@ describe("a user's rate (F18)", () => {
     }),
   );
 
+  it("keeps the deletion of a leased key behind its put", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { keyCount, reports, root } = await limited(cluster, { requestsPerSecond: 2 });
+      const lease = await reports.lease({ ttlSeconds: 60 });
+      await root.put("k/1", "", { lease });
+      await Promise.all([...times(4, () => reports.put("k/1", "", { lease })), reports.delete("k/1")]);
+      expect(await keyCount()).to.equal(0);
+    }));
+
+  itLong("lets little wait once the waiting requests fill the node's limit (C7)", () =>
+    simulate({ nodes: 1, settings: { maxKeptBytes: 8 << 20 } }, async (cluster) => {
+      const { reports, root } = await limited(cluster, { bytesPerSecond: 1_000 });
+      let refused = 0;
+      const value = "v".repeat(1_000_000);
+      const puts = times(32, (at) => reports.put(`k/${at}`, value).catch(() => (refused += 1)));
+      await pause(2_000);
+      expect(refused).to.be.within(1, 24);
+      await root.quotas.remove({ user: "reports" });
+      await Promise.all(puts);
+    }),
+  );
+
   it("lets the waiting requests go when it is removed", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { keyCount, reports, root } = await limited(cluster, { requestsPerSecond: 1 });
@@ -77,19 +99,19 @@ describe("a user's rate (F18)", () => {
     }));
 
   itLong(
-    "holds for /kv at a follower, where the deletion of a leased key passes it, as etcd's unlock needs",
+    "holds for /kv at a follower, where the deletion of a lock's key passes it, as etcd's unlock needs",
     () =>
       simulate({}, async (cluster) => {
         const { keyCount, root } = await limited(cluster, { requestsPerSecond: 2 });
-        await root.put("lock", "", { lease: await root.lease({ ttlSeconds: 60 }) });
+        const { key } = await root.lock("lock", { ttlSeconds: 60 });
         const [follower = ""] = cluster.others((await cluster.settled()).name);
         const ask = async (line: string) =>
           (await cluster.request(follower, line, headersOf("reports"))).status;
         const puts = times(20, (at) => ask(`PUT /kv/k/${at}`));
         await pause(500);
-        void ask("DELETE /kv/lock");
+        void ask(`DELETE /kv/${key}`);
         await pause(300);
-        expect(await root.get("lock")).to.equal(null);
+        expect(await root.get(key)).to.equal(null);
         const refused = (await Promise.all(puts)).filter((status) => status === 403).length;
         expect(refused)
           .to.be.within(10, 15)
