@@ -94,10 +94,11 @@ export class Restarter {
     const run = this.#run;
     const renewal = turn.renewMark(this.#wanted.client);
     await this.#until(() => run.code !== null, this.#options.minUptimeMs);
-    const wasMarked = await renewal;
+    const markLease = await renewal;
     if (run.code !== null) return false;
     // A run with outdated settings proves nothing about a failure that began after it.
-    if (wasMarked || !this.#isOutdated) await turn.clearMark(this.#wanted.client);
+    if (!this.#isOutdated) await turn.clearMark(this.#wanted.client);
+    else if (markLease !== null) await this.#wanted.client.revokeLease(markLease).catch(() => undefined);
     return true;
   }
 

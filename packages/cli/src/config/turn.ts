@@ -45,12 +45,13 @@ export class Turn {
       await this.pass();
       await pause(RETRY_MS, signal);
     }
+    await this.#dropDoubtfulMark().catch(() => undefined);
     return false;
   }
 
   /** Keeps the other copies waiting. The mark has a lease, because that outlasts an outage and a time to live does not. */
   async mark(client: Client): Promise<void> {
-    if (await this.renewMark(client)) return;
+    if ((await this.renewMark(client)) !== null) return;
     const lease = await client.lease({ ttlSeconds: MARK_TTL_SECONDS });
     lease.stop();
     this.#doubtfulMark = lease;
@@ -66,17 +67,17 @@ export class Turn {
     this.#doubtfulMark = null;
   }
 
-  /** Returns whether there was a mark, and it is renewed. */
-  renewMark(client: Client): Promise<boolean> {
-    const renew = async (): Promise<boolean> => {
+  /** Returns the lease of the mark that it has renewed, or null. */
+  renewMark(client: Client): Promise<number | null> {
+    const renew = async (): Promise<number | null> => {
       const mark = await client.get(this.#mark);
       if (mark !== null) (await client.attachLease(mark.lease)).stop();
-      return mark !== null;
+      return mark?.lease ?? null;
     };
     return renew().catch((error: unknown) => {
       // A first start finds out here that it will never get a turn.
       if (isRefusal(error) && error.code === "PERMISSION_DENIED") this.#warn(error);
-      return false;
+      return null;
     });
   }
 

@@ -17,7 +17,7 @@ const PREFIX_QUOTAS_MAX = 10_000;
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
 /** These are the keys of a queue's stored format. It has one under `due/` for each job that is waiting or running. */
 const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:(due)|claim|claimed|claimer|control|cron|dead|delay|job|payload|progress|quota|rate|result)\//;
+  /queues\/[^/]+\/v1\/(?:time\0|(?:(due)|claim|claimed|claimer|control|cron|dead|delay|job|payload|progress|quota|rate|result)\/)/;
 
 interface Use {
   keys: number;

@@ -41,7 +41,8 @@ describe("teams that share a cluster", () => {
           if (data === 0) throw new Error("a long message ".repeat(100));
           return "a long result ".repeat(50);
         };
-        queue.work(handler, { concurrency: 4 });
+        // A new client must first write to the queue's stream, to learn the cluster's time.
+        (await cluster.connect()).namespace("reports/").queue<number>("mail").work(handler, { concurrency: 4 });
         await until("the queue is drained", async () => {
           const { active, delayed, waiting } = await queue.counts();
           return active + delayed + waiting === 0;

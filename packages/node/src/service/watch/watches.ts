@@ -51,6 +51,8 @@ export class Watches {
   readonly #progress: ProgressMarks;
   readonly #bySink = new Map<EventSink, Map<number, Watcher>>();
   readonly #blocked = new Map<EventSink, Set<Watcher>>();
+  /** The connections that have got live events, and have not been seen without unsent bytes since. */
+  readonly #sending = new Set<EventSink>();
   #size = 0;
   /** The number of live watchers that the changes being delivered concern. */
   #matchingNow = 0;
@@ -146,6 +148,7 @@ export class Watches {
   }
 
   tick(nowMs: number): void {
+    for (const sink of this.#sending) if (sink.unsentBytes === 0 || !this.#bySink.has(sink)) this.#sending.delete(sink);
     for (const [sink, watchers] of this.#blocked) {
       // Resume only at half the limit, so that the watchers are not blocked again at once.
       if (sink.unsentBytes * 2 > this.unsentBytesMax()) continue;
@@ -231,7 +234,7 @@ export class Watches {
     const { allUnsentBytesMax = Infinity, unsentBytesMax } = this.#options;
     const served = Math.min(
       this.#bySink.size,
-      this.#matchingNow + this.#blocked.size + this.#catchingUp.size,
+      Math.max(this.#matchingNow, this.#sending.size) + this.#blocked.size + this.#catchingUp.size,
     );
     return Math.min(unsentBytesMax, Math.max(UNSENT_BYTES_MIN, allUnsentBytesMax / Math.max(1, served)));
   };
@@ -268,6 +271,7 @@ export class Watches {
       this.#matchingNow = matching.size;
       for (const [watcher, watcherChanges] of matching) {
         const sentCount = eventsLeft <= 0 || watcher.isFull ? 0 : watcher.deliver(watcherChanges, events);
+        this.#sending.add(watcher.sink);
         eventsLeft -= sentCount;
         this.#eventsSent += sentCount;
         const firstUnsent = watcherChanges[sentCount];

@@ -67,6 +67,14 @@ describe("Watches (F6)", () => {
     expect(unsent.reduce((sum, bytes) => sum + bytes)).to.be.at.most(2_000_000);
   });
 
+  it("divides it too when those clients get their events in turn (C7)", () => {
+    const host = new WatchHost((error) => failures.push(error), 1_000_000);
+    const clients = Array.from({ length: 20 }, () => Object.assign(new ScriptedOutlet(), { reads: false }));
+    clients.forEach((client, at) => host.open(1, key(`k${at}`), {}, client));
+    for (let at = 0; at < 1_000; at += 1) host.write([[`k${at % 20}`, Buffer.alloc(5_000)]]);
+    expect(clients.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0)).to.be.within(500_000, 2_000_000);
+  });
+
   it("sends a live watch its own events after the reply's revision, without reading the store", () => {
     const { client, host, store } = setUp();
     host.write([put("a")]);
