@@ -9,7 +9,6 @@ import { toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 
-
 /** A search for entries begins with a small page, and reads larger ones while it finds only data. */
 const PAGE_KEYS = { first: 3, factor: 8, last: 16_384 };
 /** These bounds keep the search for an exact predecessor cheap for the node. */

@@ -49,6 +49,11 @@ export class Identities {
     return login instanceof Promise ? login.then((found) => this.#ofLogin(found)) : this.#ofLogin(login);
   }
 
+  /** Counts the connection for the token's user, even if it makes no other call. This is no use of the token (A5). */
+  async loggedIn(token: string): Promise<void> {
+    this.#ofLogin(await this.#auth.ofTicket(this.own.login, token));
+  }
+
   /** Postpones the token's expiry. As in etcd, every request on an open stream counts as a use of the token. */
   noteUse(token: string | null): void {
     if (token !== null) void this.#auth.ofToken(this.own.login, token);

@@ -70,8 +70,7 @@ export function authRoutes(member: LocalMember): Route[] {
       );
       const { enabled, ticket } = unwrap(member, result);
       if (!enabled) refuse(AUTH_NOT_ENABLED);
-      // The connection counts for this user from now on, even if it makes no other call.
-      await member.identitiesOf(call).of(ticket);
+      if (ticket !== null) await member.identitiesOf(call).loggedIn(ticket);
       return { header: member.header(), token: ticket ?? refuse(AUTH_FAILED) };
     }),
     asyncRoute(member, Auth.UserAdd, async (request, caller) => {

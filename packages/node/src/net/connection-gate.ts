@@ -12,6 +12,9 @@ import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import { certificateFault, handshakeFailure, wraps, isTlsHandshake } from "./tls/who-connects.js";
 
+/** Each layer listens once for a socket's "close", and Node.js would take more than ten for a leak. */
+const SOCKET_LISTENERS_MAX = 20;
+
 export interface ConnectionGateOptions {
   readonly who: "clients" | "members";
   /** The time allowed from connecting until the HTTP headers or the hello are complete. */
@@ -325,6 +328,7 @@ export class ConnectionGate {
   }
 
   #addWaiting(socket: Socket): void {
+    socket.setMaxListeners(SOCKET_LISTENERS_MAX);
     this.#waiting.add(socket);
     socket.once("close", () => this.#socketClosed(socket));
   }

@@ -42,7 +42,10 @@ describe("teams that share a cluster", () => {
           return "a long result ".repeat(50);
         };
         // A new client must first write to the queue's stream, to learn the cluster's time.
-        (await cluster.connect()).namespace("reports/").queue<number>("mail").work(handler, { concurrency: 4 });
+        (await cluster.connect())
+          .namespace("reports/")
+          .queue<number>("mail")
+          .work(handler, { concurrency: 4 });
         await until("the queue is drained", async () => {
           const { active, delayed, waiting } = await queue.counts();
           return active + delayed + waiting === 0;

@@ -125,7 +125,11 @@ export class Holders {
       return null;
     }
     if (known !== undefined) return known;
-    const rate = new UserRate(this.#nameOf(user), () => this.machine?.sharing.quotaOf(user) ?? null, this.#delayed);
+    const rate = new UserRate(
+      this.#nameOf(user),
+      () => this.machine?.sharing.quotaOf(user) ?? null,
+      this.#delayed,
+    );
     this.#rates.set(user, rate);
     return rate;
   }

@@ -148,7 +148,8 @@ export class Watches {
   }
 
   tick(nowMs: number): void {
-    for (const sink of this.#sending) if (sink.unsentBytes === 0 || !this.#bySink.has(sink)) this.#sending.delete(sink);
+    for (const sink of this.#sending)
+      if (sink.unsentBytes === 0 || !this.#bySink.has(sink)) this.#sending.delete(sink);
     for (const [sink, watchers] of this.#blocked) {
       // Resume only at half the limit, so that the watchers are not blocked again at once.
       if (sink.unsentBytes * 2 > this.unsentBytesMax()) continue;
