@@ -85,7 +85,16 @@ async function set(context: Context, argv: Parameters<typeof limitsOf>[0]): Prom
     "user" in target
       ? user === target.user
       : prefix !== null && Buffer.from(prefix).equals(Buffer.from(target.prefix));
-  return show(context, argv, quotas.filter(isTarget));
+  const quota = quotas.find(isTarget);
+  if (quota === undefined && !argv.json) {
+    say(context, `that ${argv.kind} has no quota`);
+    return EXIT.done;
+  }
+  if (quota?.prefix && quota.used.keys === 0)
+    context.err.write(
+      "note: no key begins with this prefix yet; a prefix is literal, and has no wildcards\n",
+    );
+  return show(context, argv, quota === undefined ? [] : [quota]);
 }
 
 async function remove(context: Context, argv: TargetArguments): Promise<ExitCode> {

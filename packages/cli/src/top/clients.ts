@@ -120,7 +120,9 @@ export function clientLines(
   const notes = missing.map(({ name, reason }) => visible(`the clients of ${name} are missing: ${reason}`));
   if (uncounted.length > 0)
     notes.push(
-      visible(`${uncounted.join(", ")} cannot say who holds connections and watches before version 0.6.0`),
+      visible(
+        `${uncounted.join(", ")} cannot count connections and watches before version 0.6.0, and until then no lease, session or stream gets an owner`,
+      ),
     );
   const holderColumns: readonly Column<HolderRow>[] = [
     {

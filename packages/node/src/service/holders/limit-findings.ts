@@ -10,6 +10,8 @@ export interface NearLimit {
   readonly holder: string | null;
   /** How many the largest holder has. */
   readonly held: number;
+  /** How many are from before log format 10, and so have no holder. It is absent if there are none. */
+  readonly unowned?: number;
 }
 
 const KINDS = {
@@ -31,7 +33,7 @@ const KINDS = {
   leases: {
     flag: "--max-leases",
     remedy:
-      "Cap a user with `raftkv quota set user NAME --leases N`. `raftkv lease revoke --owner NAME` frees its leases, and deletes their keys.",
+      "Stop the program that leaks them. `raftkv lease revoke --owner NAME` then frees its leases and deletes their keys, and `raftkv quota set user NAME --leases N` caps it.",
   },
   streams: {
     flag: "--max-streams",
@@ -40,6 +42,9 @@ const KINDS = {
   },
 } as const;
 
+const UNOWNED_LEASES_REMEDY =
+  "Stop the program that leaks them. `raftkv lease list` shows when they expire, and `raftkv lease revoke ID` frees one and deletes its keys.";
+
 /** Returns one finding for each member's own limit, and one for each limit of the cluster. */
 export function limitFindings(
   members: readonly { readonly name: string; readonly nearLimits?: readonly NearLimit[] }[],
@@ -47,7 +52,7 @@ export function limitFindings(
   const findings = new Map<string, Finding>();
   for (const { name, nearLimits = [] } of members) {
     // A later version may know more kinds.
-    for (const { held, holder, kind, limit, used } of nearLimits.filter((near) =>
+    for (const { held, holder, kind, limit, unowned = 0, used } of nearLimits.filter((near) =>
       Object.hasOwn(KINDS, near.kind),
     )) {
       const things = kind === "keptBytes" ? "bytes for watches and requests" : kind;
@@ -55,14 +60,18 @@ export function limitFindings(
       const title = `${isOwn ? name : "it"} is running out of ${things}`;
       const who = holder === null ? "whom `raftkv top --clients` shows to root" : JSON.stringify(holder);
       const largest = held === 0 ? "" : `, and the largest holder, ${who}, has ${held}`;
+      const old =
+        unowned === 0
+          ? ""
+          : `. Of all these, ${unowned} were taken before every member ran 0.6.0, and have no owner`;
       const refused = used < limit ? "" : ". Those who hold many are refused more";
       findings.set(title, {
         level: used < limit ? "warn" : "bad",
         about: isOwn ? { name, word: "crowded" } : null,
         title,
         label: title.replace(/^it /, "the cluster "),
-        reason: `${used} of ${limit} are taken (${KINDS[kind].flag})${largest}${refused}`,
-        advice: KINDS[kind].remedy,
+        reason: `${used} of ${limit} are taken (${KINDS[kind].flag})${largest}${old}${refused}`,
+        advice: kind === "leases" && unowned > held ? UNOWNED_LEASES_REMEDY : KINDS[kind].remedy,
       });
     }
   }

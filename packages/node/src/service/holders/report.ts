@@ -52,8 +52,12 @@ export function nearLimits(holders: Holders): NearLimit[] {
   return sharedLimits(holders)
     .filter(({ limit, used }) => used > 0 && used >= NEAR_RATIO * limit)
     .map((near) => {
-      const largest = holdingsOf(holders, near.kind).largest();
-      return { ...near, holder: largest && nameOf(largest.holder), held: largest?.count ?? 0 };
+      const holdings = holdingsOf(holders, near.kind);
+      const largest = holdings.largest();
+      const named = { ...near, holder: largest && nameOf(largest.holder), held: largest?.count ?? 0 };
+      if (near.kind === "connections" || near.kind === "keptBytes") return named;
+      const unowned = [...holdings.all()].reduce((rest, [, count]) => rest - count, near.used);
+      return unowned > 0 ? { ...named, unowned } : named;
     });
 }
 
