@@ -97,7 +97,7 @@ export class Restarter {
     const markLease = await renewal;
     if (run.code !== null) return false;
     // A run with outdated settings proves nothing about a failure that began after it.
-    if (!this.#isOutdated) await turn.clearMark(this.#wanted.client);
+    if (isDeepStrictEqual(run.settings.env, this.#wanted.env)) await turn.clearMark(this.#wanted.client);
     else if (markLease !== null) await this.#wanted.client.revokeLease(markLease).catch(() => undefined);
     return true;
   }

@@ -10,7 +10,7 @@ export interface NearLimit {
   readonly holder: string | null;
   /** How many the largest holder has. */
   readonly held: number;
-  /** How many are from before log format 10, and so have no holder. It is absent if there are none. */
+  /** How many have no holder, such as those from before log format 10. It is absent if there are none. */
   readonly unowned?: number;
 }
 
@@ -61,9 +61,7 @@ export function limitFindings(
       const who = holder === null ? "whom `raftkv top --clients` shows to root" : JSON.stringify(holder);
       const largest = held === 0 ? "" : `, and the largest holder, ${who}, has ${held}`;
       const old =
-        unowned === 0
-          ? ""
-          : `. Of all these, ${unowned} were taken before every member ran 0.6.0, and have no owner`;
+        unowned === 0 ? "" : `. Of all these, ${unowned} have no owner, as none has from before 0.6.0`;
       const refused = used < limit ? "" : ". Those who hold many are refused more";
       findings.set(title, {
         level: used < limit ? "warn" : "bad",

@@ -51,7 +51,7 @@ export class Watches {
   readonly #progress: ProgressMarks;
   readonly #bySink = new Map<EventSink, Map<number, Watcher>>();
   readonly #blocked = new Map<EventSink, Set<Watcher>>();
-  /** The connections that have got live events, and have not been seen without unsent bytes since. */
+  /** The connections that have got events, and have not been seen without unsent bytes since. */
   readonly #sending = new Set<EventSink>();
   #size = 0;
   /** The number of live watchers that the changes being delivered concern. */
@@ -71,6 +71,7 @@ export class Watches {
       store: options.store,
       publishedRevision: () => this.#publishedRevision,
       onCaughtUp: (watcher) => {
+        this.#sending.add(watcher.sink);
         this.#goLive(watcher);
         if (watcher.wantsProgress) watcher.sendProgress(this.#publishedRevision);
       },
@@ -310,6 +311,7 @@ export class Watches {
   }
 
   #block(watcher: Watcher): void {
+    this.#sending.delete(watcher.sink);
     watcher.state = "blocked";
     const blockedOfSink = this.#blocked.get(watcher.sink);
     if (blockedOfSink === undefined) this.#blocked.set(watcher.sink, new Set([watcher]));
