@@ -76,15 +76,19 @@ describe("raftkv config apply from two pipelines", () => {
       expect(seen.filter((state) => !files.some((file) => isDeepStrictEqual(file, state)))).to.deep.equal([]);
 
       for (const format of ["json", "yaml", "env"]) {
-        if (format === "env") await apply(new Map([...base, ["A", "a 'b' #c\n$d"], ["B", '{"zip": "01"}']]));
+        if (format === "env")
+          await apply(new Map([...base, ["A", "a 'b' #c\nd"], ["B", '{"zip": "01"}'], ["C", "$d\n#"]]));
         const shown = await run(`config show p --format ${format}`);
-        for (const save of SAVED)
-          expect(
-            String(
-              (await run(`config apply - --format ${format} --into p --prune`, save(String(shown.out)))).out,
-            ),
-            format,
-          ).to.equal("nothing to change\n");
+        for (const save of SAVED) {
+          const { err, out } = await run(
+            `config apply - --format ${format} --into p --prune`,
+            save(String(shown.out)),
+          );
+          expect(String(out), `${format}: ${shown.err}${err}`).to.equal("nothing to change\n");
+        }
       }
+      // A shell and dotenv read no quoting of these two characters alike.
+      await apply(new Map([...base, ["A", "it's $5"]]));
+      expect((await run("config show p --format env")).err).to.contain("no quotes are safe");
     });
 });

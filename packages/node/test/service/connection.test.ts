@@ -4,6 +4,7 @@ import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";
 import type { RequestCall, WriteCall } from "../../dist/service/forward/call.js";
 import type { PathRead } from "../../dist/service/reads/read-path.js";
+import { KeptBytes } from "../../dist/pace/kept-bytes.js";
 import { Holders } from "../../dist/service/holders/holders.js";
 import { LoadLedger } from "../../dist/service/vitals/load-ledger.js";
 import { ANN, twoUsers } from "../auth/two-users.js";
@@ -64,7 +65,11 @@ function connect({
     },
     limits: { watchesPerConnection: 1 },
     scheduler: { window: () => window },
-    holders: new Holders({ address: standIn({}), machine: () => null, store: () => null }),
+    holders: new Holders({
+      address: standIn({ kept: new KeptBytes(0) }),
+      machine: () => null,
+      store: () => null,
+    }),
     ledger: new LoadLedger("a", () => null),
     timings: { write: { observe() {} } },
     traffic: { served: (kind: string) => actions.push(kind) },
