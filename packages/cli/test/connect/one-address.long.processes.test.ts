@@ -121,6 +121,8 @@ async function administer(tour: Tour): Promise<void> {
   await tour.must("user add u --new-password-file password");
   await tour.must("user passwd u --new-password-file password");
   await tour.mustEach("user grant u r", "user show u", "user list", "user revoke u r");
+  await tour.must("quota set user u --leases 5", /leases +5/);
+  await tour.mustEach("quota list", "quota remove user u");
   await tour.mustEach("user delete u", "role delete r");
   await tour.mustEach("admin history", "admin history 1h", "admin leases", "admin resume-expiry");
 }
@@ -131,6 +133,11 @@ async function runLongCommands(tour: Tour): Promise<void> {
   await tour.runUntilPrinted(`stream serve --listen 127.0.0.1:${port}`, /http:/);
   await tour.runUntilPrinted("elect e me", /me|lead|elected/);
   await tour.runUntilPrinted("lock l -- echo held", /held/);
+  await tour.runUntilPrinted("register services/a here -- echo registered", /registered/);
+  await tour.must("config apply - --format env --into shop/ < SHADE=red\n", /1 added/);
+  await tour.must("config show shop/", /SHADE=red/);
+  await tour.runUntilPrinted("config watch shop/ -- printenv SHADE", /red/);
+  await tour.runUntilPrinted("config run shop/ -- printenv SHADE", /red/);
 }
 
 async function bringKeyBack(tour: Tour): Promise<void> {
