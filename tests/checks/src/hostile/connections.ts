@@ -218,7 +218,7 @@ export function badConnections(connections: number): readonly Misbehaviour[] {
       name: "too many connections",
       sends: `${connections} clients at once`,
       logLine: /too many clients/,
-      mustSee: ["HTTP 503"],
+      mustSee: ["closed 1013"],
       secondsMin: 120,
       run: (scene) => together(scene, connections),
     },
