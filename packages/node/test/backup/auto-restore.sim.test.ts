@@ -318,6 +318,8 @@ describe("an empty node with --auto-restore (B11)", () => {
       // That member redials within 1.5 s. The wait before a restore must be longer, as it is by default.
       cluster.configure("n1", { backupEveryMs: 1_000 });
       restartEmpty(cluster, "n1");
+      // A restore would begin after fifteen periods, or after thirty if the backup has changed in the first fifteen.
+      await pause(30_000);
       await expectNoCluster(cluster, "n1");
     }),
   );
