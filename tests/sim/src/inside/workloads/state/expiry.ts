@@ -130,13 +130,19 @@ export async function checkCompactions({ compactions, keepMs, ledger }: History)
   );
   // The leader may not have applied a new limit yet, but it has applied every entry up to its own previous proposal.
   let [limitMs, leastMs] = [keepMs, keepMs];
-  for (const { command, elapsedMs, index, result } of ledger.steps) {
+  /** The least time by which each term's entries were applied later than their stamps say. */
+  const leastDelaysMs = new Map<number, number>();
+  for (const { atMs, command, elapsedMs, index, result, term } of ledger.steps) {
+    const delayMs = atMs - elapsedMs;
+    if (command !== null) leastDelaysMs.set(term, Math.min(delayMs, leastDelaysMs.get(term) ?? Infinity));
     if (command?.kind === "historyLimit" && result?.kind === "upkeep") limitMs = limitOf(command.keepMs);
     leastMs = Math.min(leastMs, limitMs);
     if (command?.kind !== "compact" || compactions.has(command.revision)) continue;
     const ageMs =
       elapsedMs - (ledger.steps.find((step) => step.revision >= command.revision)?.elapsedMs ?? Infinity);
-    if (ageMs < leastMs && command.revision > 1)
+    // The stamps stand still while the leader's disk is full, but the history keeps ageing (W12).
+    const pausedMs = delayMs - (leastDelaysMs.get(term) ?? delayMs);
+    if (ageMs + pausedMs < leastMs && command.revision > 1)
       throw new Error(
         `entry ${index} compacts up to revision ${command.revision}, which is only ${ageMs} ms old`,
       );
