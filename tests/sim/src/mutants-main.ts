@@ -10,6 +10,7 @@ import { build, load } from "./build.js";
 import type { RunSeed } from "./build.js";
 import type { Outcome, Overrides } from "./outcome.js";
 import { MUTANTS } from "./patches/mutants/all.js";
+import { wordsFor } from "./patches/mutants/reach.js";
 import { runSeeds } from "./pool.js";
 
 /** The seeds draw their own workloads and faults, so no scenario is fitted to a mutant. */
@@ -39,6 +40,7 @@ const firstLineOf = ({ failure }: Outcome): string => failure?.split("\n")[0]?.s
 /** Runs the seeds from `from` on, and returns the first that fails, or null if the time runs out. */
 async function firstFailure(
   bundle: Bundle,
+  onlyWith: readonly string[],
   from: number,
   { brokenSeeds, jobs }: Search,
   untilMs: number,
@@ -50,7 +52,7 @@ async function firstFailure(
   let seed = from;
   await runSeeds({
     bundle,
-    overrides: PLAIN,
+    overrides: { ...PLAIN, onlyWith },
     jobs,
     signal,
     next: () => (signal.aborted ? null : seed++),
@@ -70,12 +72,13 @@ async function hunt(mutant: Mutant, search: Search): Promise<boolean> {
   const bundle = await build(mutant).catch((error: unknown) => {
     throw new ProgramError(`${title}: ${(error as Error).message}`, EXIT_MISFIT);
   });
+  const words = wordsFor(mutant);
   const beganMs = performance.now();
   const untilMs = beganMs + seconds * 1000;
   for (
-    let failed = await firstFailure(bundle, from, search, untilMs);
+    let failed = await firstFailure(bundle, words, from, search, untilMs);
     failed !== null;
-    failed = await firstFailure(bundle, failed.seed + 1, search, untilMs)
+    failed = await firstFailure(bundle, words, failed.seed + 1, search, untilMs)
   ) {
     const { seed } = failed;
     const tookSeconds = Math.round((performance.now() - beganMs) / 1000);

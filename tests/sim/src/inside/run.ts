@@ -41,6 +41,10 @@ export async function runSeed(
   const world = new World(seed);
   const random = world.random.fork();
   const plan = drawPlan(random.fork(), overrides);
+  const { onlyWith = [] } = overrides;
+  const words = describe(plan).split(/[ ,;]+/);
+  if (onlyWith.length > 0 && !onlyWith.some((word) => words.includes(word)))
+    return outcomeOf(world, plan, { seed, operations: 0, judged: {}, failure: null });
   for (const [, set] of product.variables) set(random.fraction());
   const cluster = new SimulatedCluster(world, product, plan.cluster);
   cluster.login = plan.workloads[0]?.login ?? {};
@@ -84,18 +88,15 @@ export async function runSeed(
   } catch (error) {
     failure = product.locate((error as Error).stack ?? String(error));
   }
-  const { callbacks, marks, nowMs: virtualMs, traceHash: trace } = world;
-  return {
-    seed,
-    trace,
-    virtualMs,
-    callbacks,
-    operations,
-    plan: describe(plan),
-    marks: [...marks.keys()],
-    judged,
-    failure,
-  };
+  return outcomeOf(world, plan, { seed, operations, judged, failure });
+}
+
+function outcomeOf(
+  { callbacks, marks, nowMs: virtualMs, traceHash: trace }: World,
+  plan: Plan,
+  result: Pick<Outcome, "seed" | "operations" | "judged" | "failure">,
+): Outcome {
+  return { ...result, trace, virtualMs, callbacks, plan: describe(plan), marks: [...marks.keys()] };
 }
 
 async function play(
