@@ -21,6 +21,7 @@ import { runPool } from "./suite/pool.mjs";
 const WORKERS_PER_PROCESSOR = 2;
 /** The long tests keep nodes and loads running while they wait, so more of them at once would only cost more. */
 const LONG_WORKERS_PER_PROCESSOR = 1.5;
+const LONG_SPARE_WORKERS = 2;
 /** Each worker, and some of its children, takes one of the 24 port blocks of `freePorts`. */
 const WORKERS_MAX = 8;
 /** This exceeds the longest mocha timeout of any test. */
@@ -76,6 +77,8 @@ export function poolSettings(env, tier = "quick") {
   const workers = wholeNumber(env, "RAFTKV_TEST_WORKERS", usual);
   return {
     workers,
+    spareWorkers:
+      tier === "quick" || workers !== usual ? 0 : Math.min(LONG_SPARE_WORKERS, WORKERS_MAX - workers),
     processWorkers: Math.ceil(workers / WORKERS_PER_PROCESSOR),
     silenceMs: 1000 * wholeNumber(env, "RAFTKV_TEST_SILENCE_SECONDS", SILENCE_SECONDS),
   };

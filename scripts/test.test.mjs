@@ -13,6 +13,7 @@ describe("npm test", () => {
   it("refuses a number of workers that is none", () => {
     expect(poolSettings({ RAFTKV_TEST_WORKERS: " 3", RAFTKV_TEST_SILENCE_SECONDS: "2" })).to.deep.equal({
       workers: 3,
+      spareWorkers: 0,
       processWorkers: 2,
       silenceMs: 2_000,
     });

@@ -1,15 +1,24 @@
 // Runs batches of test files in parallel, reports each batch as it finishes, and adds up the results.
+import { cpus } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import { runBatch } from "./batch.mjs";
 import { marksOf } from "./marks.mjs";
 
 const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP"];
+/** A spare worker takes a batch once the processors have been idle for this share of `IDLE_MS`. */
+const IDLE_SHARE = 0.2;
+const IDLE_MS = 2_000;
 
 /**
  * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n } }`. A passing batch prints one
  * line and its reasons for skipping; a failing batch prints its whole output. `processWorkers` of the workers take the
- * batches that start processes first, and the others take those last.
+ * batches that start processes first, and the others take those last. `spareWorkers` more work only while the
+ * processors are idle, as when all running tests wait for timers.
  */
-export async function runPool(batches, { workers, processWorkers = workers, say, ...options }) {
+export async function runPool(
+  batches,
+  { workers, processWorkers = workers, spareWorkers = 0, say, ...options },
+) {
   const totals = { passed: 0, skipped: 0, failed: [], seconds: {} };
   const filesTotal = batches.flat().length;
   const waiting = [...batches];
@@ -19,6 +28,7 @@ export async function runPool(batches, { workers, processWorkers = workers, say,
   const stop = () => interrupted.abort();
   const work = async (_, worker) => {
     while (!interrupted.signal.aborted) {
+      if (worker >= workers && waiting.length > 0 && !(await areProcessorsIdle(worker - workers))) continue;
       const files = takeBatch(waiting, worker < processWorkers);
       if (files === undefined) return;
       const result = await runBatch(files, { ...options, signal: interrupted.signal });
@@ -33,13 +43,21 @@ export async function runPool(batches, { workers, processWorkers = workers, say,
   };
   for (const name of STOPPING) process.on(name, stop);
   try {
-    await Promise.all(Array.from({ length: workers }, work));
+    await Promise.all(Array.from({ length: workers + spareWorkers }, work));
   } finally {
     for (const name of STOPPING) process.off(name, stop);
   }
   if (waiting.length > 0)
     totals.failed.push({ title: `${waiting.flat().length} files`, error: "interrupted before they ran" });
   return totals;
+}
+
+/** Each further spare worker watches for longer, so that two of them do not answer the same lull. */
+async function areProcessorsIdle(spare) {
+  const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+  const [before, ms] = [idleMs(), IDLE_MS * (1 + spare)];
+  await sleep(ms);
+  return idleMs() - before > IDLE_SHARE * ms * cpus().length;
 }
 
 function takeBatch(waiting, prefersProcesses) {
