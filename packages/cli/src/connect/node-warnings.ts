@@ -8,7 +8,20 @@ import type { NodeRow } from "./node-table.js";
 /** Returns a line for each thing that the nodes' statuses say is wrong. */
 export function warningsOf(rows: readonly NodeRow[]): string[] {
   const statuses = rows.flatMap(({ status }) => status ?? []);
-  return findingsOf(statuses, { nowMs: Date.now() }).map((finding) => visible(findingLine(finding)));
+  const findings = findingsOf(statuses, { nowMs: Date.now() }).map(findingLine);
+  return [...leaderlessLines(rows), ...findings].map((line) => visible(line));
+}
+
+/** No node reports this as a finding, because it takes the answers of all nodes to see it. */
+function leaderlessLines(rows: readonly NodeRow[]): string[] {
+  const members = rows.flatMap(({ status }) => (status?.clusterId ? status : []));
+  const silent = rows.filter(({ denial, reachable }) => !reachable && denial === undefined);
+  if (members.length === 0 || silent.length === 0 || members.some(({ leader }) => leader !== null)) return [];
+  const names = silent.map(({ endpoint, name }) => name ?? endpoint).join(" or ");
+  return [
+    `there is no leader, so nothing can be written. If this lasts, start ${names}, and delete nothing. ` +
+      "If a majority is gone for good, see `raftkv admin force-new-cluster --help`, or restore the backup.",
+  ];
 }
 
 /** Returns a line on how far the backup reaches, or none if no node has a backup. */

@@ -112,6 +112,21 @@ describe("raftkv status", () => {
     expect(err).to.contain(`${dead} cannot be reached: nothing listens there`);
   });
 
+  for (const command of ["status", "health"])
+    it(`tells in ${command} which nodes to start, but only if nobody leads`, async () => {
+      let leader: string | null = null;
+      const node = await start((_, response) =>
+        answerJson(response, 200, statusOf({ role: "follower", leader })),
+      );
+      const dead = await deadEndpoint();
+      const errOf = async (...endpoints: string[]): Promise<string> =>
+        (await raftkv([command, "--endpoints", endpoints.join()])).err;
+      expect(await errOf(node.endpoint, dead)).to.match(new RegExp(`no leader.* start ${dead},`));
+      expect(await errOf(node.endpoint)).not.to.contain("no leader");
+      leader = "n2";
+      expect(await errOf(node.endpoint, dead)).not.to.contain("no leader");
+    });
+
   it("gives one object of one shape for each node with --json", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf()));
     const dead = await deadEndpoint();
