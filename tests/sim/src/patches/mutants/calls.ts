@@ -37,7 +37,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   ]),
   mutant("C22", "a data key counts as an entry", LINE, [
     "return namesLease(text.slice(this.prefix.length), lease);",
-    "return ENTRY_SUFFIX.test(text.slice(this.prefix.length));",
+    "return /^-?[0-9a-f]+$/.test(text.slice(this.prefix.length));",
   ]),
   mutant("C23", "a holder does not check its entry", CANDIDATE, [
     "    checkWithRenewals(client, place);\n",

@@ -5,8 +5,16 @@ import type { Mutant } from "@raftkv/kit";
 const ETCD = ["etcd", "etcd-model"];
 const PAST = ["past", "past-jobs", "past-users"];
 
-/** Each entry has rules or beginnings of paths, and the words of which a seed's plan must have one. The first match counts. */
+/**
+ * Each entry selects mutants by rule, or by the beginning of the path or description. It then has the words of which a
+ * seed's plan must have one, where `a+b` asks for both. The first match counts.
+ */
 const REACH: readonly (readonly [mutants: readonly string[], words: readonly string[]])[] = [
+  [["a batch is applied although"], ["appender"]],
+  [["a write whose reply was lost"], ["counter+lost-replies"]],
+  [["a restarted member reports only"], ["reads+comeback"]],
+  [["the leader keeps its lease"], ["reads+leases+transfer", "register+leases+transfer"]],
+  [["the watches of a relay"], ["watch", "mirror", "history"]],
   [["node/src/backup/"], ["--backup-to"]],
   [["F13", "F14", "F15", "F16", "F17"], PAST],
   [["A10"], ["past-users"]],
@@ -14,14 +22,14 @@ const REACH: readonly (readonly [mutants: readonly string[], words: readonly str
   [["C10", "E1", "E2", "node/src/service/forward/"], ETCD],
   [["client/src/mirror/"], ["mirror"]],
   [["client/src/watch/"], ["watch", "mirror", "history"]],
-  [["client/src/queue/"], ["queue"]],
+  [["client/src/queue/", "C21"], ["queue"]],
   [["client/src/recipes/registration"], ["registry"]],
   [["client/src/recipes/election"], ["lock"]],
-  [["client/src/recipes/stm", "F1", "F9", "F11"], ["history"]],
+  [["S8", "F1", "F9", "F11"], ["history"]],
   [["client/src/recipes/"], ["lock", "holders"]],
   [["client/src/requests/lease-keeper"], ["keeper"]],
-  [["C11", "C12"], ["consumer"]],
-  [["fsm/src/stream/", "S8"], ["retention"]],
+  [["C12"], ["consumer"]],
+  [["fsm/src/stream/", "C11"], ["retention"]],
   [
     ["fsm/src/state/leases", "F5"],
     ["history", "keeper", "lease"],
@@ -31,12 +39,16 @@ const REACH: readonly (readonly [mutants: readonly string[], words: readonly str
   [["R24"], ["witness"]],
   [["R26"], ["flip"]],
   [
-    ["R30", "R31", "R33"],
-    ["wipe", "log-damage"],
+    ["R30", "R31"],
+    ["--auto+wipe", "--auto+log-damage"],
   ],
+  [["R33"], ["grown+--auto+wipe"]],
+  [["S10"], ["ambush"]],
+  [["W3"], ["log-damage"]],
 ];
 
 /** Returns the words of which a seed's plan must have one, or none if any seed may reach the mutant. */
-export function wordsFor({ file, rule }: Mutant): readonly string[] {
-  return REACH.find(([mutants]) => mutants.some((one) => one === rule || file.startsWith(one)))?.[1] ?? [];
+export function wordsFor({ file, rule, says }: Mutant): readonly string[] {
+  const selects = (one: string): boolean => one === rule || file.startsWith(one) || says.startsWith(one);
+  return REACH.find(([mutants]) => mutants.some(selects))?.[1] ?? [];
 }
