@@ -43,7 +43,7 @@ export async function runSeed(
   const plan = drawPlan(random.fork(), overrides);
   const { onlyWith = [] } = overrides;
   const words = describe(plan).split(/[ ,;]+/);
-  if (onlyWith.length > 0 && !onlyWith.some((word) => words.includes(word)))
+  if (onlyWith.length > 0 && !onlyWith.some((all) => all.split("+").every((word) => words.includes(word))))
     return outcomeOf(world, plan, { seed, operations: 0, judged: {}, failure: null });
   for (const [, set] of product.variables) set(random.fraction());
   const cluster = new SimulatedCluster(world, product, plan.cluster);
@@ -74,8 +74,18 @@ export async function runSeed(
     await world.run(cluster.driver, async () => {
       const load = new SimulatedLoad(cluster, random.fork());
       const isAlone = plan.workloads.length === 1;
+      const fillsDisks = plan.faults.some(({ name }) => name === "disk-full");
       await play(
-        { cluster, isAlone, ledger, load, random, pauseMs: plan.pauseMs, released: product.released },
+        {
+          cluster,
+          isAlone,
+          fillsDisks,
+          ledger,
+          load,
+          random,
+          pauseMs: plan.pauseMs,
+          released: product.released,
+        },
         plan,
         operator,
         judged,

@@ -9,6 +9,8 @@ export interface Stage extends RealStage {
   readonly cluster: SimulatedCluster;
   /** Whether the run has only this workload. */
   readonly isAlone: boolean;
+  /** Whether the run has the fault that fills disks. */
+  readonly fillsDisks: boolean;
   readonly ledger: Ledger;
 }
 

@@ -119,7 +119,7 @@ export function readTimeToLive(
 }
 
 /** The leader must compact the history that is older than the limit in force, and no other. */
-export async function checkCompactions({ compactions, keepMs, ledger }: History): Promise<void> {
+export async function checkCompactions({ compactions, fillsDisks, keepMs, ledger }: History): Promise<void> {
   if (keepMs === 0) return;
   const limitOf = (setMs: number | null | undefined): number => (setMs === 0 ? Infinity : (setMs ?? keepMs));
   const { revision } = ledger.last;
@@ -141,7 +141,7 @@ export async function checkCompactions({ compactions, keepMs, ledger }: History)
     const ageMs =
       elapsedMs - (ledger.steps.find((step) => step.revision >= command.revision)?.elapsedMs ?? Infinity);
     // The stamps stand still while the leader's disk is full, but the history keeps ageing (W12).
-    const pausedMs = delayMs - (leastDelaysMs.get(term) ?? delayMs);
+    const pausedMs = fillsDisks ? delayMs - (leastDelaysMs.get(term) ?? delayMs) : 0;
     if (ageMs + pausedMs < leastMs && command.revision > 1)
       throw new Error(
         `entry ${index} compacts up to revision ${command.revision}, which is only ${ageMs} ms old`,
