@@ -78,7 +78,7 @@ export function poolSettings(env, tier = "quick") {
   return {
     workers,
     spareWorkers:
-      tier === "quick" || workers !== usual ? 0 : Math.min(LONG_SPARE_WORKERS, WORKERS_MAX - workers),
+      tier === "quick" || env.RAFTKV_TEST_WORKERS ? 0 : Math.min(LONG_SPARE_WORKERS, WORKERS_MAX - workers),
     processWorkers: Math.ceil(workers / WORKERS_PER_PROCESSOR),
     silenceMs: 1000 * wholeNumber(env, "RAFTKV_TEST_SILENCE_SECONDS", SILENCE_SECONDS),
   };

@@ -28,7 +28,8 @@ export async function runPool(
   const stop = () => interrupted.abort();
   const work = async (_, worker) => {
     while (!interrupted.signal.aborted) {
-      if (worker >= workers && waiting.length > 0 && !(await areProcessorsIdle(worker - workers))) continue;
+      const mayWork = worker < workers || waiting.length === 0 || (await areProcessorsIdle(worker - workers));
+      if (!mayWork || interrupted.signal.aborted) continue;
       const files = takeBatch(waiting, worker < processWorkers);
       if (files === undefined) return;
       const result = await runBatch(files, { ...options, signal: interrupted.signal });
