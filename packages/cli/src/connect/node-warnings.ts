@@ -3,6 +3,7 @@
 import { backupOf, findingLine, findingsOf } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import { shownMoment } from "../input/moment.js";
+import { shellWord } from "../output/shell-word.js";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. */
@@ -15,12 +16,14 @@ export function warningsOf(rows: readonly NodeRow[]): string[] {
 /** No node reports this as a finding, because it takes the answers of all nodes to see it. */
 function leaderlessLines(rows: readonly NodeRow[]): string[] {
   const members = rows.flatMap(({ status }) => (status?.clusterId ? status : []));
-  const silent = rows.filter(({ denial, reachable }) => !reachable && denial === undefined);
-  if (members.length === 0 || silent.length === 0 || members.some(({ leader }) => leader !== null)) return [];
-  const names = silent.map(({ endpoint, name }) => name ?? endpoint).join(" or ");
+  const listed = new Set(members.flatMap((status) => status.members.map(({ name }) => name)));
+  const silent = rows.flatMap(({ denial, name, reachable }) =>
+    !reachable && denial === undefined && name !== null && listed.has(name) ? name : [],
+  );
+  if (silent.length === 0 || members.some(({ leader }) => leader !== null)) return [];
   return [
-    `there is no leader, so nothing can be written. If this lasts, start ${names}, and delete nothing. ` +
-      "If a majority is gone for good, see `raftkv admin force-new-cluster --help`, or restore the backup.",
+    `there is no leader among the nodes that answer. If this lasts, start ${silent.join(" and ")}, or mend the network, and delete nothing. ` +
+      'If a majority is gone for good, follow "Recover from a lost majority" in docs/troubleshoot.md.',
   ];
 }
 
@@ -39,9 +42,9 @@ export function backupLines(rows: readonly NodeRow[]): string[] {
       ? `verified ${shownMoment(new Date(promise.verifiedMs))}`
       : "never verified";
   // A follower knows only what it saw at its last listing, which may be minutes old.
-  const doubt = rows.some(({ status }) => status?.role === "leader")
+  const doubt = rows.some(({ status }) => status?.role === "leader" && status.backup)
     ? ""
-    : "; without a leader this may be out of date, so ask `raftkv backup list`";
+    : `; this is not from a leader and may be out of date, so ask \`raftkv backup list ${shellWord(location)}\``;
   return [
     visible(
       `backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}${promise?.findings.length ? "" : backTo}; ${verified}${doubt}`,

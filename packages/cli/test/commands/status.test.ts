@@ -115,14 +115,14 @@ describe("raftkv status", () => {
   for (const command of ["status", "health"])
     it(`tells in ${command} which nodes to start, but only if nobody leads`, async () => {
       let leader: string | null = null;
+      const [dead, removed] = [await deadEndpoint(), await deadEndpoint()];
+      const members = [{ name: "n2", client: dead }];
       const node = await start((_, response) =>
-        answerJson(response, 200, statusOf({ role: "follower", leader })),
+        answerJson(response, 200, statusOf({ role: "follower", leader, members })),
       );
-      const dead = await deadEndpoint();
       const errOf = async (...endpoints: string[]): Promise<string> =>
         (await raftkv([command, "--endpoints", endpoints.join()])).err;
-      expect(await errOf(node.endpoint, dead)).to.match(new RegExp(`no leader.* start ${dead},`));
-      expect(await errOf(node.endpoint)).not.to.contain("no leader");
+      expect(await errOf(node.endpoint, removed)).to.match(/no leader.* start n2,/);
       leader = "n2";
       expect(await errOf(node.endpoint, dead)).not.to.contain("no leader");
     });
