@@ -111,6 +111,9 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   // The backup's audit accepts a gap only if a limit is set. Here the small disks are that limit (B4).
   if (workloads.some(({ name }) => name === "space"))
     Object.assign(settings, { logKeepSnapshotBytes: "8GiB" });
+  // The queue's schedule writes even while the load rests, so behind a tiny limit a learner would never catch up.
+  if (workloads.some(({ name }) => name === "queue"))
+    Reflect.deleteProperty(settings, "logKeepSnapshotBytes");
   if (hasBackup && random.chance(0.85) && !faults.includes(location)) faults.push(location);
   const hasNames = overrides.faults.includes(lookup.name) || (!isBrief && random.chance(NAMES_SHARE));
   if (hasNames && !faults.includes(lookup)) faults.push(lookup);
