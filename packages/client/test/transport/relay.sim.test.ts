@@ -120,6 +120,25 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect((await events.next()).done).to.equal(false);
     }));
 
+  it("keeps its watches when the relay breaks", () =>
+    simulate({}, async (cluster) => {
+      const leader = await advertise(cluster, deadAddress(cluster, false));
+      // With a single endpoint, the watches would stay at that node.
+      const client = await cluster.connect({
+        endpoints: cluster.others(leader).map((name) => cluster.endpoint(name)),
+      });
+      await client.put("k", "opens the relay");
+      const watches = ["a", "b"].map((key) => client.watch(key, { fromRevision: 1 })[Symbol.asyncIterator]());
+      for (const round of ["before", "after"]) {
+        for (const key of ["a", "b"]) await client.put(key, round);
+        let arrived = 0;
+        for (const watch of watches) void watch.next().then(({ done }) => (arrived += Number(!done)));
+        await until(`both watches have the put ${round} the break`, () => arrived === 2);
+        expect(relays(cluster)).to.have.length(2);
+        for (const socket of relays(cluster)) socket.destroy();
+      }
+    }));
+
   it("says why, if its node does not reach the leader either", () =>
     simulate({}, async (cluster) => {
       const leader = await advertise(cluster, deadAddress(cluster, false));
