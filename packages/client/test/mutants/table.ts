@@ -323,4 +323,12 @@ export const MUTANTS: readonly Mutant[] = [
     ["revision >= view.revision", "revision >= 0"],
   ),
   ...QUEUE_MUTANTS,
+  {
+    rule: "F6",
+    says: "a mirror skips a deletion to reach a revision",
+    file: "mirror/mirror.ts",
+    original: "count === keyCount ? revision : null",
+    replacement: "revision",
+    tests: ["models/mirror"],
+  },
 ];

@@ -332,4 +332,12 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#catalog = catalog;\n    this.#ownsAllKeys = ownsAllKeys(catalog, this.#groupId);\n",
     "    this.#catalog = catalog;\n",
   ]),
+  {
+    rule: "F3",
+    says: "a batch is applied although its predecessor has not arrived",
+    file: "state/sessions.ts",
+    original: "if (predecessor >= answeredBelow && !results.has(predecessor)) {",
+    replacement: "if (predecessor > answeredBelow && !results.has(predecessor)) {",
+    tests: ["sessions"],
+  },
 ];

@@ -34,6 +34,10 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "const isLast = newerThan === null && plan.to === tables.length;",
     "const isLast = true;",
   ]),
+  mutant("S4", "a merge of the newer tables drops their removals", "tables/sorted-tables.ts", [
+    "newerThan === null && plan.to === tables.length",
+    "newerThan === null",
+  ]),
   mutant("S4", "a merge never forgets a removal", "tables/sorted-tables.ts", [
     "const isLast = newerThan === null && plan.to === tables.length;",
     "const isLast = false;",

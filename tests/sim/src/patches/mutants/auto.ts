@@ -84,6 +84,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     file: "node/src/peer/formation/formation.ts",
     original: "this.#hadCluster = hasHadCluster(options);",
     replacement: "this.#hadCluster = false;",
+    tests: WHICH_CLUSTER,
   },
   {
     rule: "R33",

@@ -1,19 +1,16 @@
-import { mutant } from "@raftkv/kit";
+import { mutant, mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const CANDIDATE = "client/src/recipes/candidate.ts";
 const DISPATCHER = "client/src/requests/dispatcher.ts";
 const FINDER = "client/src/transport/leader-finder.ts";
 const MIRROR = "client/src/mirror/mirror.ts";
+const RELAY_TEST = "packages/client/test/transport/relay.sim.test.ts";
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   mutant("F6", "a mirror keeps the keys that were deleted during a compaction", MIRROR, [
     "this.#contents.replace(writes)",
     "this.#contents.apply(writes)",
-  ]),
-  mutant("F6", "a mirror skips a deletion to reach a revision", MIRROR, [
-    "count === keyCount ? revision : null",
-    "revision",
   ]),
   mutant("F6", "a mirror skips a put to reach a revision", MIRROR, [
     "if (entries.length > 0) return null;",
@@ -42,10 +39,6 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   mutant("F3", "a session forgets the result of its oldest unanswered write", "fsm/src/state/sessions.ts", [
     "const recordedResult = results.get(number);",
     "const recordedResult = number > answeredBelow ? results.get(number) : null;",
-  ]),
-  mutant("F3", "a batch is applied although its predecessor has not arrived", "fsm/src/state/sessions.ts", [
-    "if (predecessor >= answeredBelow && !results.has(predecessor)) {",
-    "if (predecessor > answeredBelow && !results.has(predecessor)) {",
   ]),
   mutant("F6", "a watch that moves resumes at the new node's revision", "client/src/watch/watch-feed.ts", [
     "if (this.nextRevision === 0) this.nextRevision = revision + 1;",
@@ -80,8 +73,12 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "connection.isDirectTo(leader.address) && this.#isLeader(connection, leader)",
     "connection.isDirectTo(leader.address)",
   ]),
-  mutant("C13", "the watches of a relay are not moved when the relay breaks", "client/src/channel.ts", [
-    "dispatcher.lost(connection, error);\n",
-    "dispatcher.lost(connection, error);\nif (connection.isRelayed) return;\n",
-  ]),
+  mutantsIn("client/src/channel.ts", RELAY_TEST)(
+    "C13",
+    "the watches of a relay are not moved when the relay breaks",
+    [
+      "dispatcher.lost(connection, error);\n",
+      "dispatcher.lost(connection, error);\nif (connection.isRelayed) return;\n",
+    ],
+  ),
 ];

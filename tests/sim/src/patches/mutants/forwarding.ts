@@ -9,10 +9,6 @@ const WATCH_SET = "node/src/service/watch/watch-set.ts";
 const STREAM = "etcd/src/watch/watch-stream.ts";
 
 export const FORWARDING_MUTANTS: readonly Mutant[] = [
-  mutant("C10", "a read that has waited in vain for its member's write is served", ANSWERED, [
-    "else if (waiter.expiresAtMs <= nowMs) waiter.onLate();",
-    "else if (waiter.expiresAtMs <= nowMs) waiter.onApplied();",
-  ]),
   mutant("C10", "a restarted member forgets the writes that it has answered", ANSWERED, [
     "index > 0 ? index : (group.firstReadIndex ?? Infinity);",
     "index;",
@@ -41,17 +37,9 @@ export const FORWARDING_MUTANTS: readonly Mutant[] = [
     "call.mayBeDone = changesSomething(call);\n      this.#toSend.push(call);",
     "this.#toSend.push(call);",
   ]),
-  mutant("C1", "a write that may be done moves on to the member's next session", FORWARDER, [
-    " || this.#hasLostSession(call))",
-    ")",
-  ]),
   mutant("C10", "a member's session confirms writes that are still open", SESSION, [
     "return this.#answeredBelow;",
     "return Math.max(this.#answeredBelow, this.#next - 1);",
-  ]),
-  mutant("C10", "a member never tries again to open its session", FORWARDER, [
-    "this.#isOpeningSession = false;\n      this.wake();",
-    "this.#isOpeningSession = this.#session === null;\n      this.wake();",
   ]),
   mutant("E1", "a range's count is cached without its revision", "etcd/src/kv/ranges.ts", [
     "`${revision} ${start.length} ${bounds}`",

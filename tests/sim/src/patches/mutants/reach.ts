@@ -10,11 +10,7 @@ const PAST = ["past", "past-jobs", "past-users"];
  * seed's plan must have one, where `a+b` asks for both. The first match counts.
  */
 const REACH: readonly (readonly [mutants: readonly string[], words: readonly string[]])[] = [
-  [["a batch is applied although"], ["appender"]],
   [["a write whose reply was lost"], ["counter+lost-replies"]],
-  [["a restarted member reports only"], ["reads+comeback"]],
-  [["the leader keeps its lease"], ["reads+leases+transfer", "register+leases+transfer"]],
-  [["the watches of a relay"], ["watch", "mirror", "history"]],
   [["node/src/backup/"], ["--backup-to"]],
   [["F13", "F14", "F15", "F16", "F17"], PAST],
   [["A10"], ["past-users"]],
@@ -42,7 +38,6 @@ const REACH: readonly (readonly [mutants: readonly string[], words: readonly str
     ["R30", "R31"],
     ["--auto+wipe", "--auto+log-damage"],
   ],
-  [["R33"], ["grown+--auto+wipe"]],
   [["S10"], ["ambush"]],
   [["W3"], ["log-damage"]],
 ];

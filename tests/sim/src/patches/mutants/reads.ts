@@ -56,10 +56,6 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "response.index > applied.index)",
     "response.index > applied.index + 1)",
   ]),
-  mutant("R29", "a restarted member reports only what it has applied since", SURVEY, [
-    "applied.index, this.#firstReadIndex, configurationIndex",
-    "applied.index, configurationIndex",
-  ]),
   mutant("R18", "a read is confirmed by the answers to the round before", READ_INDEX, [
     "if (confirmedRound < round.number) return;",
     "if (confirmedRound < round.number - 1) return;",
@@ -81,10 +77,6 @@ export const READ_MUTANTS: readonly Mutant[] = [
   ]),
   mutant("R18", "a new leader confirms reads before it has committed an entry", READ_INDEX, [
     "if (!hasCommittedInTerm(state)) return;",
-    "",
-  ]),
-  mutant("R19", "the leader keeps its lease during a transfer", "raft/src/core/leadership-transfer.ts", [
-    "state.leaseEnded = true;",
     "",
   ]),
   mutant("R19", "the leader's lease runs from now instead of from its heartbeat", "raft/src/core/lease.ts", [

@@ -66,13 +66,6 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     replacement: "voterProgress.matchIndex > state.log.lastIndex",
   },
   {
-    rule: "S4",
-    says: "a merge of the newer tables drops their removals",
-    file: "store/src/tables/sorted-tables.ts",
-    original: "newerThan === null && plan.to === tables.length",
-    replacement: "newerThan === null",
-  },
-  {
     rule: "F10",
     says: "a restarted leader refuses a newer command before it has applied its log",
     file: "node/src/service/writes/format-gate.ts",
