@@ -162,6 +162,21 @@ describe("Forwarder's outcomes (C1, C10)", () => {
     expect(second).to.include({ session: 8, number: 2 });
   });
 
+  it("does not repeat a write in a new session if its copy in the old one may have been applied", async () => {
+    const member = new ForwardingMember();
+    const [first, second] = [await member.sendFirstWrite(), member.addWrite()];
+    await member.takeSentFrames();
+    member.answer(second, refusedWith("SESSION_EXPIRED"));
+    await member.takeSentFrames();
+    member.answer({ id: second.id + 1 }, sessionOpened(8));
+    await member.takeSentFrames();
+    member.answer(second, PUT_RESULT);
+    member.forwarder.wayLost("n1");
+    expect(await member.takeSentFrames()).to.deep.equal([]);
+    expect(first).to.include({ session: 7 });
+    expect(member.outcomes).to.deep.equal(["put", "OUTCOME_UNKNOWN"]);
+  });
+
   it("opens one session at a time, and fails only the writes that need it", async () => {
     const member = new ForwardingMember();
     member.addWrite();
