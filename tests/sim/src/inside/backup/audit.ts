@@ -7,6 +7,8 @@ import type { Operator } from "../operator.js";
 const COMPACTED = /^info: compacted the log up to (\d+),/;
 const FIRST_SNAPSHOT = /^info: the backup gets a snapshot of index (\d+), because it has none/;
 const TRANSFER = /^\w+: (?!the backup).*snapshot of index (\d+)/;
+const INSTALLED = /^info: installed a snapshot of index (\d+),/;
+const LOG_IS_GONE = /^info: the backup gets a snapshot of index (\d+), because the log that it lacks is gone/;
 const RESTORING = /it is restoring cluster/;
 const FAILURE = /^error: (?:the backup to|taking and pruning).*? fails: (.*)/;
 /** The location's troubles and a rival's pruning may fail a task, and so may a member's full or damaged disk. */
@@ -28,6 +30,8 @@ export class BackupAudit {
   #givenUpIndex = 0;
   /** A leader's log may begin at these indexes, or it has begun the backup there. */
   readonly #beginnings: number[] = [];
+  /** The members whose log has begun beyond the backup's end, because they have installed a snapshot. */
+  readonly #beyondBackup = new Set<string>();
 
   constructor(cluster: SimulatedCluster, ledger: Ledger, operator: Operator) {
     this.#cluster = cluster;
@@ -52,6 +56,10 @@ export class BackupAudit {
     if (settings === undefined || settings.witness === true) return;
     const beginning = FIRST_SNAPSHOT.exec(text) ?? TRANSFER.exec(text);
     if (beginning !== null) this.#beginnings.push(Number(beginning[1]));
+    if (Number(INSTALLED.exec(text)?.[1] ?? 0) > this.#storedIndex) this.#beyondBackup.add(source);
+    // The last leader's final object may arrive later, and so move the gap's start past the installed snapshot.
+    const anew = LOG_IS_GONE.exec(text);
+    if (anew !== null && this.#beyondBackup.delete(source)) this.#beginnings.push(Number(anew[1]));
     const index = Number(COMPACTED.exec(text)?.[1] ?? -1);
     if (settings.logKeepSnapshotBytes !== undefined || mayRunOutOfSpace.has(source))
       this.#givenUpIndex = Math.max(this.#givenUpIndex, index);
