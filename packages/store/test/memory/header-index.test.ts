@@ -128,9 +128,9 @@ class Partition {
     return this.cache.find(Buffer.from(key, "latin1"), 0, key.length, hash);
   }
 
-  insert(key: string, { hash, modRevision }: { hash: number; modRevision: number }): void {
+  insert(key: string, { hash, ...fields }: { hash: number; modRevision: number; version?: number }): void {
     this.has(key, hash);
-    this.cache.set(entryOf(versionOf({ ...usualHeader(0), key, modRevision })), hash, modRevision);
+    this.cache.set(entryOf(versionOf({ ...usualHeader(0), ...fields, key })), hash, fields.modRevision);
   }
 }
 
@@ -220,6 +220,20 @@ describe("HeaderIndex and HeaderCache", () => {
       expect(partition.has(key, nth(2).hash)).to.equal(false);
     });
   }
+
+  it("S15: a partition drops the deletions that the tables have, and keeps those of the next revision", () => {
+    const partition = new Partition();
+    // The hashes fill the buckets evenly, so no key is evicted.
+    const deletions = Array.from({ length: 100 }, (_, i) => ({
+      key: `key-${i}`.padEnd(40),
+      hash: i * 1024,
+      modRevision: i < 50 ? 7 : 8,
+      version: 0,
+    }));
+    for (const deletion of deletions) partition.insert(deletion.key, deletion);
+    expect(partition.cache.dropDeletions(7)).to.equal(true);
+    expect(deletions.filter(({ key, hash }) => partition.has(key, hash))).to.deep.equal(deletions.slice(50));
+  });
 
   it("an entry stores slab numbers above 2^32", () => {
     const index = new HeaderIndex(2 ** 16, "a test");
