@@ -1,3 +1,4 @@
+import { setTimeout as pause } from "node:timers/promises";
 import { checkWatches } from "@raftkv/checker";
 import type { Change, Operation, WatchMessage, WatchOperation } from "@raftkv/checker";
 import { RaftKvError } from "@raftkv/client";
@@ -30,6 +31,7 @@ const PROGRESS_EVERY_MS = 100;
 /** The second watch of a stream starts at most this many revisions back. */
 const BACK_MAX = 300;
 const LAST_LOOK_MS = 180_000;
+const RESUME_AFTER_MS = 200;
 
 export const etcd: Workload = {
   name: NAME,
@@ -53,13 +55,12 @@ export const etcd: Workload = {
     ))
       await load.insist(NAME, own, { op: "read", key }, () => read(member, key));
     // A progress mark at the latest revision makes the checker require every change of the run.
-    // The call may go to a witness, which refuses it. The watch then stays with the member that has answered.
+    // The call may go to a witness, which refuses it. The watch then begins at the member that has answered.
     const latest = await waitUntil("a member tells its revision", () =>
       member.call(KV.Range, { ...WATCHED, count_only: true }, "reads"),
     );
     const until = latest.header?.revision ?? 0;
-    const last = { process: own, name: "last", from: 1, ms: LAST_LOOK_MS, until };
-    const reached = await stream(load, member, last);
+    const reached = await watchFromStart(load, member, own, until);
     if (reached < until)
       throw new Error(`an etcd watch from the first revision told up to ${reached} of ${until}`);
   },
@@ -164,6 +165,24 @@ function watcher({ load, random: all }: Stage, name: string): void {
     from = 1 + (await stream(load, member, { process, name, from, ms, until: Infinity }, second));
     member.leave();
   });
+}
+
+/** Returns the revision reached. A stream that breaks is resumed, since a member stops when old history is damaged. */
+async function watchFromStart(
+  load: Load,
+  member: EtcdMember,
+  process: number,
+  until: number,
+): Promise<number> {
+  const deadline = load.nowMs() + LAST_LOOK_MS;
+  let reached = 0;
+  for (let ms = LAST_LOOK_MS; ms > 0; ms = Math.floor(deadline - load.nowMs())) {
+    reached = await stream(load, member, { process, name: "last", from: reached + 1, ms, until });
+    if (reached >= until) break;
+    member.leave();
+    await pause(RESUME_AFTER_MS);
+  }
+  return reached;
 }
 
 interface Wanted {
