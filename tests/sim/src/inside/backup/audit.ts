@@ -30,8 +30,8 @@ export class BackupAudit {
   #givenUpIndex = 0;
   /** A leader's log may begin at these indexes, or it has begun the backup there. */
   readonly #beginnings: number[] = [];
-  /** The members whose log has begun beyond the backup's end, because they have installed a snapshot. */
-  readonly #beyondBackup = new Set<string>();
+  /** The members whose log has begun beyond the backup's end, with the index of the snapshot that they installed. */
+  readonly #beyondBackup = new Map<string, number>();
 
   constructor(cluster: SimulatedCluster, ledger: Ledger, operator: Operator) {
     this.#cluster = cluster;
@@ -40,7 +40,11 @@ export class BackupAudit {
     cluster.backup.onPut = (name) => this.#checkApplied(name);
     cluster.backup.onRemove = (names) => this.#checkPruned(names);
     cluster.backup.onStored = (name) => {
-      if (!name.includes("/parts/")) this.#storedIndex = Math.max(this.#storedIndex, indexOf(name));
+      if (name.includes("/parts/")) return;
+      // The object that overtakes a member's snapshot may arrive after that member has looked, so only the next counts.
+      for (const [member, installed] of this.#beyondBackup)
+        if (installed <= this.#storedIndex) this.#beyondBackup.delete(member);
+      this.#storedIndex = Math.max(this.#storedIndex, indexOf(name));
     };
   }
 
@@ -56,7 +60,8 @@ export class BackupAudit {
     if (settings === undefined || settings.witness === true) return;
     const beginning = FIRST_SNAPSHOT.exec(text) ?? TRANSFER.exec(text);
     if (beginning !== null) this.#beginnings.push(Number(beginning[1]));
-    if (Number(INSTALLED.exec(text)?.[1] ?? 0) > this.#storedIndex) this.#beyondBackup.add(source);
+    const installed = Number(INSTALLED.exec(text)?.[1] ?? 0);
+    if (installed > this.#storedIndex) this.#beyondBackup.set(source, installed);
     // The last leader's final object may arrive later, and so move the gap's start past the installed snapshot.
     const anew = LOG_IS_GONE.exec(text);
     if (anew !== null && this.#beyondBackup.delete(source)) this.#beginnings.push(Number(anew[1]));
