@@ -102,7 +102,7 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
     if (serverIdInUse !== null)
       return `${name} is already a member, as server ${serverIdInUse}. If its directory is lost, run \`raftkv member replace ${name}\``;
     if (hasClientFolder)
-      return `${name} is added, ${whenItVotes(members)}. Start it from the folder that \`raftkv setup member\` writes`;
+      return `${name} is added, ${whenItVotes(members)}. Start it from its folder in the setup directory. If it has none yet, \`raftkv setup member\` writes one`;
     const start = startLine(name, address, { witness, tls });
     return `${name} is added, ${whenItVotes(members)}. Start it with an empty directory:\n${start}`;
   };

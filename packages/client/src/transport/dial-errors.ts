@@ -30,7 +30,7 @@ function inWords({ kind, why }: TlsFault): string {
         ? `the node's certificate is not trusted: ${why}; connect to an address that it lists, or issue one that lists this address (raftkv setup --extra-hosts)`
         : `the node's certificate is not trusted: ${why}; set tls.ca to the CA that signed it, and check that it lists this address`;
     case "refused":
-      return `the node rejects the client's certificate: ${why}; check tls.cert and tls.key`;
+      return `the node rejects the client's certificate: ${why}; check tls.cert and tls.key, and that this is not its peer port`;
     case "plain":
       return "the node speaks no TLS: connect without TLS, or start it with --cert-file and --key-file";
   }
