@@ -24,7 +24,7 @@ describe(".ci/run", () => {
     expect(result).to.include({ status: 0, last: "15 passed, 0 failed" });
     const [first, one, other, last] = result.calls.trim().split("\n");
     expect([first, last]).to.deep.equal(["test", "run lint"]);
-    expect([one, other]).to.have.members(["run test:tools -- --brief", "run check readme"]);
+    expect([one, other]).to.have.members(["run test:tools -- --brief", "run check readme -- readme"]);
     expect(result.stdout).to.contain("3 skipped\n15 passed");
   });
 
@@ -37,7 +37,7 @@ describe(".ci/run", () => {
   });
 
   it("fails if either of the two commands that run side by side fails", async () => {
-    for (const command of ["run test:tools -- --brief", "run check readme"]) {
+    for (const command of ["run test:tools -- --brief", "run check readme -- readme"]) {
       const result = await ciWith('printf "failed: a\\nwhy\\n\\n1 passed, 1 failed\\n"; exit 1', command);
       expect(result, command).to.include({ status: 1, last: "6 passed, 1 failed" });
     }

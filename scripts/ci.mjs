@@ -8,7 +8,8 @@ import { TEST_COMMAND } from "./readme/readme.mjs";
 import { sumUp } from "./test.mjs";
 
 const LONG_TESTS = "npm run test:tools -- --brief";
-const README_CHECK = "npm run check readme";
+/** The other half of this check, the recipes in contrib, builds everything once more, and runs weekly. */
+const README_CHECK = "npm run check readme -- readme";
 const COUNTING = [TEST_COMMAND, LONG_TESTS, README_CHECK];
 /** The Debian packages of the programs that some checks need. */
 const PACKAGES = {

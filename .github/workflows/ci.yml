@@ -29,6 +29,6 @@ jobs:
       # The runner's user owns the workspace, and git refuses a repository that belongs to another user.
       - run: chown -R root:root .
       - run: .ci/run
-      # .ci/run has only the brief form of the long tier, so the weekly run adds the whole one.
-      - run: npm run test:tools
+      # .ci/run has only the brief form of the long tier, so the weekly run adds the whole one and the recipes in contrib.
+      - run: npm run test:tools && npm run check readme -- contrib
         if: github.event_name == 'schedule'

@@ -6,6 +6,7 @@ import { marksOf } from "./marks.mjs";
 export const LEFT_OUT = [
   // These files test the project's own tools.
   "bench/src",
+  "scripts/checkout",
   "scripts/mutants",
   "tests/jepsen-lite/src/run/testbed/wall-clocks",
   // These files try large sizes or long times, or are short forms of checks that do.
