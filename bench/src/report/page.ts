@@ -35,7 +35,8 @@ export function lightSection(results: LightResults): string {
     .size;
   if (quick) throw new UsageError("light.json comes from a run with --quick");
   if (failures.length > 0) throw new UsageError(`light.json records a failure: ${failures[0]}`);
-  const note = `Medians of ${rounds} rounds, with their range. The fifth run was measured in ${warmRounds} of them${kubernetes === null ? "" : `. ${kubernetes}`}.`;
+  const fifth = rounds === 1 ? "" : ` The fifth run was measured in ${warmRounds} of them.`;
+  const note = `${roundsSentence(rounds)}${fifth}${kubernetes === null ? "" : ` ${kubernetes}.`}`;
   return `${markdownTable(lightTable(results))}\n${note}`;
 }
 
@@ -72,11 +73,15 @@ export function largeSection(results: LargeResults): string {
 }
 
 export function distanceSection(results: DistanceResults): string {
-  return `${markdownTable(distanceTable(results))}\nMedians of ${results.rounds} rounds, with their range. ${results.versions.join(", ")}.`;
+  return `${markdownTable(distanceTable(results))}\n${roundsSentence(results.rounds)} ${results.versions.join(", ")}.`;
 }
 
 export function queueSection({ machine, rounds, tables }: PartResults): string {
   return `${tables.map(markdownTable).join("\n")}\nMedians of ${rounds} rounds. Node.js ${machine.node}.`;
+}
+
+function roundsSentence(rounds: number): string {
+  return rounds === 1 ? "Measured in one round." : `Medians of ${rounds} rounds, with their range.`;
 }
 
 function echoSentence(results: Results): string {
