@@ -27,6 +27,11 @@ export function syncDirectory(path: string): void {
 }
 
 export function isDiskFull(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException;
-  return code === "ENOSPC" || code === "EDQUOT";
+  const { code, message } = error as NodeJS.ErrnoException;
+  // LevelDB passes on only the C library's words for the two codes.
+  return (
+    code === "ENOSPC" ||
+    code === "EDQUOT" ||
+    /: (?:No space left on device|\w* ?quota exceeded)$/i.test(message)
+  );
 }

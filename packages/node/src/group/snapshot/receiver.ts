@@ -19,6 +19,7 @@ import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
 import { delay as pause, nextTurn } from "@raftkv/protocol/timers";
+import { isDiskFull } from "../../data-dir/durable-file.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Arrival } from "./arrival.js";
@@ -406,6 +407,8 @@ export class SnapshotReceiver {
       try {
         await step();
       } catch (error) {
+        // LevelDB rewrites what it has received, so the disk can fill although every chunk had room.
+        if (isDiskFull(error) && this.#incoming === incoming) return this.#dropForRoom(incoming.lastChunkMs);
         // The current store is untouched, and the snapshot is fetched again from the start.
         const { message } = error as Error;
         this.#options.logger.warn({ error: message }, `a snapshot was thrown away: ${message}`);

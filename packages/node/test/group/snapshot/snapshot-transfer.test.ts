@@ -119,6 +119,31 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     expect(link.receiver.lacksRoom).to.equal(true);
   });
 
+  for (const error of [
+    Object.assign(new Error("ENOSPC: no space left on device, write"), { code: "ENOSPC" }),
+    new Error("IO error: /data/groups/1/store-2/000008.log: No space left on device"),
+    new Error("IO error: /data/groups/1/store-2/000009.ldb: Disk quota exceeded"),
+  ]) {
+    it(`W12: lacks room, and does not fill the disk again at once, after "${error.message}"`, async () => {
+      const link = await SnapshotLink.open();
+      let hasFailed = false;
+      // This is called in the step that writes a chunk, so its error stands for that of the write.
+      link.hasRoom = (bytes) => {
+        if (bytes === 0 || link.countOf("ack") < 2 || hasFailed) return true;
+        hasFailed = true;
+        throw error;
+      };
+      link.announce();
+      await until("it is gone", () => hasFailed && readdirSync(link.directory).length === 0);
+      const before = link.countOf("fetch");
+      await link.advanceMs(30_000);
+      expect(link.countOf("fetch")).to.equal(before);
+      expect(link.receiver.lacksRoom).to.equal(true);
+      await link.advanceMs(29_000);
+      await link.finishAndCompare();
+    });
+  }
+
   it("W12: reserves space for each chunk, since it could fill the disk between two checks", async () => {
     const link = await SnapshotLink.open();
     let bytes = 0;
