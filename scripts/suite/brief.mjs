@@ -21,6 +21,7 @@ export const LEFT_OUT = [
   "packages/cli/test/embed/traced",
   "packages/node/test/group/snapshot/every-step",
   "tests/checks/src/adapters",
+  "tests/checks/src/configuration/guide",
   "tests/checks/src/embed",
   "tests/checks/src/hostile",
   "tests/checks/src/members/show",
