@@ -27,11 +27,6 @@ export function syncDirectory(path: string): void {
 }
 
 export function isDiskFull(error: unknown): boolean {
-  const { code, message } = error as NodeJS.ErrnoException;
-  // LevelDB passes on only the C library's words for the two codes.
-  return (
-    code === "ENOSPC" ||
-    code === "EDQUOT" ||
-    /: (?:No space left on device|\w* ?quota exceeded)$/i.test(message)
-  );
+  const { code } = error as NodeJS.ErrnoException;
+  return code === "ENOSPC" || code === "EDQUOT";
 }

@@ -121,8 +121,8 @@ export const MUTANTS: readonly Mutant[] = [
     "incoming.base.index < 0",
   ]),
   receiver("W12", "a snapshot whose write has found the disk full is fetched again at once", [
-    "isDiskFull(error) && this.#incoming === incoming",
-    "isDiskFull(error) && this.#incoming !== incoming",
+    "DISK_FULL.test(message) && this.#incoming === incoming",
+    "DISK_FULL.test(message) && this.#incoming !== incoming",
   ]),
   deposed("R23", "a member that no longer leads opens a snapshot", [
     "      follower.isLeading = false;\n      if (follower.transfer === null) this.#followers.delete(peer);",

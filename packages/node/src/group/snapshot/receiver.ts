@@ -19,7 +19,6 @@ import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
 import { delay as pause, nextTurn } from "@raftkv/protocol/timers";
-import { isDiskFull } from "../../data-dir/durable-file.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Arrival } from "./arrival.js";
@@ -33,6 +32,11 @@ const FETCH_AGAIN_MS = 500;
 const HURRY_MS = 15_000;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
+/**
+ * LevelDB's errors have only these words, and no code. An exceeded quota does not count, because the free space that
+ * decides whether a member gives up its store knows nothing of quotas (W15).
+ */
+const DISK_FULL = /no space left on device/i;
 /** The most chunks queued for the disk. No sender's window is this large. Excess chunks are dropped and refetched. */
 const QUEUED_CHUNKS_MAX = 64;
 
@@ -407,10 +411,11 @@ export class SnapshotReceiver {
       try {
         await step();
       } catch (error) {
-        // LevelDB rewrites what it has received, so the disk can fill although every chunk had room.
-        if (isDiskFull(error) && this.#incoming === incoming) return this.#dropForRoom(incoming.lastChunkMs);
-        // The current store is untouched, and the snapshot is fetched again from the start.
         const { message } = error as Error;
+        // LevelDB rewrites what it has received, so the disk can fill although every chunk had room.
+        if (DISK_FULL.test(message) && this.#incoming === incoming)
+          return this.#dropForRoom(incoming.lastChunkMs);
+        // The current store is untouched, and the snapshot is fetched again from the start.
         this.#options.logger.warn({ error: message }, `a snapshot was thrown away: ${message}`);
         if (this.#incoming === incoming) this.#drop();
       }

@@ -122,7 +122,6 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
   for (const error of [
     Object.assign(new Error("ENOSPC: no space left on device, write"), { code: "ENOSPC" }),
     new Error("IO error: /data/groups/1/store-2/000008.log: No space left on device"),
-    new Error("IO error: /data/groups/1/store-2/000009.ldb: Disk quota exceeded"),
   ]) {
     it(`W12: lacks room, and does not fill the disk again at once, after "${error.message}"`, async () => {
       const link = await SnapshotLink.open();
