@@ -19,6 +19,7 @@ const PACKAGES = {
   etcd: "etcd-server",
   etcdctl: "etcd-client",
   chromium: "chromium",
+  promtool: "prometheus",
 };
 const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<failed>\d+) failed\n*$(?![^])/m;
 

@@ -123,7 +123,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "at the current rate, the disk of {{ $labels.node }} will be full within a day"
+          summary: "at the current rate, the disk of {{ $labels.node }}{{ with $labels.folder }} for the folder {{ . }}{{ end }} will be full within a day"
 
       - alert: RaftkvDiskFull
         expr: raftkv_disk_full == 1
@@ -151,12 +151,15 @@ groups:
         annotations:
           summary: "{{ $labels.node }} cannot use the backup's location; raftkv status gives the reason"
 
-      # The holder is "#1" unless Prometheus scrapes as root, or the cluster has no users.
+      # The holder is no label of the alert, because a change of the largest holder would start the minute anew.
+      # It is "#1" unless Prometheus scrapes as root, or the cluster has no users.
       - alert: RaftkvLimitNearlyReached
-        expr: >-
-          (raftkv_limit_used_ratio >= 0.8) * on (instance, kind) group_left (holder) (topk by (instance, kind) (1, raftkv_held) > bool 0)
-          or on (instance, kind) raftkv_limit_used_ratio >= 0.8
+        expr: raftkv_limit_used_ratio >= 0.8
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node }} has used {{ $value | humanizePercentage }} of its limit on {{ $labels.kind }}, and the largest holder is {{ $labels.holder }}; cap it with raftkv quota set user, and see raftkv health for how to free them"
+          summary: >-
+            {{ $labels.node }} has used {{ $value | humanizePercentage }} of its limit on {{ $labels.kind }}
+            {{- range printf "topk(1, raftkv_held{instance=%q,kind=%q} > 0)" $labels.instance $labels.kind | query -}}
+            , and the largest holder is {{ .Labels.holder }}
+            {{- end }}; cap it with raftkv quota set user, and see raftkv health for how to free them

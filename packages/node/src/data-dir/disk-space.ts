@@ -87,9 +87,10 @@ export function watermarks(
 export class DiskSpace {
   /** The file system of the store, and the bytes that an incoming snapshot must leave free there. */
   ofStore = { totalBytes: 0, freeBytes: Infinity, reserveBytes: 0 };
+  /** Each file system as of the last check, named by a folder on it. The directory's own is the first, and is named "". */
+  disks: readonly { readonly folder: string; readonly freeBytes: number }[] = [{ folder: "", freeBytes: 0 }];
   /** The folder whose file system has decided the last check, relative to the directory. */
   #folder = "";
-  #directoryFreeBytes = 0;
   /** The store's headroom at the last check, or null if its own file system has decided that check. */
   #otherHeadroomBytes: number | null = null;
   readonly #options: DiskSpaceOptions;
@@ -129,7 +130,7 @@ export class DiskSpace {
 
   /** The free space of the directory's own file system. */
   get freeBytes(): number {
-    return this.#directoryFreeBytes;
+    return this.disks[0]?.freeBytes ?? 0;
   }
 
   /** Names the folder that is a disk of its own and has the least room, or is null if the directory's disk has. */
@@ -266,7 +267,7 @@ export class DiskSpace {
     );
     this.ofStore = store;
     this.#folder = tightest.folder;
-    this.#directoryFreeBytes = disks[0]?.freeBytes ?? 0;
+    this.disks = disks;
     this.#otherHeadroomBytes = tightest === store ? null : store.headroomBytes;
     return tightest.space;
   }

@@ -3,6 +3,8 @@ import type { Store } from "@raftkv/store";
 import { Gauge, Registry, collectDefaultMetrics } from "prom-client";
 import type { Counter } from "prom-client";
 import { ReplicaDiffersError } from "../base/errors.js";
+import { registerFamily } from "../base/metric-family.js";
+import type { DiskSpace } from "../data-dir/disk-space.js";
 import type { Group } from "../group/group.js";
 import type { HashChecksState } from "../group/replica/hash-checks.js";
 import { droppedLines } from "../log-lines/standard-streams.js";
@@ -53,7 +55,7 @@ export interface MetricsSource {
     readonly waiting: number;
   };
   readonly watches: () => { readonly size: number; readonly behind: number; readonly eventsSent: number };
-  readonly space: () => { readonly freeBytes: number; readonly admits: boolean };
+  readonly space: () => Pick<DiskSpace, "admits" | "disks">;
   readonly failure: () => Error | null;
 }
 
@@ -326,9 +328,13 @@ function registerWriteAdmission(registry: Registry, source: MetricsSource): void
     "Writes that are queued for the in-flight limit",
     () => budget().waiting,
   );
-  gauge(registry, "raftkv_disk_free_bytes", "Bytes that are free under the data directory", () => {
-    return source.space().freeBytes;
-  });
+  const free = { name: "raftkv_disk_free_bytes", help: "Bytes that are free under the data directory" };
+  // The directory's own disk has no label, as in every release.
+  registerFamily(registry, { ...free, type: "gauge", labelNames: ["folder"] }, () =>
+    source
+      .space()
+      .disks.map(({ folder, freeBytes }) => ({ labels: folder ? { folder } : {}, value: freeBytes })),
+  );
   gauge(registry, "raftkv_disk_full", "1 while writes are refused because the disk is full", () => {
     return source.space().admits ? 0 : 1;
   });

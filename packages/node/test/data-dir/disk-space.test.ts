@@ -6,6 +6,9 @@ import { DiskSpace, watermarks } from "../../dist/data-dir/disk-space.js";
 import { HandOver } from "../../dist/group/hand-over.js";
 import { entriesWithin, needsRoom } from "../../dist/group/space-for-entries.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
+import { exposition } from "../../dist/metrics/exposition.js";
+import { createMetrics } from "../../dist/metrics/metrics.js";
+import { idleSource } from "../support/idle-metrics.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
@@ -34,6 +37,11 @@ describe("DiskSpace on several file systems (W12)", () => {
     await until("the log's disk is full", () => !space.admits);
     expect(space.tightestFolder).to.deep.equal({ name: "wal", freeBytes: 60 * MIB });
     expect([space.freeBytes, space.isFullElsewhere]).to.deep.equal([2_000 * MIB, true]);
+    const { registry } = createMetrics({ ...idleSource(), space: () => space });
+    expect((await exposition(registry, "n1")).match(/^raftkv_disk_free_bytes.*/gm)).to.deep.equal([
+      `raftkv_disk_free_bytes{node="n1"} ${2_000 * MIB}`,
+      `raftkv_disk_free_bytes{folder="wal",node="n1"} ${60 * MIB}`,
+    ]);
     log.freeBytes = 200 * MIB;
     await until("it has room again", () => space.admits);
     expect(space.headroomBytes, "the store's own disk limits its growth").to.be.above(1_900 * MIB);

@@ -30,7 +30,7 @@ export function idleSource(): MetricsSource {
     failure: () => null,
     nameOf: (serverId) => serverId,
     budget: () => ({ inflightBytes: 0, limitBytes: 0, waiting: 0 }),
-    space: () => ({ freeBytes: 0, admits: true }),
+    space: () => ({ disks: [{ folder: "", freeBytes: 0 }], admits: true }),
     watches: () => ({ size: 0, behind: 0, eventsSent: 0 }),
   };
   return idle as MetricsSource;
