@@ -66,8 +66,8 @@ async function compileInto(draft: string, { commit }: Release): Promise<void> {
   await runTool("tar", ["-xf", archive], draft);
   rmSync(archive);
   const packages = packagesIn(draft);
-  for (const { folder, dependencies = {} } of packages) {
-    for (const name of Object.keys(dependencies)) {
+  for (const { folder, dependencies = {}, peerDependencies = {} } of packages) {
+    for (const name of Object.keys({ ...dependencies, ...peerDependencies })) {
       const target = packages.find((one) => one.name === name)?.folder ?? installed(name);
       const link = join(folder, "node_modules", name);
       mkdirSync(dirname(link), { recursive: true });

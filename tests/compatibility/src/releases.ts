@@ -46,9 +46,16 @@ export const RELEASES = [
     logFormat: 9,
     queueLayout: "v1",
   },
+  {
+    version: "0.6.0",
+    commit: "deba12d0d43ad0da75169e7bfc6c04fff99a830f",
+    storeFormat: 7,
+    logFormat: 10,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
-/** Returns the path of a release's fixture file. The path is in `src`, because the build copies no data files. */
+/** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */
 export function carried({ version }: Release, file: string): string {
   return join(ROOT, "tests", "compatibility", "carried", version, file);
 }
