@@ -4,6 +4,7 @@
 // may run lookups, and even `process.exit` waits for it. So one lookup at a time runs there. If that one is stuck, the
 // others run in `getent`, which calls the same function of the C library in a process of its own.
 import { spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
 import dns from "node:dns";
 import type { LookupAddress } from "node:dns";
 import { setMaxListeners } from "node:events";
@@ -16,6 +17,7 @@ const STUCK_MS = 200;
 /** With its default timeouts, the C library has given up on three name servers long before this. */
 const GIVE_UP_MS = 60_000;
 const GETENT_NOT_FOUND = 2;
+const NO_ROUTE = new Set(["ENETUNREACH", "EHOSTUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]);
 
 const inFlight = new Map<string, Promise<LookupAddress[]>>();
 /** The lookup that has the thread. `over` resolves when that lookup ends or is found stuck. */
@@ -36,6 +38,7 @@ export function systemLookup(host: string, wasSlow: boolean): Promise<LookupAddr
     lookup = new Promise<LookupAddress[]>((resolve, reject) => {
       const timer = setTimeout(() => reject(lookupError(host)), GIVE_UP_MS).unref();
       void lookUp(host, wasSlow)
+        .then(withRoutes)
         .then(resolve, reject)
         .finally(() => clearTimeout(timer));
     }).finally(() => inFlight.delete(host));
@@ -55,6 +58,25 @@ async function lookUp(host: string, wasSlow: boolean): Promise<LookupAddress[]> 
   // A second attempt in the thread could hang, so it is made only where `getent` is missing.
   if (end === "notFound") throw lookupError(host, "ENOTFOUND");
   return inThread(host);
+}
+
+/**
+ * Drops the addresses to which this machine has no route, unless none would remain. `net.connect` gives up on each
+ * address but the last after 250 ms, so a far host would never be reached if the last one were useless.
+ */
+async function withRoutes(addresses: LookupAddress[]): Promise<LookupAddress[]> {
+  if (addresses.length < 2) return addresses;
+  const routed = await Promise.all(addresses.map((address) => hasRoute(address).catch(() => true)));
+  return routed.includes(true) ? addresses.filter((_, at) => routed[at]) : addresses;
+}
+
+/** Connecting a UDP socket only asks the kernel for a route, and sends nothing. Any port will do. */
+async function hasRoute({ address, family }: LookupAddress): Promise<boolean> {
+  const socket = createSocket(family === 6 ? "udp6" : "udp4");
+  const error = await new Promise<NodeJS.ErrnoException | void>((resolve) => {
+    socket.on("error", resolve).connect(9, address, resolve);
+  }).finally(() => socket.close());
+  return !NO_ROUTE.has(error?.code ?? "");
 }
 
 function inThread(host: string): Promise<LookupAddress[]> {

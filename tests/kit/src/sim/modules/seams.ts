@@ -51,6 +51,8 @@ export const STAND_INS: Readonly<Record<string, object>> = {
   "node:async_hooks": { AsyncLocalStorage, AsyncResource },
   "node:child_process": { spawn },
   "node:crypto": crypto,
+  // A simulated name has one address, so nobody asks which of them have routes.
+  "node:dgram": { createSocket: Unused },
   "node:dns": { lookup },
   "node:fs": fs,
   "node:fs/promises": fsPromises,
