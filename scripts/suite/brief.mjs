@@ -19,6 +19,7 @@ export const LEFT_OUT = [
   "tests/checks/src/memory",
   // These scenarios are costly, and the brief form has cheaper tests of the same features.
   "packages/cli/test/embed/traced",
+  "packages/node/test/group/frozen-disks",
   "packages/node/test/group/snapshot/every-step",
   "tests/checks/src/adapters",
   "tests/checks/src/configuration/guide",

@@ -5,8 +5,10 @@ import { NodeBackup } from "./backup/node-backup.js";
 import type { Timings } from "./base/timings.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { fileSystemsOf } from "./data-dir/file-systems.js";
+import { HungDisks } from "./data-dir/hung-disks.js";
 import { openRecord } from "./data-dir/identity.js";
 import { Frontend } from "./frontend.js";
+import { Fitness } from "./group/fitness.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { PreferredLeader } from "./group/preferred-leader.js";
 import type { Serving } from "./group/serving.js";
@@ -78,6 +80,7 @@ export function assemble(
     logger,
     formation,
     onFailed,
+    mayShipFrom: (index) => fitness.mayShipFrom(index, serving()?.group.status),
     propose: (command) => writeAsMember(frontend.forwarding.forwarder, command),
   });
   const transport: PeerTransport = new PeerTransport({
@@ -107,16 +110,22 @@ export function assemble(
     recovered: { currentTerm: recovered?.hardState.currentTerm ?? 0, lastIndex: recovered?.lastIndex ?? 0 },
     onFailed,
   });
-  const preferredLeader: PreferredLeader = new PreferredLeader({
+  const nameOf = (id: string): string => formation.member(id)?.name ?? id;
+  const fileSystems = fileSystemsOf(options.dataDir, FIRST_GROUP);
+  const hungDisks = new HungDisks(options.dataDir, fileSystems);
+  const fitness: Fitness = new Fitness({
     priority: options.leaderPriority,
     peers: transport,
-    logger,
-    nameOf: (id) => formation.member(id)?.name ?? id,
+    nameOf,
+    hasHungDisk: () => hungDisks.folders.length > 0,
+    syncMs: () => timings.quickestSyncMs,
+    backupEnd: () => backup.member?.endIndex ?? null,
   });
+  const preferredLeader: PreferredLeader = new PreferredLeader({ fitness, logger, nameOf });
   const traffic = new ClientTraffic();
   const space: DiskSpace = new DiskSpace({
     directory: options.dataDir,
-    fileSystems: fileSystemsOf(options.dataDir, FIRST_GROUP),
+    fileSystems,
     segmentBytes: segmentBytes(options),
     reserveBytes: options.spaceReserveBytes,
     checkIntervalMs: options.spaceCheckMs,
@@ -133,7 +142,7 @@ export function assemble(
     peers: transport,
     segmentBytes: segmentBytes(options),
     inflightBytes: () => frontend.admission.budget.inflightBytes,
-    nameOf: (id) => formation.member(id)?.name ?? id,
+    nameOf,
     vitalsOf: (id) => frontend.vitals.of(id),
     onLess: () => frontend.admission.spaceLost(),
   });
@@ -160,7 +169,7 @@ export function assemble(
     rangesWaiting: () => frontend.readPath.waiting,
     tickMs: options.tickMs,
     backup,
-    nameOf: (id) => formation.member(id)?.name ?? id,
+    nameOf,
     failure,
   });
   const certificateEnd = (): CertificateEnd | null =>
@@ -170,6 +179,7 @@ export function assemble(
     options,
     formation,
     space: () => space,
+    hungDisks: () => hungDisks.folders,
     snapshotShortage: () => snapshotRoom.shortage,
     serving,
     failure,
@@ -226,7 +236,11 @@ export function assemble(
     clusterSpace,
     recovery,
     snapshotRoom,
+    hungDisks,
+    fitness,
     preferredLeader,
+    nameOf,
+    logger,
     metrics,
     authority,
     frontend,

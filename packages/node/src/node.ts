@@ -213,6 +213,7 @@ export class Node implements RunningNode {
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
       compactable: (wanted) => this.#assembly.backup.member?.compactable(wanted) ?? wanted,
+      successor: (status) => this.#assembly.fitness.successor(status),
       onApplied: () => this.#applied(),
       onFailed: (error) => this.fail(error),
       // Disconnected clients resume their requests and watches on another node.
@@ -301,7 +302,7 @@ export class Node implements RunningNode {
     const handOverOptions = {
       frontend: this.#frontend,
       transport: this.#transport,
-      preferredLeader: this.#assembly.preferredLeader,
+      fitness: this.#assembly.fitness,
       electionTimeoutMs,
       hasFailed,
     };

@@ -17,6 +17,7 @@ import { withDefaults } from "./settings/given-options.js";
 import type { StartOptions } from "./settings/given-options.js";
 import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts } from "./running-node.js";
+import { withOwnAddresses } from "./peer/own-addresses.js";
 import { tryAddresses } from "./net/try-addresses.js";
 import { logWalEvent } from "./log-lines/wal-events.js";
 import { requireWritable } from "./data-dir/writable-directory.js";
@@ -31,7 +32,7 @@ export async function startNode(
   parts: NodeParts = {},
   mayHaveCluster = false,
 ): Promise<Node> {
-  const options = withDefaults(givenOptions);
+  const options = await withOwnAddresses(withDefaults(givenOptions));
   // Such a node waits for a running cluster to call it before it forms one, so that no second cluster arises (R33).
   const listensFirst = options.auto === true || mayHaveCluster;
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
@@ -67,7 +68,7 @@ async function openNode(options: NodeOptions, parts: NodeParts, listensFirst: bo
     segmentBytes: segmentBytes(options),
     sealAfterMs: options.walSealAfterMs,
     memtableBytes: options.walMemtableBytes,
-    onSynced: (tookMs) => timings.logSync.observe(tookMs),
+    onSynced: (tookMs) => timings.synced(tookMs),
     onProgress: (segments, segmentsTotal) => openingLines.log(segments, segmentsTotal),
     onEvent: (event) => {
       // A failed log write must stop the node, even if no caller is waiting for that write's result (W1).

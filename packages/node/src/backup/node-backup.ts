@@ -17,12 +17,14 @@ import { ReplicatedRecord } from "./promise/replicated-record.js";
 import type { Propose } from "./promise/replicated-record.js";
 import { Backup } from "./ship/backup.js";
 import { periodsFor } from "./ship/host.js";
+import type { BackupHost } from "./ship/host.js";
 
 export interface NodeBackupHost {
   readonly options: NodeOptions;
   readonly logger: Logger;
   readonly formation: Forming & { readonly isJoining: boolean };
   readonly propose: Propose;
+  readonly mayShipFrom: BackupHost["mayShipFrom"];
   readonly onFailed: (error: unknown) => void;
 }
 

@@ -5,19 +5,41 @@ export interface Standing {
   /** Whether the member could serve as the leader right now. */
   readonly isFit: boolean;
   readonly isStopping: boolean;
+  /** A member before 0.7.0 leaves this and the following fields out. The member counts itself. */
+  readonly reachedVoters?: number;
+  /** The time of the quickest among its log's latest syncs. */
+  readonly syncMs?: number;
+  /** The member could continue a backup that ends at this index or later. It is NaN if the member has no backup. */
+  readonly shipsFromIndex?: number;
 }
 
-/** A report travels in a ping: the priority, then the two flags. Earlier releases ignore a ping of this length. */
-const PING_BYTES = 2;
+/**
+ * A report travels in two pings. The short one has the priority and the two flags. The long one repeats them, and adds
+ * the other fields in 1, 2 and 8 bytes. Each release ignores the pings whose length it does not know.
+ */
+const PING_BYTES = { short: 2, long: 13 };
 const [FIT, STOPPING] = [1, 2];
 
-export function encodeStandingPing({ isFit, isStopping, priority }: Standing): Buffer {
-  return Buffer.of(priority, (isFit ? FIT : 0) | (isStopping ? STOPPING : 0));
+export function encodeStandingPings(standing: Standing): Buffer[] {
+  const { isFit, isStopping, priority, reachedVoters = 0, shipsFromIndex = NaN, syncMs = 0 } = standing;
+  const bytes = Buffer.alloc(PING_BYTES.long);
+  bytes.set([priority, (isFit ? FIT : 0) | (isStopping ? STOPPING : 0), reachedVoters]);
+  bytes.writeUInt16BE(Math.min(Math.round(syncMs), 0xffff), 3);
+  bytes.writeDoubleBE(shipsFromIndex, 5);
+  // The long one goes first, so that nobody takes the member for an older one in between.
+  return [bytes, bytes.subarray(0, PING_BYTES.short)];
 }
 
-/** Returns null if the ping carries no report. */
+/** Returns the fields that the ping carries, or null if it is no such report. */
 export function decodeStandingPing(bytes: Buffer): Standing | null {
-  if (bytes.length !== PING_BYTES) return null;
+  if (bytes.length !== PING_BYTES.short && bytes.length !== PING_BYTES.long) return null;
   const flags = bytes.readUInt8(1);
-  return { priority: bytes.readUInt8(0), isFit: (flags & FIT) !== 0, isStopping: (flags & STOPPING) !== 0 };
+  const short = {
+    priority: bytes.readUInt8(0),
+    isFit: (flags & FIT) !== 0,
+    isStopping: (flags & STOPPING) !== 0,
+  };
+  if (bytes.length === PING_BYTES.short) return short;
+  const [reachedVoters, syncMs] = [bytes.readUInt8(2), bytes.readUInt16BE(3)];
+  return { ...short, reachedVoters, syncMs, shipsFromIndex: bytes.readDoubleBE(5) };
 }

@@ -12,7 +12,7 @@ export type { FileSystemSpace } from "@raftkv/store";
 export interface DiskSpaceOptions {
   readonly directory: string;
   /** Defaults to the file system of `directory` alone. */
-  readonly fileSystems?: FileSystems;
+  readonly fileSystems?: Pick<FileSystems, "folders" | "ofStore">;
   readonly segmentBytes: number;
   readonly reserveBytes: number;
   readonly checkIntervalMs: number;

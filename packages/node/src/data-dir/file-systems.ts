@@ -8,6 +8,7 @@ export interface FileSystems {
   readonly folders: readonly string[];
   /** The one among `folders` whose file system holds the store. */
   readonly ofStore: string;
+  readonly ofLog: string;
 }
 
 export function fileSystemsOf(dataDir: string, group: number): FileSystems {
@@ -20,7 +21,11 @@ export function fileSystemsOf(dataDir: string, group: number): FileSystems {
     if (!byDevice.has(device)) byDevice.set(device, folder);
     if (folder !== LOG_FOLDER) ofStore = byDevice.get(device) ?? "";
   }
-  return { folders: [...byDevice.values()], ofStore };
+  return {
+    folders: [...byDevice.values()],
+    ofStore,
+    ofLog: byDevice.get(deviceOf(join(dataDir, LOG_FOLDER))) ?? "",
+  };
 }
 
 function deviceOf(path: string): number | undefined {

@@ -10,7 +10,8 @@ import type { MembersOptions } from "./members/members.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
 
 /** The services that a node provides to the group it hosts. */
-export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "places" | "onConfiguration"> {
+export interface GroupHost
+  extends LeadershipOptions, Pick<MembersOptions, "places" | "onConfiguration" | "successor"> {
   readonly id: GroupId;
   readonly options: NodeOptions;
   readonly record: NodeRecord;

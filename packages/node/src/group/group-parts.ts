@@ -203,6 +203,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     step,
     leader: () => leadership.leader,
     places: host.places,
+    successor: host.successor,
     reaches: (id) => host.logFormatOf(id) !== null,
     replaceAfterTicks: options.auto === true ? Math.ceil(options.replaceAfterMs / options.tickMs) : null,
     onReplacing: (member) =>

@@ -128,9 +128,14 @@ export class Group {
     return this.#parts.reads.size;
   }
 
-  /** Whether this node's disk is stuck while the other members keep committing entries without it. */
-  get isStalled(): boolean {
-    return this.#parts.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
+  /** Whether the log's disk has completed none of the pending writes for several seconds. */
+  get isLogStalled(): boolean {
+    return this.#parts.logWrites.isStalled;
+  }
+
+  /** Whether committed entries wait to be applied. */
+  get isApplying(): boolean {
+    return this.#parts.applier.appliedIndex < this.#parts.applier.commitIndex;
   }
 
   /** The number of ticks for which the node's timer may sleep before this group has work to do. */

@@ -9,7 +9,7 @@ export interface LeadingGroup {
   handOver(to: ServerId | null): void;
 }
 
-/** Moves leadership away from a leader whose disk is full or stalled, so that writes can continue elsewhere (W12). */
+/** Spaces out the transfers of a leader that cannot do its work, because writes wait during each of them (W12). */
 export class HandOver {
   readonly #group: LeadingGroup;
   #pauseMs = PAUSE_MS.first;
@@ -19,16 +19,17 @@ export class HandOver {
     this.#group = group;
   }
 
-  /** Tries a transfer if one is due. `shouldStay` means that there is no reason for one, and resets the pause. */
-  tick(nowMs: number, shouldStay: boolean, to: ServerId | null = null): void {
+  /** Starts a transfer if one is due, and says so. `shouldStay` means that there is no reason, and resets the pause. */
+  tick(nowMs: number, shouldStay: boolean, to: ServerId | null = null): boolean {
     if (shouldStay) {
       this.#pauseMs = PAUSE_MS.first;
       this.#nextMs = 0;
-      return;
+      return false;
     }
-    if (nowMs < this.#nextMs || !this.#group.leads) return;
+    if (nowMs < this.#nextMs || !this.#group.leads) return false;
     this.#nextMs = nowMs + this.#pauseMs;
     this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS.last);
     this.#group.handOver(to);
+    return true;
   }
 }

@@ -4,9 +4,15 @@ import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 
+/** `ip` is the address that the host name is known to have, so that listening needs no lookup (C25). */
+export type ListenAddress = HostPort & { readonly ip?: string };
+
 /** Starts listening, and returns the bound IP address and port. @throws {ListenError} if binding fails. */
-export async function listen(server: Server, address: HostPort): Promise<HostPort> {
-  let error = await bind(server, address);
+export async function listen(server: Server, address: ListenAddress): Promise<HostPort> {
+  let error = await bind(server, { ...address, host: address.ip ?? address.host });
+  // The machine has lost the last known address, so only a name server can help, however slow it is.
+  if (error !== null && error.code !== "EADDRINUSE" && address.ip !== undefined)
+    error = await bind(server, address);
   // `[::]` means every address of both families, so one setting also serves a kernel that has IPv6 turned off.
   if (error?.code === "EAFNOSUPPORT" && address.host === "::")
     error = await bind(server, { ...address, host: "0.0.0.0" });

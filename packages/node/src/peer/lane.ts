@@ -201,7 +201,12 @@ export class LaneConnection {
   #sendHello(socket: WebSocket): void {
     const { identity, lane, peerName } = this.#options;
     const versions = { versionMin: PEER_VERSION_MIN, versionMax: PEER_VERSION_MAX };
-    socket.send(encodePeerHello({ ...identity(), ...versions, to: peerName, lane }));
+    const doubt = this.#isOnlyRemembered ? { dialsFromMemory: true as const } : {};
+    socket.send(encodePeerHello({ ...identity(), ...doubt, ...versions, to: peerName, lane }));
+  }
+
+  get #isOnlyRemembered(): boolean {
+    return this.#hostName !== null && this.#options.names.isOnlyRemembered(this.#hostName, this.#dialled);
   }
 
   /** Returns false if the frame was dropped. Raft tolerates lost messages. */
@@ -285,8 +290,8 @@ export class LaneConnection {
 
   /** An empty server has no identity to check, so only a name server can say that it is the member's successor (C25). */
   #isStranger(welcome: ReturnType<typeof decodePeerWelcome>): boolean {
-    const { identity, names, peerName } = this.#options;
-    if (this.#hostName === null || !names.isOnlyRemembered(this.#hostName, this.#dialled)) return false;
+    const { identity, peerName } = this.#options;
+    if (!this.#isOnlyRemembered) return false;
     if (!welcome.accepted) return welcome.code === "WRONG_CLUSTER";
     return identity().members.find(({ name }) => name === peerName)?.serverId !== welcome.serverId;
   }

@@ -30,7 +30,7 @@ export async function othersHaveMajority(
   const isEnough = (): boolean => isRemoved || whole.size >= majority(voters);
   const over = withResolvers();
   const others = identity.members.filter(({ name }) => name !== identity.name);
-  const names = new MemberNames(options.dataDir, () => others, logger);
+  const names = new MemberNames(options, () => others, logger);
   const connections = others.map(({ name, peer: address }) => {
     return new LaneConnection({
       lane: "snapshot",

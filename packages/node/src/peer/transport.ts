@@ -13,7 +13,7 @@ import type { TransportOptions } from "./transport-options.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";
 import { decodeRoomPing, encodeRoomPing } from "../base/room.js";
 import type { RoomReport } from "../base/room.js";
-import { decodeStandingPing, encodeStandingPing } from "../base/standing.js";
+import { decodeStandingPing, encodeStandingPings } from "../base/standing.js";
 import type { Standing } from "../base/standing.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
 import type { HostPort } from "../settings/host-port.js";
@@ -25,6 +25,7 @@ import { PeerAcceptor } from "./acceptor.js";
 import { clusterIn } from "./formation/check-peer.js";
 import { foreignWarning } from "./formation/foreign-members.js";
 import type { ForeignMember } from "./formation/foreign-members.js";
+import { misdialled } from "./formation/strangers.js";
 import { NonMemberProbe } from "./non-member-probe.js";
 import { ForwardLane } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
@@ -73,7 +74,7 @@ export class PeerTransport {
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
   #roomPing: Buffer | null = null;
-  #standingPing: Buffer | null = null;
+  #standingPings: readonly Buffer[] = [];
   #watermarkTickMs = 0;
   #hasLeft = false;
   #closing: Promise<unknown> | null = null;
@@ -82,7 +83,7 @@ export class PeerTransport {
     this.#options = transportOptions;
     const { options, formation, logger } = transportOptions;
     this.certificates = LiveCertificates.ofPeerAddress(options, logger);
-    this.names = new MemberNames(options.dataDir, () => formation.members, logger);
+    this.names = new MemberNames(options, () => formation.members, logger);
     this.#watermarks = new Watermarks({
       ...transportOptions,
       dataDir: options.dataDir,
@@ -103,7 +104,9 @@ export class PeerTransport {
       logRepeatMs: options.logRepeatMs,
       logger,
       identity: () => this.#identity(),
-      meet: (peer) => this.#meet(peer, null),
+      meet: (peer) =>
+        (this.certificates === null ? misdialled(formation.identity(), peer) : null) ??
+        this.#meet(peer, null),
       onMisdirected: (peer) => formation.overhear(peer),
       onGreeted: ({ lane, name }) => {
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
@@ -217,10 +220,10 @@ export class PeerTransport {
 
   /** Tells all members this node's fitness to lead, if that has changed, and whenever one reconnects (R36). */
   reportStanding(standing: Standing): void {
-    const ping = encodeStandingPing(standing);
-    if (this.#standingPing?.equals(ping) === true) return;
-    this.#standingPing = ping;
-    for (const { lanes } of this.#links.values()) lanes.control.ping(ping);
+    const pings = encodeStandingPings(standing);
+    const changed = pings.filter((ping, at) => this.#standingPings[at]?.equals(ping) !== true);
+    this.#standingPings = pings;
+    for (const { lanes } of this.#links.values()) for (const ping of changed) lanes.control.ping(ping);
   }
 
   /** Returns the round trip to the nearest majority of these voters, or null unless all of them have been measured. */
@@ -369,7 +372,7 @@ export class PeerTransport {
     if (peer.lane !== "control") return;
     const standing = decodeStandingPing(data);
     if (standing !== null) {
-      this.standings.set(peer.serverId, standing);
+      this.standings.set(peer.serverId, { ...this.standings.get(peer.serverId), ...standing });
       this.#options.onStanding(peer.serverId, standing);
     }
     const report = decodeRoomPing(data);
@@ -438,7 +441,7 @@ export class PeerTransport {
     }
     // The watermark may have risen since the hello was sent, so it is sent again.
     this.#sentWatermark = null;
-    for (const ping of [this.#roomPing, this.#standingPing])
+    for (const ping of [this.#roomPing, ...this.#standingPings])
       if (ping !== null) this.#links.get(name)?.lanes.control.ping(ping);
   }
 

@@ -7,8 +7,22 @@ const FREE_SPACE =
 const FREE_LOG_SPACE =
   "Free or add space on that disk. If the log alone fills it, lower `--log-keep-bytes`. Never delete the log's files.";
 
+export function hungDiskText(folders: readonly string[]): string {
+  const places = folders.map((folder) => (folder === "" ? "the data directory" : `the folder ${folder}`));
+  return `the disk of ${places.join(" and of ")} has completed no write for seconds`;
+}
+
 export function* diskFindings(status: NodeStatus): Generator<Finding> {
-  const { diskFolder, diskFull, diskLow, name, snapshotShortage: shortage } = status;
+  const { diskFolder, diskFull, diskLow, hungDisks = [], name, snapshotShortage: shortage } = status;
+  if (hungDisks.length > 0)
+    yield {
+      level: "bad",
+      about: { name, word: "disk hangs" },
+      title: `${name} has a disk that hangs`,
+      reason: hungDiskText(hungDisks),
+      advice:
+        "Look at that disk and at the kernel's log. The member catches up once the disk answers. If it does not, replace the member.",
+    };
   const where = diskFolder ? ` in the folder ${diskFolder.name}` : "";
   const free =
     diskLow === "inodes"

@@ -87,6 +87,8 @@ export interface NodeStatus {
   readonly diskLow?: "bytes" | "inodes" | null;
   /** Names the folder, such as "wal", that is a disk of its own and has the least room. */
   readonly diskFolder?: DiskSpace["tightestFolder"];
+  /** The folders whose disks have completed no write for seconds. The data directory itself is "". */
+  readonly hungDisks?: readonly string[];
   /** Null while a snapshot would fit beside the store. */
   readonly snapshotShortage?: SnapshotShortage | null;
   /** The folders of old data in the data directory. They are listed only while space is short. */
@@ -117,6 +119,7 @@ export interface StatusSource {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly space: () => Pick<DiskSpace, "admits" | "freeBytes" | "low" | "tightestFolder">;
+  readonly hungDisks?: () => readonly string[];
   readonly snapshotShortage?: () => SnapshotShortage | null;
   readonly certificateEnd: () => CertificateEnd | null;
   readonly serving: () => {
@@ -188,6 +191,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     diskFull: !source.space().admits,
     diskLow: source.space().low,
     diskFolder: source.space().tightestFolder,
+    hungDisks: source.hungDisks?.() ?? [],
     snapshotShortage,
     setAside: (snapshotShortage ?? source.space().low) === null ? [] : setAsideFolders(options.dataDir),
     certificateEnd: source.certificateEnd(),

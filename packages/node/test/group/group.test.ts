@@ -211,17 +211,16 @@ describe("Group", () => {
     ]);
   });
 
-  it("is stalled only if its disk is stuck while the others commit without it", async () => {
+  it("reports its log as stalled until the disk completes a write", async () => {
     const member = await LoneMember.open();
     const syncs = holdSyncs(member);
     append(member, [put("k")], 0);
     await until("it writes", () => syncs.length > 0);
+    expect(member.group.isLogStalled).to.equal(false);
     member.group.tick(0, 1_000);
-    expect(member.group.isStalled).to.equal(false);
-    append(member, [], 1, 1);
-    expect(member.group.isStalled).to.equal(true);
+    expect(member.group.isLogStalled).to.equal(true);
     syncs.shift()?.(null);
-    expect(member.group.isStalled).to.equal(false);
+    expect(member.group.isLogStalled).to.equal(false);
   });
 
   it("reports only the log's first failure, and sends nothing that waited for it (W1)", async () => {

@@ -80,11 +80,12 @@ function firing(series: Series, alerts: readonly string[]): object {
   };
 }
 
-function expectToPass(interval: string, ...tests: object[]): void {
+/** The rules are evaluated at the interval `every`, and the samples are `interval` apart. */
+function expectToPass(every: string, interval: string, ...tests: object[]): void {
   const path = join(testDirectory(), "test.yaml");
   const file = {
     rule_files: [RULES],
-    evaluation_interval: interval,
+    evaluation_interval: every,
     tests: tests.map((test) => ({ interval, ...test })),
   };
   writeFileSync(path, JSON.stringify(file));
@@ -103,7 +104,7 @@ describe("the shipped alerts, as Prometheus evaluates them", () => {
     const shipped = readFileSync(RULES, "utf8").match(/(?<=- alert: )\w+/g) ?? [];
     const all = (which: 0 | 1): Series =>
       Object.fromEntries(Object.values(ALERTS).flatMap((pair) => Object.entries(pair[which])));
-    expectToPass("1m", firing(all(0), shipped), firing(all(1), []));
+    expectToPass("30m", "1m", firing(all(0), shipped), firing(all(1), []));
   });
 
   it("report a limit that stays nearly reached while two holders overtake each other, and name the largest", () => {
@@ -123,7 +124,7 @@ describe("the shipped alerts, as Prometheus evaluates them", () => {
       alert("leases", "90% of its limit on leases, and the largest holder is api-1"),
       alert("streams", "80% of its limit on streams"),
     ];
-    expectToPass("15s", {
+    expectToPass("15s", "15s", {
       input_series: inputOf(series),
       alert_rule_test: [{ eval_time: "75s", alertname: "RaftkvLimitNearlyReached", exp_alerts: expected }],
     });

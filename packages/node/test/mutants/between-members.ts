@@ -12,6 +12,14 @@ const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record")
 
 /** Errors in what members do for each other, and in what they know of each other. */
 export const BETWEEN_MEMBERS: readonly Mutant[] = [
+  mutantsIn("group/fitness.ts", "group/fitness")("R36", "a leader hands over to a full disk", [
+    "return FLAW.fullDisk;",
+    "void 0;",
+  ]),
+  mutantsIn("peer/formation/successors.ts", "peer/strangers")("R30", "a stranger replaces a member", [
+    "!isVouchedFor && !hasCalled",
+    "!isVouchedFor && hasCalled",
+  ]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),
   pace("R34", "a leader with a lease is quiet", [
     "(configuration.lease ?? null) === null",

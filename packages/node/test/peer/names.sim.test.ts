@@ -38,6 +38,23 @@ describe("members with host names (C25)", () => {
         );
       }));
 
+  for (const [what, how] of Object.entries(TROUBLES))
+    it(`listen on their own names after a restart, while lookups ${what}`, () =>
+      simulate({ hasNames: true }, async (cluster) => {
+        await cluster.stop("n3");
+        cluster.world.network.names.records.set("own.test", cluster.machine("n3").address);
+        cluster.configure("n3", {
+          listenPeer: cluster.peer("n3"),
+          listenClient: "own.test:7401",
+          insecure: true,
+        });
+        await cluster.start("n3");
+        await cluster.stop("n3");
+        cluster.world.network.names.impair({ ...how, hits: () => true });
+        await cluster.start("n3");
+        expect((await cluster.page("n3", "/ready")).status).to.equal(200);
+      }));
+
   it("find each other for the first time beside three names that are never answered, and ask for each once", () =>
     simulate({ hasNames: true, nodes: 7 }, async (cluster) => {
       const { asked } = cluster.world.network.names;

@@ -36,6 +36,7 @@ export function hostWith(
     compactable: (wanted) => wanted,
     hintOf: (name, term) => ({ name, address: "", term }),
     places: NO_PLACES,
+    successor: ignore,
     send: ignore,
     onRequest: ignore,
     onConfiguration: ignore,

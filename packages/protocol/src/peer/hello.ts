@@ -73,6 +73,8 @@ export interface PeerIdentity {
    * The longest pause between an idle leader's heartbeats that the node accepts. If absent, the usual interval applies.
    */
   readonly quietMs?: number;
+  /** Present only in a hello to a last known address that no lookup confirms (C25). */
+  readonly dialsFromMemory?: true;
 }
 
 /** Nodes with --auto start forming again, in a new round, if one of them loses its disk before they have formed. */
@@ -153,7 +155,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
-  const { membersIndex, restored, logFormat, floors, auto, voters, quietMs } = identity;
+  const { membersIndex, restored, logFormat, floors, auto, voters, quietMs, dialsFromMemory } = identity;
   const wireMembers = members.map((member) => [
     member.name,
     member.serverId,
@@ -163,12 +165,13 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
   ]);
   const tailFields: unknown[] = [membersIndex, restored, logFormat];
   const rounds = auto === undefined ? null : [auto.round, auto.nextRound];
-  // The optional fields are `floors, rounds, voters, quietMs`. They are identified by position, so an absent one is
-  // sent as a placeholder if a later one follows.
-  const hasFieldAfterFloors = rounds !== null || voters !== undefined || quietMs !== undefined;
+  // The optional fields are `floors, rounds, voters, quietMs, dialsFromMemory`. They are identified by position, so an
+  // absent one is sent as a placeholder if a later one follows.
+  const hasFieldAfterFloors = (rounds ?? voters ?? quietMs ?? dialsFromMemory) !== undefined;
   if (floors !== undefined || hasFieldAfterFloors) tailFields.push(floorsToWire(floors ?? []));
   if (hasFieldAfterFloors) tailFields.push(rounds, voters ?? null);
-  if (quietMs !== undefined) tailFields.push(quietMs);
+  if (dialsFromMemory) tailFields.push(quietMs ?? null, true);
+  else if (quietMs !== undefined) tailFields.push(quietMs);
   return [clusterId, name, serverId, advertisePeer, advertiseClient, wireMembers, ...tailFields];
 }
 
@@ -182,6 +185,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     auto = null,
     voters = null,
     quietMs = null,
+    dialsFromMemory,
   ] = fields.slice(5);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
@@ -197,6 +201,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     ...(auto === null ? {} : { auto: roundsFromWire(auto) }),
     ...(voters === null ? {} : { voters: count(voters, "the number of voters") }),
     ...(quietMs === null ? {} : { quietMs: count(quietMs, "the quiet pause") }),
+    ...(dialsFromMemory === true ? { dialsFromMemory } : {}),
   };
 }
 

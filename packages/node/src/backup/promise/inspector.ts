@@ -240,7 +240,12 @@ function lossOf(recordAtStart: BackupRecord, { from }: Audit): string | null {
   const isPromiseKept = recordAtStart.fromMs === 0 || from?.index === recordAtStart.fromIndex;
   if (isPromiseKept) return null;
   const lostMoments = from === null ? "the last moment" : `some or all moments before ${markText(from)}`;
-  return `${lostMoments} cannot be restored, because objects in ${recordAtStart.location} are missing or damaged`;
+  const { gapBeforeIndex, location } = recordAtStart;
+  const cause =
+    from !== null && from.index === gapBeforeIndex
+      ? `some writes were never copied to ${location}: by the time that it could be written, they had left the running voters' logs`
+      : `objects in ${location} are missing or damaged`;
+  return `${lostMoments} cannot be restored, because ${cause}`;
 }
 
 /** Returns the record with an audit's results. A record without a start begins at the snapshot that the audit chose. */

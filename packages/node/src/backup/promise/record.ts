@@ -50,6 +50,8 @@ export interface BackupRecord {
   readonly unnamedIndex: number;
   /** A message that says which promised moments cannot be restored, or null if no loss is known. */
   readonly loss: string | null;
+  /** The last snapshot that was taken because the log before it was gone unshipped, which is then the loss's cause. */
+  readonly gapBeforeIndex?: number;
   /** The last index of each other cluster in the location at the first listing, or null before that listing. */
   readonly neighbours: Readonly<Record<string, number>> | null;
   /** The other clusters that have written to the location since that listing. */

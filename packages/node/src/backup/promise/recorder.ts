@@ -1,7 +1,8 @@
+import { indexOf } from "../format/names.js";
 import type { Stored } from "../format/names.js";
 import type { BackupHost } from "../ship/host.js";
 import type { View } from "../ship/view.js";
-import { beginningAt, newRecord, withKey, withRetention } from "./record.js";
+import { beginningAt, damageIn, newRecord, withKey, withRetention } from "./record.js";
 import type { BackupRecord, OwnSettings } from "./record.js";
 
 /**
@@ -72,6 +73,14 @@ export class Recorder {
         withKey(current, this.own.keyIds[0], serving.group.appliedIndex),
       )
     );
+  }
+
+  /** Records that the entries between the backup's end and a new snapshot were never stored, unless some were. */
+  async enterGap(endIndex: number, gapBeforeIndex: number): Promise<void> {
+    const { record } = this;
+    if (record === null || endIndex < record.index) return;
+    if (damageIn(record).some((name) => indexOf(name) > endIndex)) return;
+    await this.#host.record.update(record, (current) => ({ ...current, gapBeforeIndex }));
   }
 
   /**

@@ -19,6 +19,11 @@ import type { View } from "./view.js";
 
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
+/**
+ * A leader whose log does not reach back to the backup's end lists the location every `lookMs`. It hands over from the
+ * second listing on, because its predecessor's last object may be on its way, and gives up after half a minute (B4).
+ */
+const LACK = { lookMs: 2_000, looksMin: 2, looksMax: 15 };
 /** Reported for up to `rareMs` after the snapshots vanish, because the leader's next snapshot would hide the loss. */
 const LOSS = {
   code: "BACKUP_MISSING",
@@ -80,6 +85,8 @@ export class Backup {
   #prunedIndex = 0;
   /** Whether log compaction is waiting for the backup. A follower then lists the location more often. */
   #isHoldingLog = false;
+  /** The highest index at which this member has seen the backup end. */
+  #highestEnd = 0;
   #isStopping = false;
 
   constructor(host: BackupHost) {
@@ -123,6 +130,24 @@ export class Backup {
     return nowMs - atMs < this.#host.rareMs && !isMendedOrAccepted;
   }
 
+  /** The index after which the backup needs the log, as far as this member knows. */
+  get endIndex(): number {
+    return this.#view === null ? (this.recorder.record?.index ?? 0) : (this.#view.end?.index ?? Infinity);
+  }
+
+  /** The backup's end while this leader cannot continue from there, and wants a member that can to take over. */
+  get lackedIndex(): number | null {
+    return (this.#shipper?.lackingLooks ?? 0) >= LACK.looksMin && this.#waitsForLog ? this.endIndex : null;
+  }
+
+  /** A snapshot would let the others drop the entries before it, and so leave a gap for good (B4). */
+  get #waitsForLog(): boolean {
+    const shipper = this.#shipper;
+    if (shipper === null || shipper.lackingLooks >= LACK.looksMax || !shipper.lacksLogFor(this.#view))
+      return false;
+    return this.#snapshotTask.running === null && this.#host.mayShipFrom(this.endIndex);
+  }
+
   /** Returns how far the log may be compacted, given that it could otherwise go up to `wantedIndex` (B2, B4). */
   compactable(wantedIndex: number): number {
     // The last shipped entry stays in the log, because the next object repeats it.
@@ -150,7 +175,8 @@ export class Backup {
     // A loss is recorded before a new snapshot hides it. Otherwise, snapshots come first.
     if (view?.hasSnapshots === false) this.#inspect(nowMs, view);
     const maySnapshot = this.#snapshotTask.isFree(nowMs) && this.inspector.task.running === null;
-    if (shipper !== null && view !== null && maySnapshot) this.#tendSnapshots(shipper, view, nowMs);
+    if (shipper !== null && view !== null && maySnapshot && !this.#waitsForLog)
+      this.#tendSnapshots(shipper, view, nowMs);
     this.#inspect(nowMs, view);
   }
 
@@ -202,7 +228,7 @@ export class Backup {
       this.#shipper === null ||
       this.#logTask.failure !== null ||
       this.#isOutdated ||
-      nowMs - this.#last.look >= this.#host.slowMs;
+      nowMs - this.#last.look >= (this.#waitsForLog ? LACK.lookMs : this.#host.slowMs);
     const mustShip = this.#isShippingDue(nowMs);
     if (!mustLook && !mustShip) return;
     void this.#logTask.run(async () => {
@@ -272,6 +298,7 @@ export class Backup {
       this.#snapshotLoss = { atMs: startMs, wasPromised: (this.recorder.record?.fromMs ?? 0) > 0 };
       this.#host.logger.error({ code: LOSS.code }, LOSS.message);
     }
+    this.#highestEnd = Math.max(this.#highestEnd, this.#view?.end?.index ?? 0);
     this.#view = view;
     this.#listedDamage = damage;
     this.#last.look = startMs;
@@ -367,6 +394,9 @@ export class Backup {
       // The log is shipped meanwhile, so that the entries after the snapshot are there when it completes.
       shipper.beginAt(index);
       logger.info({ index }, `the backup gets a snapshot of index ${index}, because ${snapshotReason}`);
+      // If the backup has once reached further, it has lost objects, which is another cause.
+      if (shipper.lacksLogFor(this.#view) && this.endIndex >= this.#highestEnd)
+        await this.recorder.enterGap(this.endIndex, index);
       const whenLogged = (): Promise<void> => this.#shipUpTo(shipper, index);
       await upload({ folder, reader, timeMs: shipper.nowMs(), whenLogged }, options);
     } finally {

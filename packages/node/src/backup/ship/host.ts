@@ -29,6 +29,8 @@ export interface BackupHost {
    * settled, because they count towards a member's limit of two requests at a time (B5). It never rejects.
    */
   readonly founded: Promise<void>;
+  /** Returns whether another voter has the log after this index, or is down and may have it. */
+  readonly mayShipFrom: (index: number) => boolean;
   readonly onFailed: (error: unknown) => void;
 }
 

@@ -25,6 +25,8 @@ export class Shipper {
   readonly term: number;
   /** The last entry that is in the backup, or null until a snapshot gives the log a place to begin. */
   shipped: number | null = null;
+  /** The number of listings in a row that have found the backup's end before the beginning of this member's log. */
+  lackingLooks = 0;
   readonly #folder: Pick<Folder, "neighbours" | "read" | "write">;
   readonly #serving: Serving;
   /** The name of the last object that this shipper has written or compared, which need not be compared again. */
@@ -83,6 +85,7 @@ export class Shipper {
     if (highestIndex > group.appliedIndex) return false;
     if (lastLog !== null && lastLog.name !== this.#lastCheckedObject) await this.#compare(lastLog);
     this.#resumeFrom(view);
+    this.lackingLooks = this.lacksLogFor(view) ? this.lackingLooks + 1 : 0;
     return true;
   }
 
@@ -127,6 +130,11 @@ export class Shipper {
       this.#damagedIndex = index;
     }
     this.#lastCheckedObject = name;
+  }
+
+  /** Whether this member's log begins beyond the backup's end. */
+  lacksLogFor(view: View | null): boolean {
+    return (view?.end?.index ?? Infinity) < this.#baseIndex;
   }
 
   /** Returns why the backup needs a snapshot, or null. A snapshot before `soundIndex` is unusable because of damage. */

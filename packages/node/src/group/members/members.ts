@@ -8,6 +8,7 @@ import type {
   MembershipRefusal,
   Raft,
   RaftEvent,
+  RaftStatus,
   Refusal,
   ServerId,
   Term,
@@ -48,6 +49,8 @@ export interface MembersOptions {
   readonly reaches: (id: ServerId) => boolean;
   /** How long a server must be silent before an empty one may replace it. Null without --auto. */
   readonly replaceAfterTicks: number | null;
+  /** Chooses the target of a transfer that names none. With null, the Raft core chooses. */
+  readonly successor: (status: RaftStatus) => ServerId | null;
   readonly onReplacing: (name: string) => void;
   /** Returns the current log format, or null unless this server leads and no format change is in flight. */
   readonly logFormat: () => number | null;
@@ -286,7 +289,8 @@ export class Members {
 
   #stepTransfer(request: QueuedRequest, to: ServerId | null): void {
     this.#active = { ...request, doing: "transfer", entry: null };
-    this.#options.step({ kind: "transferLeadership", to });
+    const { raft, step, successor } = this.#options;
+    step({ kind: "transferLeadership", to: to ?? successor(raft.status()) });
   }
 
   /** Answers the active request if its outcome is now known, and starts the next one. */

@@ -1,9 +1,7 @@
 import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
+import { STALLED_TICKS } from "../../data-dir/hung-disks.js";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
-
-/** The disk is stalled after this many ticks without a completed write. One slow sync must not reach the limit. */
-const STALLED_TICKS = 500;
 
 export interface LogWritesOptions {
   readonly group: GroupId;

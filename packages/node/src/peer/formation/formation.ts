@@ -19,6 +19,7 @@ import { withPeer } from "./member-records.js";
 import type { PeerRefusal, Refused } from "./peer-refusals.js";
 import { Roster } from "./roster.js";
 import type { RosterContext } from "./roster.js";
+import { isSetUpFor } from "./strangers.js";
 import { Successors, isEmptyWithAuto } from "./successors.js";
 import type { WhyNotReplaced } from "./successors.js";
 import { waitOf } from "./wait.js";
@@ -296,7 +297,8 @@ export class Formation extends Roster {
     const isSuccessor = basicRefusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
     // A learner may be too far behind to tell the empty server what happens next.
     if (!isSuccessor || !this.isVoter || member === undefined) return basicRefusal;
-    return this.#successors.meet(peer, member, address);
+    const isVouchedFor = this.#options.peerCertificates !== null || isSetUpFor(this.identity(), peer);
+    return this.#successors.meet(peer, member, address, isVouchedFor);
   }
 
   /** Meeting another founder may start a new round, which voids all confirmations and changes this node's identity. */

@@ -15,7 +15,10 @@ export function isSame(one: Members, other: Members): boolean {
 }
 
 /** Whether the peer has stored this server's id under its name. */
-export function lists({ members }: PeerIdentity, { name, serverId }: NodeRecord): boolean {
+export function lists(
+  { members }: PeerIdentity,
+  { name, serverId }: Pick<NodeRecord, "name" | "serverId">,
+): boolean {
   return members.some((member) => member.name === name && member.serverId === serverId);
 }
 

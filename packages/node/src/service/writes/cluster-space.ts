@@ -85,18 +85,17 @@ export class ClusterSpace implements WriteSpace {
     this.#options.disk.spend(bytes);
   }
 
-  /** Returns a member that could accept more as the leader than this one does, or null. */
-  betterLeader(group: Pick<Group, "leads" | "status">): ServerId | null {
+  /** Returns the voters that could accept more as the leader than this one does. */
+  betterLeaders(group: Pick<Group, "leads" | "status">): ServerId[] {
     const { room } = this.#options.disk;
-    if (room === ROOM.writes || !group.leads) return null;
+    if (room === ROOM.writes || !group.leads) return [];
     const { configuration, id: self } = group.status;
-    const { voters, witnesses } = configuration;
+    const { voters } = configuration;
     const roomierVoters = this.#voters.filter(
       (voter) => voter.room > room && voter.id !== self && voters.includes(voter.id),
     );
     // Another leader helps only if a majority of the voters have more room than this one.
-    if (2 * roomierVoters.length <= voters.length) return null;
-    return roomierVoters.find(({ id }) => !witnesses.includes(id))?.id ?? null;
+    return 2 * roomierVoters.length > voters.length ? roomierVoters.map(({ id }) => id) : [];
   }
 
   tick(nowMs: number, group: Pick<Group, "leads" | "status">, storeBytes: number): void {

@@ -34,6 +34,7 @@ class Leader {
     const progress = ["B", "C"].map((id) => progressAt(id, 5));
     const { raft } = this;
     this.members = new Members({
+      successor: () => null,
       raft: {
         configuration,
         get isLeader() {

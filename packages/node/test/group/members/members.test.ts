@@ -79,6 +79,7 @@ interface Surroundings {
 function membersOver(raft: FakeRaft, surroundings: Surroundings = {}): Members {
   const { answered, formats = { inForce: 1, ofPeers: 1 } } = surroundings;
   return new Members({
+    successor: () => null,
     raft,
     step: (event) => raft.steps.push(event),
     leader: () => LEADER,

@@ -79,16 +79,15 @@ describe("ClusterSpace's reports (W14)", () => {
     expect(reported).to.deep.equal([160, 171, 171]);
   });
 
-  it("names a better leader with data only if most voters have more room", async () => {
+  it("names better leaders only if most voters have more room", async () => {
     for (const [roles, better] of [
-      [{}, "B"],
-      [{ witnesses: ["B"] }, "C"],
-      [{ voters: ["A", "B"] }, null],
+      [{}, ["B", "C"]],
+      [{ voters: ["A", "B"] }, []],
     ] as const) {
       const { disk, group, space, tick } = leader({ B: ROOMY, C: ROOMY }, roles);
       disk.room = ROOM.deletes;
       await tick();
-      expect(space.betterLeader(group)).to.equal(better);
+      expect(space.betterLeaders(group)).to.deep.equal(better);
     }
   });
 
@@ -172,7 +171,7 @@ describe("ClusterSpace's reports (W14)", () => {
     disk.room = ROOM.deletes;
     await tick();
     group.leads = false;
-    expect(space.betterLeader(group)).to.equal(null);
+    expect(space.betterLeaders(group)).to.deep.equal([]);
   });
 
   it("does not count on the room of a member that it cannot reach", async () => {

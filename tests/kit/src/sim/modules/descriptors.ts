@@ -42,29 +42,36 @@ export function closeIn(owner: Process, fd: number): void {
   owner.local(newTable)[fd] = null;
 }
 
-/** Runs `act` a little later, as the thread pool would, and then calls `done` in the current process. */
+/**
+ * Runs `act` a little later, as the thread pool would, and then calls `done` in the current process.
+ * @param changed is the path that `act` changes, if it has to wait for a frozen file system.
+ */
 export function inBackground<T>(
   act: (owner: Process) => T,
   done: Done<T>,
   kind: "operation" | "sync" = "operation",
+  changed: string | null = null,
 ): void {
   const owner = currentProcess();
-  owner.machine.disk.later(owner, kind, () => {
+  const { disk } = owner.machine;
+  const run = (): void => {
     try {
       const result = act(owner);
       owner.post(() => done(null, result));
     } catch (error) {
       owner.post(() => done(error as Error, undefined as T));
     }
-  });
+  };
+  disk.whenThawed(changed, () => disk.later(owner, kind, run));
 }
 
 export function promised<T>(
   act: (owner: Process) => T,
   kind: "operation" | "sync" = "operation",
+  changed: string | null = null,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    inBackground(act, (error, result) => (error === null ? resolve(result) : reject(error)), kind);
+    inBackground(act, (error, result) => (error === null ? resolve(result) : reject(error)), kind, changed);
   });
 }
 

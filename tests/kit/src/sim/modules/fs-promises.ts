@@ -71,7 +71,8 @@ function onDisk<T>(act: (disk: Disk) => T): Promise<T> {
 }
 
 export const open = (path: string, flags: string): Promise<FileHandle> =>
-  promised((owner) => new FileHandle(openIn(owner, path, flags)));
+  promised((owner) => new FileHandle(openIn(owner, path, flags)), "operation", flags === "r" ? null : path);
+export const utimes = (path: string): Promise<void> => promised(() => undefined, "operation", path);
 export const access = (path: string): Promise<void> => onDisk((disk) => void disk.get(path));
 export const stat = (path: string): Promise<object> => onDisk((disk) => statsOf(disk.get(path)));
 export const link = (from: string, to: string): Promise<void> =>

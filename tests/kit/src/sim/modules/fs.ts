@@ -22,7 +22,10 @@ export { constants };
 
 export const existsSync = (path: string): boolean => currentDisk().find(path) !== undefined;
 export const accessSync = (path: string): void => void currentDisk().get(path);
-export const statSync = (path: string): object => statsOf(currentDisk().get(path));
+export const statSync = (path: string): object => ({
+  ...statsOf(currentDisk().get(path)),
+  dev: 1 + currentDisk().mounts.indexOf(currentDisk().mountOf(path)),
+});
 export const readdirSync = (path: string): string[] => [...currentDisk().directory(path).entries.keys()];
 export const renameSync = (from: string, to: string): void => currentDisk().rename(from, to);
 export const rmdirSync = (path: string): void => currentDisk().remove(path);
@@ -114,7 +117,8 @@ export function writev(fd: number, buffers: readonly Buffer[], position: number,
     return inBackground(() => disk.write(descriptor, buffers, position), done);
   // Only the write-ahead log uses O_DSYNC.
   const unlessHeld = (isSync: boolean, act: () => void): void => {
-    const start = (): void => disk.later(owner, isSync ? "sync" : "operation", act);
+    const start = (): void =>
+      disk.whenThawed(descriptor.path, () => disk.later(owner, isSync ? "sync" : "operation", act));
     if (disk.heldLogWrites === null || disk.holdsOnlySyncs !== isSync) start();
     else disk.heldLogWrites.push(start);
   };

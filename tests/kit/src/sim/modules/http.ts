@@ -5,6 +5,7 @@ import { systemError } from "../system/errors.js";
 import type { Machine } from "../system/machine.js";
 import { Socket } from "../system/socket.js";
 import { currentProcess } from "../system/world.js";
+import { lookup } from "./dns.js";
 
 export { STATUS_CODES } from "node:http";
 
@@ -76,7 +77,11 @@ class Server extends EventEmitter {
     this.on("connection", (socket: Socket) => this.#awaitRequest(socket));
   }
 
-  listen(port: number, _host: string, onListening: () => void): void {
+  listen(port: number, host: string, onListening: () => void): void {
+    if (host.endsWith(".test"))
+      return lookup(host, { all: true }, (error) =>
+        error === null ? this.listen(port, "", onListening) : this.emit("error", error),
+      );
     const { listeners } = this.#owner.world.network;
     this.#port = port;
     if (listeners.has(this.#key)) throw systemError("EADDRINUSE", this.#key);

@@ -99,6 +99,7 @@ export class Level {
             records.write(batch, sync, random);
           },
           sync ? "sync" : "operation",
+          this.location,
         );
       },
     };

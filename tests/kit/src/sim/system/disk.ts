@@ -15,6 +15,7 @@ const OPERATION_MS_MAX = 0.3;
 /** An open file or directory. */
 export interface Descriptor {
   readonly inode: Inode;
+  readonly path: string;
   readonly flags: number;
   position: number;
 }
@@ -32,6 +33,10 @@ export class Disk {
   heldLogWrites: (() => void)[] | null = null;
   /** If true, a held write reaches the page cache, and only its sync waits. */
   holdsOnlySyncs = false;
+  /** The directories that are file systems of their own. They share the space, but each can be frozen alone. */
+  readonly mounts: string[] = [];
+  /** The changes that wait for each frozen file system, by its mount point. */
+  readonly #frozen = new Map<string, (() => void)[]>();
   /** Is called when an asynchronous sync begins. */
   onSync: () => void = () => undefined;
   readonly #world: World;
@@ -61,6 +66,28 @@ export class Disk {
     this.#world.at(fromMs + this.drawMs(kind), () => {
       if (owner.isAlive) act();
     });
+  }
+
+  /** Returns the innermost mount point at or above the path, or "". */
+  mountOf(path: string): string {
+    return this.mounts.toSorted().findLast((mount) => `${path}/`.startsWith(`${mount}/`)) ?? "";
+  }
+
+  /** Holds the asynchronous changes to one file system, as `fsfreeze` does. Returns a function that thaws it. */
+  freeze(mount: string): () => void {
+    const held: (() => void)[] = [];
+    this.#frozen.set(mount, held);
+    return () => {
+      this.#frozen.delete(mount);
+      for (const start of held.splice(0)) start();
+    };
+  }
+
+  /** Calls `start` at once, or when the file system of `path` thaws. */
+  whenThawed(path: string | null, start: () => void): void {
+    const held = path === null ? undefined : this.#frozen.get(this.mountOf(path));
+    if (held === undefined) start();
+    else held.push(start);
   }
 
   find(path: string): Inode | undefined {
@@ -98,7 +125,7 @@ export class Disk {
       this.link(new File(), path);
     const inode = this.get(path);
     if ((flags & constants.O_TRUNC) !== 0 && inode.size > 0) fileOf(inode).truncate(0);
-    return { inode, flags, position: 0 };
+    return { inode, path, flags, position: 0 };
   }
 
   /** Writes a copy of the buffers, at the descriptor's position if `position` is null. */

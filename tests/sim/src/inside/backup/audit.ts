@@ -6,8 +6,10 @@ import type { Operator } from "../operator.js";
 
 const COMPACTED = /^info: compacted the log up to (\d+),/;
 const FIRST_SNAPSHOT = /^info: the backup gets a snapshot of index (\d+), because it has none/;
-const TRANSFER = /^\w+: (?!the backup).*snapshot of index (\d+)/;
-const INSTALLED = /^info: installed a snapshot of index (\d+),/;
+const RECEIVED = /^info: (?:receiving|installed) a snapshot of index (\d+)/;
+const ELECTED = /^info: leader in term/;
+/** A leader that lacks the log waits at least this long for a member that has it. */
+const WAIT_MS = 25_000;
 const LOG_IS_GONE = /^info: the backup gets a snapshot of index (\d+), because the log that it lacks is gone/;
 const RESTORING = /it is restoring cluster/;
 const FAILURE = /^error: (?:the backup to|taking and pruning).*? fails: (.*)/;
@@ -28,22 +30,23 @@ export class BackupAudit {
   #prunedIndex = 0;
   /** A full disk or a small limit has made some member give up its log this far (B4). */
   #givenUpIndex = 0;
-  /** A leader's log may begin at these indexes, or it has begun the backup there. */
-  readonly #beginnings: number[] = [];
-  /** The members whose log has begun beyond the backup's end, with the index of the snapshot that they installed. */
-  readonly #beyondBackup = new Map<string, number>();
+  /** The snapshots with which a leader has begun the backup anew, and where the longest log at its disposal began. */
+  readonly #beginnings: { readonly index: number; readonly logBase: number }[] = [];
+  /** Each member's log begins after this index at the latest. */
+  readonly #logBases = new Map<string, number>();
+  /** The disks of the members that are known to vote. A member that has lost its disk may be a learner again. */
+  readonly #votersDisks = new Map<string, object>();
+  #electedMs = 0;
 
   constructor(cluster: SimulatedCluster, ledger: Ledger, operator: Operator) {
     this.#cluster = cluster;
     this.#ledger = ledger;
     this.#operator = operator;
+    for (const [name, { disk }] of cluster.machines) this.#votersDisks.set(name, disk);
     cluster.backup.onPut = (name) => this.#checkApplied(name);
     cluster.backup.onRemove = (names) => this.#checkPruned(names);
     cluster.backup.onStored = (name) => {
       if (name.includes("/parts/")) return;
-      // The object that overtakes a member's snapshot may arrive after that member has looked, so only the next counts.
-      for (const [member, installed] of this.#beyondBackup)
-        if (installed <= this.#storedIndex) this.#beyondBackup.delete(member);
       this.#storedIndex = Math.max(this.#storedIndex, indexOf(name));
     };
   }
@@ -58,18 +61,32 @@ export class BackupAudit {
     if (failure !== null && !EXPECTED.test(failure) && !isOfDisk)
       this.#fail(`the backup fails on ${source}: ${failure}`);
     if (settings === undefined || settings.witness === true) return;
-    const beginning = FIRST_SNAPSHOT.exec(text) ?? TRANSFER.exec(text);
-    if (beginning !== null) this.#beginnings.push(Number(beginning[1]));
-    const installed = Number(INSTALLED.exec(text)?.[1] ?? 0);
-    if (installed > this.#storedIndex) this.#beyondBackup.set(source, installed);
-    // The last leader's final object may arrive later, and so move the gap's start past the installed snapshot.
-    const anew = LOG_IS_GONE.exec(text);
-    if (anew !== null && this.#beyondBackup.delete(source)) this.#beginnings.push(Number(anew[1]));
+    this.#noteBeginning(source, text);
     const index = Number(COMPACTED.exec(text)?.[1] ?? -1);
     if (settings.logKeepSnapshotBytes !== undefined || mayRunOutOfSpace.has(source))
       this.#givenUpIndex = Math.max(this.#givenUpIndex, index);
     else if (index >= this.#storedIndex)
       this.#fail(`${source} compacts up to ${index}, but the backup ends at ${this.#storedIndex} (B4)`);
+  }
+
+  #noteBeginning(source: string, text: string): void {
+    const { machines, settings, world } = this.#cluster;
+    if (ELECTED.test(text)) {
+      this.#electedMs = world.nowMs;
+      this.#votersDisks.set(source, this.#cluster.machine(source).disk);
+    }
+    const base = Number((RECEIVED.exec(text) ?? COMPACTED.exec(text))?.[1] ?? 0);
+    this.#logBases.set(source, Math.max(base, this.#logBases.get(source) ?? 0));
+    const [first, anew] = [FIRST_SNAPSHOT.exec(text), LOG_IS_GONE.exec(text)];
+    if (first !== null) this.#beginnings.push({ index: Number(first[1]), logBase: Infinity });
+    if (anew === null) return;
+    const bases = [...this.#votersDisks].flatMap(([name, disk]) => {
+      const isIntact = machines.get(name)?.disk === disk && name !== this.#operator.damaged;
+      const isAtHand = isIntact && name !== source && settings.get(name)?.witness !== true;
+      return isAtHand ? (this.#logBases.get(name) ?? 0) : [];
+    });
+    const hasWaited = world.nowMs - this.#electedMs >= WAIT_MS;
+    this.#beginnings.push({ index: Number(anew[1]), logBase: hasWaited ? Infinity : Math.min(...bases) });
   }
 
   /** Waits until the backup has caught up, kills the nodes, and verifies what they have left. */
@@ -107,9 +124,13 @@ export class BackupAudit {
       .filter(({ end, next }) => end < next);
     const found = `${snapshots} snapshots, ${compared} compared, ${entries} entries, ${gaps.length} gaps`;
     world.tell("verdict", `backup: ${found}`);
-    for (const { end, next } of gaps)
-      if (end >= this.#givenUpIndex && !this.#beginnings.some((index) => index > end && index <= next))
-        throw new Error(`the backup has a gap from ${end} to ${next}, although no log was lost (B4)`);
+    for (const { end, next } of gaps) {
+      const isUnavoidable = this.#beginnings.some(
+        ({ index, logBase }) => index > end && index <= next && logBase > end,
+      );
+      if (end >= this.#givenUpIndex && !isUnavoidable)
+        throw new Error(`the backup has a gap from ${end} to ${next}, although a voter had that log (B4)`);
+    }
     if (problems.length !== gaps.length || problems.some(({ code }) => code !== "BACKUP_GAP"))
       throw new Error(`verify finds [${problems.map(({ message }) => message).join("; ")}] in ${found}`);
   }

@@ -21,6 +21,13 @@ const inInspector = mutantsIn("node/src/backup/promise/inspector.ts");
 const inHold = mutantsIn("node/src/peer/formation/founding-hold.ts");
 
 export const BACKUP_MUTANTS: readonly Mutant[] = [
+  ...noticedBy(
+    testOf("leader-without-log"),
+    inBackup("B4", "a leader takes a snapshot although another voter has the log before it", [
+      "maySnapshot && !this.#waitsForLog",
+      "maySnapshot",
+    ]),
+  ),
   inShipper("B1", "entries are shipped before they are applied", [
     "= [store.applied, store];",
     "= [{ index: Math.max(store.applied.index, this.#serving.group.status.durableIndex) }, { revision: 0 }];",

@@ -1,0 +1,149 @@
+import type { RaftStatus, ServerId } from "raft-ts";
+import { majority } from "raft-ts";
+import { ROOM } from "../base/room.js";
+import type { RoomReport } from "../base/room.js";
+import type { Standing } from "../base/standing.js";
+import { KNOBS } from "../settings/knobs/knobs.js";
+import type { Group } from "./group.js";
+
+/** A member has caught up if it has what was committed one look earlier. That holds under any steady load. */
+const LOOK_MS = 1_000;
+/** A disk is far slower if its syncs take longer by this factor and by this time. */
+const FAR_SLOWER = { factor: 4, ms: 20 };
+/** A member before 0.6.0 sends no report. */
+const UNREPORTED: Standing = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
+
+/** What speaks against a successor, from the least to the most. Each reason for a hand-over puts up with some of it. */
+export const FLAW = {
+  none: 0,
+  slowDisk: 1,
+  backupGap: 2,
+  fewerVoters: 3,
+  behind: 4,
+  fullDisk: 5,
+  unfit: 6,
+} as const;
+
+export interface Candidate extends Standing {
+  readonly id: ServerId;
+  /** The worst of its flaws. */
+  readonly flaw: number;
+  readonly matchIndex: number;
+  readonly hasReported: boolean;
+}
+
+interface Peers {
+  readonly rooms: ReadonlyMap<string, RoomReport>;
+  readonly standings: ReadonlyMap<string, Standing>;
+  reaches(member: ServerId): boolean;
+  linkTo(name: string): "both" | "one" | "none";
+  reportStanding(standing: Standing): void;
+}
+
+interface FitnessOptions {
+  readonly priority: number;
+  readonly peers: Peers;
+  readonly nameOf: (member: ServerId) => string;
+  readonly hasHungDisk: () => boolean;
+  readonly syncMs: () => number;
+  /** Returns the index after which the backup needs the log, or null if this member has no backup. */
+  readonly backupEnd: () => number | null;
+}
+
+/** Reports how fit this member is to lead, and judges the others as its successors, for every kind of hand-over (R36). */
+export class Fitness {
+  readonly #options: FitnessOptions;
+  #own: Standing;
+  #nextLookMs = 0;
+  /** The commit indexes of the last look and of the one before. The last may be too recent for a distant member. */
+  #commitIndexes = { last: Infinity, earlier: Infinity };
+  #isAtItsBest = false;
+
+  constructor(options: FitnessOptions) {
+    this.#options = options;
+    // Until the group is open, a leader must reckon with this member having any entry that the backup lacks.
+    this.#own = { priority: options.priority, isFit: false, isStopping: false, shipsFromIndex: 0 };
+    options.peers.reportStanding(this.#own);
+  }
+
+  get own(): Standing {
+    return this.#own;
+  }
+
+  tick(nowMs: number, group: Pick<Group, "appliedIndex" | "status">): void {
+    // A member says at once that it has become fitter, because a rolling restart stops the leader next.
+    if (this.#own.isStopping || (this.#isAtItsBest && nowMs < this.#nextLookMs)) return;
+    const { appliedIndex, status } = group;
+    const { backupEnd, hasHungDisk, nameOf, peers, syncMs } = this.#options;
+    const { base, commitIndex, configuration, id: self, isStoreDamaged, leader } = status;
+    const { voters } = configuration;
+    const reachedVoters = voters.filter((id) => id === self || peers.linkTo(nameOf(id)) === "both").length;
+    const hasCaughtUp = leader !== null && appliedIndex >= Math.min(commitIndex, this.#commitIndexes.last);
+    const isFit =
+      hasCaughtUp && !hasHungDisk() && !isStoreDamaged && reachedVoters >= majority(voters.length);
+    const shipsFromIndex = backupEnd() === null ? NaN : base.index;
+    this.#report({ isFit, reachedVoters, shipsFromIndex, syncMs: syncMs() });
+    this.#isAtItsBest = isFit && reachedVoters === voters.length;
+    if (nowMs < this.#nextLookMs) return;
+    this.#nextLookMs = nowMs + LOOK_MS;
+    this.#commitIndexes = { last: commitIndex, earlier: this.#commitIndexes.last };
+  }
+
+  /** Tells the others not to hand over to this member. */
+  stopping(): void {
+    this.#report({ isFit: false, isStopping: true });
+  }
+
+  /** Returns the other voters with data: the least flawed first, then the highest priority, then the longest log. */
+  candidates({ commitIndex, configuration, id: self, progress }: RaftStatus): Candidate[] {
+    const { voters, witnesses } = configuration;
+    const neededIndex = Math.min(commitIndex, this.#commitIndexes.earlier);
+    return voters
+      .filter((id) => id !== self && !witnesses.includes(id))
+      .map((id) => {
+        // Only a leader knows the others' progress.
+        const { matchIndex = Infinity, recentlyActive = true } = progress.find((one) => one.id === id) ?? {};
+        const standing = this.#options.peers.standings.get(id) ?? UNREPORTED;
+        const flaw = recentlyActive ? this.#flawOf(id, standing, matchIndex < neededIndex) : FLAW.unfit;
+        return { ...standing, id, flaw, matchIndex, hasReported: standing !== UNREPORTED };
+      })
+      .sort((a, b) => a.flaw - b.flaw || b.priority - a.priority || b.matchIndex - a.matchIndex);
+  }
+
+  /** Returns the voter that should take over when this leader must go, or null if the Raft core may choose any. */
+  successor(status: RaftStatus): ServerId | null {
+    const candidates = this.candidates(status);
+    const [best] = candidates;
+    if (best === undefined || best.flaw === FLAW.unfit) return null;
+    const areAlike = candidates.every(
+      ({ flaw, priority }) => flaw === best.flaw && priority === best.priority,
+    );
+    return areAlike ? null : best.id;
+  }
+
+  /** Returns whether another voter has the log after `index`, or cannot be heard and so may have it (B4). */
+  mayShipFrom(index: number, status: RaftStatus | undefined): boolean {
+    const candidates = status === undefined ? [] : this.candidates(status);
+    return candidates.some(
+      ({ hasReported, shipsFromIndex = NaN }) => !hasReported || shipsFromIndex <= index,
+    );
+  }
+
+  /** What a member has not reported is not held against it. */
+  #flawOf(id: ServerId, standing: Standing, isBehind: boolean): number {
+    const { backupEnd, peers } = this.#options;
+    const { isFit, reachedVoters = Infinity, shipsFromIndex = NaN, syncMs = 0 } = standing;
+    const { reachedVoters: ownVoters = 0, shipsFromIndex: ownIndex = NaN, syncMs: ownMs = 0 } = this.#own;
+    if (!peers.reaches(id) || !isFit) return FLAW.unfit;
+    if ((peers.rooms.get(id)?.room ?? ROOM.writes) !== ROOM.writes) return FLAW.fullDisk;
+    if (isBehind) return FLAW.behind;
+    if (reachedVoters < ownVoters) return FLAW.fewerVoters;
+    if (shipsFromIndex > Math.max(ownIndex, backupEnd() ?? 0)) return FLAW.backupGap;
+    return syncMs >= Math.max(ownMs * FAR_SLOWER.factor, ownMs + FAR_SLOWER.ms) ? FLAW.slowDisk : FLAW.none;
+  }
+
+  #report(changes: Partial<Standing>): void {
+    this.#own = { ...this.#own, ...changes };
+    this.#options.peers.reportStanding(this.#own);
+  }
+}
