@@ -18,7 +18,7 @@ import { bytesProgress } from "../output/progress-lines.js";
 import { unescapeText } from "./arguments.js";
 import { KEY_VARIABLE, findKeyFile } from "./backup-key.js";
 import type { KeyFileArguments } from "./backup-key.js";
-import { shownMoment } from "./moment.js";
+import { exactMoment, shownMoment } from "./moment.js";
 import { textOption } from "./shared-options.js";
 import { withSnapshotFile } from "./snapshot-file.js";
 
@@ -89,9 +89,14 @@ export async function withCatalog<T>(
     const { cluster, parentUrl } = folder;
     return await body({ node, url: parentUrl, clusters: await list(parentUrl), cluster });
   } catch (error) {
-    const { code = "", message, name } = error as NodeJS.ErrnoException;
-    throw name === "BackupError" ? new CliError(code, EXIT_BY_CODE[code] ?? EXIT.usage, message) : error;
+    throw asCliError(error);
   }
+}
+
+/** Gives an error of the backup its exit code, and returns any other as it is. */
+export function asCliError(error: unknown): unknown {
+  const { code = "", message, name } = error as NodeJS.ErrnoException;
+  return name === "BackupError" ? new CliError(code, EXIT_BY_CODE[code] ?? EXIT.usage, message) : error;
 }
 
 /** Splits a URL whose path ends in a cluster's id. Returns null for any other. */
@@ -212,8 +217,10 @@ function refuseOrWarnOfCopy(
 }
 
 /** Says which moment of the backup was taken, since it may be earlier than the one that was asked for. */
-export function reachedText({ clusterId, revision, timeMs }: Fetched, point: Point): string {
-  const reached = `revision ${revision} of cluster ${clusterId}, as of ${shownMoment(new Date(timeMs))}`;
+export function reachedText({ clusterId, isTimeExact, revision, timeMs }: Fetched, point: Point): string {
+  const reached = `revision ${revision} of cluster ${clusterId}, as of ${exactMoment(new Date(timeMs))}`;
+  if (!isTimeExact)
+    return `${reached}, a time that other changes may share: name the revision to get this state again`;
   const isShort = point instanceof Date && timeMs < point.getTime();
   return isShort ? `${reached}, where the backup ends; ${shownMoment(point)} was asked for` : reached;
 }

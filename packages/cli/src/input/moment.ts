@@ -42,3 +42,8 @@ export function shownMoment(moment: Date): string {
   const local = new Date(moment.getTime() + eastMs).toISOString().slice(0, 19).replace("T", " ");
   return `${local} ${eastMs < 0 ? "-" : "+"}${new Date(Math.abs(eastMs)).toISOString().slice(11, 16)}`;
 }
+
+/** Like `shownMoment`, with the milliseconds. Without them, `--at` would include the rest of that second. */
+export function exactMoment(moment: Date): string {
+  return shownMoment(moment).replace(/ (?=[+-])/, `${moment.toISOString().slice(-5, -1)} `);
+}

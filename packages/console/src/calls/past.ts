@@ -136,8 +136,11 @@ const period = defineCall({
     const untilMs = until === "" ? null : parsePastTime(until, untilZone) + lastMsOf(until);
     if (untilMs !== null && untilMs < sinceMs)
       throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
-    const momentAt = (timeMs: number) =>
-      user.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
+    const momentAt = async (timeMs: number) => {
+      const moment = await user.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
+      if ("code" in moment) throw new Refusal(moment.code, moment.message);
+      return moment;
+    };
     // The millisecond `sinceMs` belongs to the period, so the period starts after the one before it.
     const start = await momentAt(sinceMs - 1);
     const end = await momentAt(untilMs ?? Infinity);

@@ -25,6 +25,8 @@ import { isOfLock, isOfQueue } from "./bookkeeping.js";
 import { Bookmarks } from "./bookmarks.js";
 import { latestIn, tallyRevisions } from "./history.js";
 import type { KeyListing } from "./history.js";
+import { momentOf } from "./moment.js";
+import type { AmbiguousTime } from "./moment.js";
 import { Walk, lastDeletion, lastRun, runFrom } from "./selection.js";
 import type { Run, Search } from "./selection.js";
 import { isBy, isOfUndo, meaningOf } from "./stamps.js";
@@ -106,36 +108,13 @@ export class PastReads {
     });
   }
 
-  /**
-   * Finds the revision that was current at `timeMs`, by binary search over the changes' stamps. Changes without a stamp
-   * are older than all others, and their time is unknown. `isTooEarly` means that no dated change is that old.
-   */
-  momentOf(timeMs: number, viewer: Viewer): Promise<Moment> {
-    return this.#store.readPast(async (past) => {
-      // The changes below `low` are not later than `timeMs`, and those from `high` on are later.
-      let low = Math.max(1, past.floor);
-      let high = past.revision + 1;
-      let isTooEarly = true;
-      let firstLaterChange = { revision: high, timeMs: null as number | null };
-      while (low < high) {
-        const middle = low + Math.floor((high - low) / 2);
-        const change = await past.firstChangeFrom(middle);
-        const changedMs = change === null ? null : this.#timeAndAuthor(past, change, viewer).timeMs;
-        const isAtOrBefore = change !== null && (changedMs ?? 0) <= timeMs;
-        if (isAtOrBefore) {
-          low = change.modRevision + 1;
-          isTooEarly = changedMs === null;
-        } else {
-          high = middle;
-          if (change !== null) firstLaterChange = { revision: change.modRevision, timeMs: changedMs };
-        }
-      }
-      return {
-        revision: (isTooEarly ? firstLaterChange.revision : low) - 1,
-        isTooEarly,
-        nextMs: firstLaterChange.timeMs,
-      };
-    });
+  /** The origins that the voters have agreed on so far, oldest first. */
+  get origins(): number[] {
+    return this.#state.origins.agreed.map(({ originMs }) => originMs);
+  }
+
+  momentOf(timeMs: number, viewer: Viewer): Promise<Moment | AmbiguousTime> {
+    return this.#store.readPast((past) => momentOf(past, this.#state.origins, timeMs, viewer));
   }
 
   /**

@@ -44,6 +44,11 @@ export class Origins {
     for (const era of this.#eras) if (era.originMs === 0) era.originMs = originMs;
   }
 
+  /** The eras whose origins are known, oldest first. */
+  get agreed(): readonly Readonly<Pick<Era, "first" | "originMs">>[] {
+    return this.#eras.filter(({ originMs }) => originMs !== 0);
+  }
+
   /** Returns the origin for a revision's stamp, or 0 if it is not known yet. */
   of(revision: number): number {
     return this.#eras.findLast(({ first }) => first <= revision)?.originMs ?? 0;

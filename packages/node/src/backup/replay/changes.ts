@@ -28,7 +28,9 @@ export async function* changesIn(
   query: ChangesQuery,
   work: Work,
 ): AsyncGenerator<RevisionSummary, void, void> {
-  const start = snapshots.findLast(({ timeMs }) => timeMs <= query.sinceMs) ?? snapshots[0];
+  // The search ends at the first later snapshot, because a wrong clock may have dated one after it too early.
+  const later = snapshots.findIndex(({ timeMs }) => timeMs > query.sinceMs);
+  const start = snapshots.at(later === -1 ? -1 : Math.max(0, later - 1));
   if (start === undefined) return;
   // The log has a gap between any two periods, so each period is replayed from a snapshot of its own.
   const replayedPeriods = periods.filter(({ to }) => to.index >= start.index);

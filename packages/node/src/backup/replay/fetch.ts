@@ -8,9 +8,9 @@ import { parseRecord } from "../promise/record.js";
 import type { BackupRecord } from "../promise/record.js";
 import type { ClusterBackup, Point } from "./catalog.js";
 import { replayTo } from "./to-point.js";
-import type { Work } from "./to-point.js";
+import type { Reached, Work } from "./to-point.js";
 
-export interface Fetched extends Mark {
+export interface Fetched extends Mark, Pick<Reached, "isTimeExact"> {
   readonly clusterId: string;
   readonly keys: number;
   readonly record: BackupRecord | null;
@@ -26,7 +26,7 @@ export async function fetchSnapshot(
   work: Work,
   take: TakePiece,
 ): Promise<Fetched> {
-  const { replay, timeMs } = await replayTo(folder, backup, point, work);
+  const { isTimeExact, replay, timeMs } = await replayTo(folder, backup, point, work);
   try {
     const { clusterId } = folder;
     const { keys, revision } = replay.store;
@@ -41,6 +41,7 @@ export async function fetchSnapshot(
       index: replay.index,
       revision,
       timeMs,
+      isTimeExact,
       keys,
       record: parseRecord(replay.machine.backupNote),
     };

@@ -1,13 +1,15 @@
 // Point-in-time restore: loads a snapshot from the backup, and applies the backed-up log up to a revision or a time.
 // A `Point` of null means the end of the backup. The log is stored in "objects", each with a range of entries. An
 // object's `revision` is the store's revision after its last entry, or 0 if that was not recorded.
-import { decode } from "@raftkv/fsm";
+import { CLOCK_NOISE_MS, ambiguityText } from "@raftkv/fsm";
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import type { Stored } from "../format/names.js";
 import { markText, reach } from "../format/periods.js";
 import { isUpTo, periodsText } from "./catalog.js";
 import type { ClusterBackup, Point } from "./catalog.js";
+import { Dates, isPast, endOfSetBacks, stampOf } from "./dates.js";
+import type { Stop } from "./dates.js";
 import { entriesAfter } from "./entries.js";
 import type { Batch } from "./entries.js";
 import { Replay } from "./replay.js";
@@ -23,13 +25,16 @@ export interface Work {
 export interface Reached {
   /** The caller must close it. */
   readonly replay: Replay;
-  /** The state is the cluster's at this time, or up to one `--backup-every-ms` earlier. */
+  /** The state is the cluster's at this time. */
   readonly timeMs: number;
+  /** False if a restore to `timeMs` may give another revision, because later entries share that time (B8). */
+  readonly isTimeExact: boolean;
 }
 
 /**
  * Rebuilds the cluster's state at a point. If a snapshot is damaged, the replay starts from the one before it.
- * @throws {BackupError} BACKUP_GAP or BACKUP_DAMAGED with the last point before the obstacle, and any error of reading.
+ * @throws {BackupError} BACKUP_GAP or BACKUP_DAMAGED with the last point before the obstacle, BACKUP_AMBIGUOUS for a
+ * time that may mean several revisions (F20), and any error of reading.
  */
 export async function replayTo(
   folder: Folder,
@@ -51,24 +56,39 @@ export async function replayTo(
       damage.push(error);
     });
     if (replay === undefined) continue;
+    const context = { folder, backup, replay, snapshot, damage, onBytes };
+    let reached: Reached | null = null;
     try {
-      const timeMs = await advance({ folder, backup, replay, snapshot, damage, onBytes }, point);
-      for (const message of new Set(damage.map((error) => error.message)))
-        work.onWarning(`${message}; other objects have made up for it`);
-      return { replay, timeMs };
-    } catch (error) {
-      await replay.close();
-      throw error;
+      reached = await (point instanceof Date ? toTime(context, point.getTime()) : toRevision(context, point));
+    } finally {
+      if (reached === null) await replay.close();
     }
+    // A wrong clock has dated this snapshot too early, so an older one is needed.
+    if (reached === null) continue;
+    for (const message of new Set(damage.map((error) => error.message)))
+      work.onWarning(`${message}; other objects have made up for it`);
+    return reached;
   }
-  throw damage[0] ?? gapError(backup);
+  if (damage[0] !== undefined || newestFirst.length === 0) throw damage[0] ?? gapError(backup);
+  const message = `the cluster's clocks have jumped, so that time may lie before the backup's first snapshot: name a revision; ${periodsText([backup])}`;
+  throw new BackupError("BACKUP_AMBIGUOUS", message);
 }
 
 /** Estimates, for the progress report, the size of the snapshot and of the log up to one object beyond the point. */
 function estimatedBytes(backup: ClusterBackup, snapshot: Stored, point: Point): number {
   const logs = backup.logs.filter(({ index }) => index >= snapshot.index);
   const lastUpToPoint = logs.findLastIndex((log) => log.revision !== 0 && isUpTo(point, log));
-  return logs.slice(0, lastUpToPoint + 2).reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
+  const lastDated = point instanceof Date ? lastToDate(backup, snapshot) : -1;
+  const read = [...logs.slice(0, lastUpToPoint + 2), ...logs.filter(({ first }) => first < lastDated)];
+  return read.reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
+}
+
+/** Only later entries show that a clock was wrong, so a restore to a time first reads on to the next snapshot. */
+function lastToDate({ logs, snapshots }: ClusterBackup, snapshot: Stored): number {
+  return Math.max(
+    snapshots.find(({ index }) => index > snapshot.index)?.index ?? Infinity,
+    endOfSetBacks(logs),
+  );
 }
 
 function gapError(backup: ClusterBackup): BackupError {
@@ -84,45 +104,95 @@ interface ReplayContext {
   readonly onBytes: (bytes: number) => void;
 }
 
-/**
- * Applies the log up to the point, and returns the time that it has reached. The point sets at most one of two limits,
- * and a limit that is not set is Infinity:
- * - `targetRevision`: `replay.apply` stops at that revision by itself.
- * - `untilMs`: objects uploaded by then are applied in full. From the first later one on, `cut` names the last entry.
- *
- * A `return` in the loop means that the point was reached. If the log ends or the loop breaks, the last lines decide.
- */
-async function advance(context: ReplayContext, point: Point): Promise<number> {
-  const { backup, damage, folder, onBytes, replay, snapshot } = context;
-  const targetRevision = typeof point === "number" ? point : Infinity;
-  const untilMs = point instanceof Date ? point.getTime() : Infinity;
-  const unappliedEntries = (): AsyncIterable<Batch> =>
-    entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) => damage.push(error));
-  const isAtTargetRevision = (): boolean => replay.store.revision === targetRevision;
+/** Yields the entries that the replay has not applied yet. */
+async function* unapplied(context: ReplayContext, damage: BackupError[] = []): AsyncGenerator<Batch> {
+  const { backup, folder, onBytes, replay } = context;
+  const start = { ...replay.store.applied };
+  for await (const batch of entriesAfter(folder, backup.logs, start, (error) => damage.push(error))) {
+    yield batch;
+    onBytes(batch.object.bytes);
+  }
+}
+
+/** Applies the log up to a revision, or to its end. */
+async function toRevision(context: ReplayContext, revision: number | null): Promise<Reached> {
+  const { backup, damage, replay, snapshot } = context;
+  const target = revision ?? Infinity;
   let { timeMs } = snapshot;
-  let cut = null as Cut | null;
-  for await (const { frames, object } of unappliedEntries()) {
-    if (object.timeMs > untilMs) cut ??= await lastIndexAt(untilMs, unappliedEntries(), replay);
-    const framesToApply = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
+  for await (const { frames, object } of unapplied(context, damage)) {
     // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
     // therefore applied in full.
-    const endsAtRevision = object.revision === targetRevision;
-    if (isAtTargetRevision() && !endsAtRevision) return timeMs;
-
-    await replay.apply(object, frames.slice(0, framesToApply), endsAtRevision ? Infinity : targetRevision);
-    onBytes(object.bytes);
-
-    const hasReachedCut = framesToApply < frames.length;
-    if (hasReachedCut && cut?.isCertain === false) break;
-    if (hasReachedCut) return untilMs;
-    if (framesToApply > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
-    if (isAtTargetRevision() && !endsAtRevision) return timeMs;
+    const endsAtRevision = object.revision === target;
+    if (replay.store.revision === target && !endsAtRevision) break;
+    await replay.apply(object, frames, endsAtRevision ? Infinity : target);
+    if (frames.length > 0) timeMs = replay.timeAfter(object);
     // An entry that raises the revision may have skipped the wanted one.
-    if (replay.store.revision > targetRevision) break;
+    if (replay.store.revision > target) break;
   }
-  const isAtBackupEnd = replay.index >= backup.highestIndex && targetRevision === Infinity;
-  if (isAtBackupEnd || timeMs >= untilMs || isAtTargetRevision()) return timeMs;
-  throw obstacleOf(context, timeMs);
+  const isReached =
+    revision === null ? replay.index >= backup.highestIndex : replay.store.revision === target;
+  if (!isReached) throw obstacleOf(context, timeMs);
+  return dated(context, timeMs);
+}
+
+/** Dates the replay's state by its last entry, because the next change may precede the upload (B8). */
+async function dated(context: ReplayContext, uploadMs: number): Promise<Reached> {
+  const { backup, replay } = context;
+  const dates = await Dates.read(replay, unapplied(context), {
+    index: endOfSetBacks(backup.logs),
+    timeMs: 0,
+  });
+  // No time before a period's first snapshot can be restored.
+  const period = backup.periods.findLast(({ from }) => from.index <= replay.index);
+  const timeMs = Math.max(dates.timeMs ?? uploadMs, period?.from.timeMs ?? 0);
+  return { replay, timeMs, isTimeExact: dates.endsAt(timeMs) };
+}
+
+/** Applies the entries that were written by a time. Returns null if the snapshot may be from after that time. */
+async function toTime(context: ReplayContext, untilMs: number): Promise<Reached | null> {
+  const { backup, replay, snapshot } = context;
+  const dates = await Dates.read(replay, unapplied(context), {
+    index: lastToDate(backup, snapshot),
+    timeMs: untilMs,
+  });
+  const stops = dates.stopsAt(untilMs);
+  if (stops === null) return null;
+  const revisions: number[] = [];
+  const position = { timeMs: snapshot.timeMs, isAtStop: false };
+  for (const stop of stops) {
+    await applyUpTo(context, stop, position);
+    const isReached = position.isAtStop ? stop.isCertain : position.timeMs >= untilMs;
+    if (!isReached && replay.index < backup.highestIndex) throw obstacleOf(context, position.timeMs);
+    position.isAtStop = isReached;
+    revisions.push(replay.store.revision);
+  }
+  if (new Set(revisions).size > 1) throw new BackupError("BACKUP_AMBIGUOUS", ambiguityText(revisions));
+  // The clocks may have been set back where the log is missing, and have shown the time again after that.
+  const { index } = reach(snapshot, backup.logs);
+  if (backup.logs.some((log) => log.index > index && log.timeMs < untilMs - CLOCK_NOISE_MS))
+    throw gapError(backup);
+  return position.isAtStop ? { replay, timeMs: untilMs, isTimeExact: true } : dated(context, position.timeMs);
+}
+
+/** Applies entries until the stop or the log's end, and updates `position`. */
+async function applyUpTo(
+  context: ReplayContext,
+  stop: Stop,
+  position: { timeMs: number; isAtStop: boolean },
+): Promise<void> {
+  const { damage, replay } = context;
+  position.isAtStop = false;
+  for await (const { frames, object } of unapplied(context, damage)) {
+    let { logTimeMs } = replay.machine;
+    const end = frames.findIndex((frame) => {
+      logTimeMs = Math.max(logTimeMs, stampOf(frame));
+      return isPast(stop, { index: frame.index, logTimeMs });
+    });
+    await replay.apply(object, end === -1 ? frames : frames.slice(0, end));
+    position.isAtStop = end !== -1;
+    if (position.isAtStop) return;
+    if (frames.length > 0) position.timeMs = replay.timeAfter(object);
+  }
 }
 
 /** Returns the error for a replay that has stopped at `timeMs`, short of its point. */
@@ -135,49 +205,4 @@ function obstacleOf({ backup, damage, replay, snapshot }: ReplayContext, timeMs:
   if (cause === undefined) return gapError(backup);
   const message = `${cause.message}; the last point before the damage is ${lastPoint}`;
   return new BackupError("BACKUP_DAMAGED", message);
-}
-
-/** The last entry to apply in a restore to a time. */
-interface Cut {
-  readonly index: number;
-  /** False if the log ends before the time of the following entries is known. */
-  readonly isCertain: boolean;
-}
-
-/**
- * Reads ahead, without applying anything, to find the last entry that was written by `untilMs`.
- *
- * Entries carry *log time*, a replicated clock that is not a date. A `calendar` command sets the *origin*, and log time
- * plus `originMs` is the date. While no origin is in force (0), as at the start of a term, entries are *undated*. They
- * are dated by the next origin, as in the history (B8, F16), and that origin may be in a later object.
- */
-async function lastIndexAt(
-  untilMs: number,
-  batches: AsyncIterable<Batch>,
-  { machine, store }: Replay,
-): Promise<Cut> {
-  let { logTimeMs } = machine;
-  let { index, term } = store.applied;
-  let originMs = machine.calendar.isCurrent ? machine.calendar.originMs : 0;
-  /** The log times of the entries after `index`. */
-  const undatedLogTimes: number[] = [];
-  for await (const { frames, object } of batches) {
-    for (const frame of frames) {
-      if (frame.term !== term) [term, originMs] = [frame.term, 0];
-      const decoded = frame.kind === "command" ? decode(frame.body) : null;
-      logTimeMs = Math.max(logTimeMs, decoded?.stampMs ?? 0);
-      if (decoded?.command.kind === "calendar") originMs = decoded.command.originMs;
-      undatedLogTimes.push(logTimeMs);
-      if (originMs === 0) continue;
-      for (const ms of undatedLogTimes.splice(0)) {
-        if (ms + originMs > untilMs) return { index, isCertain: true };
-        index += 1;
-      }
-    }
-    // An object with a revision is the last of its upload. If entries are still undated there, no origin had been set
-    // by the time of that upload.
-    if (undatedLogTimes.length > 0 && object.revision !== 0 && object.timeMs > untilMs)
-      return { index, isCertain: true };
-  }
-  return { index, isCertain: false };
 }

@@ -83,6 +83,8 @@ export class Backup {
   #listedDamage = "";
   /** The snapshot up to which this member has pruned. */
   #prunedIndex = 0;
+  /** The time minus the monotonic clock at the last pruning, or else at this member's start. */
+  #clockOffsetMs = Date.now() - performance.now();
   /** Whether log compaction is waiting for the backup. A follower then lists the location more often. */
   #isHoldingLog = false;
   /** The highest index at which this member has seen the backup end. */
@@ -343,7 +345,10 @@ export class Backup {
       const agreedMs = serving.group.time.agreedMs();
       if (agreedMs !== null) {
         this.#last.prune = nowMs;
-        void this.#snapshotTask.run(() => this.#prune(agreedMs, keepMs));
+        // A jump ahead counts only if it lasts until the next pruning, because a deletion cannot be taken back (B7).
+        const steadyMs = Math.min(agreedMs, nowMs + this.#clockOffsetMs);
+        this.#clockOffsetMs = agreedMs - nowMs;
+        void this.#snapshotTask.run(() => this.#prune(steadyMs, keepMs));
         return;
       }
     }

@@ -9,11 +9,13 @@ import type { Stored } from "../format/names.js";
  *
  * The snapshots are in log order, and a wrong clock may have misdated some. The search stops at the first one within
  * the period, so that a later one with too early a date cannot cause it to be pruned. A snapshot that is dated more
- * than `keepMs` ahead is passed over, since it would otherwise block the pruning.
+ * than `keepMs` ahead is passed over, since it would otherwise block the pruning. So is one that is dated before an
+ * earlier snapshot, since it may be much younger than it seems.
  */
 export function oldestNeeded(snapshots: readonly Stored[], nowMs: number, keepMs: number): Stored | null {
   let found: Stored | null = null;
   for (const snapshot of snapshots.slice(0, -1)) {
+    if (found !== null && snapshot.timeMs < found.timeMs) continue;
     if (snapshot.timeMs <= nowMs - keepMs) found = snapshot;
     else if (snapshot.timeMs <= nowMs + keepMs) break;
   }

@@ -24,10 +24,10 @@ export async function pastReply(
   switch (request.op) {
     case Op.history:
       return historyReply(requestId, await past.history(request.query, viewer));
-    case Op.revisionAt:
-      return past.hasStamps
-        ? revisionAtReply(requestId, await past.momentOf(request.timeMs, viewer))
-        : NO_TIMES;
+    case Op.revisionAt: {
+      const moment = past.hasStamps ? await past.momentOf(request.timeMs, viewer) : NO_TIMES;
+      return "code" in moment ? moment : revisionAtReply(requestId, moment);
+    }
     case Op.undoCheck:
       return undoCheckReply(requestId, await past.checkUndo(request.query, viewer, isWanted));
   }

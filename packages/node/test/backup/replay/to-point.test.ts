@@ -86,11 +86,11 @@ describe("replayTo", () => {
       expect(await restore(timeAt(atMs))).to.deep.equal({ index, atMs });
     });
 
-  it("ends at the time of the last object that adds an entry", async () => {
+  it("reports the time of the last entry, and not that of its upload (B8)", async () => {
     // The first object is uploaded at 800 + 50 ms. The second only repeats entries.
     const { restore } = await setUp({ logs: [log(2, 8), log(7, 8, { atMs: 999 })] });
-    expect(await restore(null)).to.deep.equal({ index: 8, atMs: 850 });
-    expect(await restore(timeAt(5_000))).to.deep.equal({ index: 8, atMs: 850 });
+    expect(await restore(null)).to.deep.equal({ index: 8, atMs: 800 });
+    expect(await restore(timeAt(5_000))).to.deep.equal({ index: 8, atMs: 800 });
   });
 
   it("restores up to a gap in the log, but not beyond it", async () => {
