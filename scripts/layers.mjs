@@ -6,7 +6,7 @@ const LAYERS = {
   node: [
     ". testing",
     "native http",
-    "service metrics",
+    "service metrics recovery",
     "auth peer offline",
     "backup",
     "group",

@@ -7,6 +7,9 @@
 # With --restore LOCATION before those, the node starts from that backup. --at, --revision, --cluster, --initial-cluster,
 # --bump-revision, --mark-compacted and --hold-expiry may follow it, as for `raftkv backup restore`.
 #
+# After the loss of a majority, --recover before those shows what `raftkv recover` would keep on this survivor, and
+# --recover --yes recovers. --without-backup and --log-from may follow. With --rejoin ID, another member returns.
+#
 # USER is root, or may use sudo without a password. A second run replaces the node's certificate, its key and the
 # credentials of its backup. It changes the installed settings only to add a backup. The script ends once the node
 # listens, and fails with the node's last words if it has exited instead.
@@ -36,6 +39,7 @@ keys_in() {
 # The options of a restore are taken out of the arguments, and are kept as words for a shell.
 source=
 options=
+recovery=
 left=$#
 while [ $left -gt 0 ]; do
   word=$1
@@ -49,7 +53,14 @@ while [ $left -gt 0 ]; do
       left=$((left - 1))
       ;;
     --hold-expiry | --mark-compacted) options="$options $word" ;;
-    --restore=* | --at=* | --revision=* | --cluster=* | --initial-cluster=* | --bump-revision=*)
+    --recover | --yes | --without-backup) recovery="$recovery $word" ;;
+    --rejoin | --log-from)
+      [ $left -gt 0 ] || fail "$word needs a value"
+      recovery="$recovery $word $(quoted "$1")"
+      shift
+      left=$((left - 1))
+      ;;
+    --rejoin=* | --log-from=* | --restore=* | --at=* | --revision=* | --cluster=* | --initial-cluster=* | --bump-revision=*)
       set -- "${word%%=*}" "${word#*=}" "$@"
       left=$((left + 2))
       ;;
@@ -57,7 +68,9 @@ while [ $left -gt 0 ]; do
   esac
 done
 [ -n "$source" ] || [ -z "$options" ] || fail "give --restore LOCATION together with$options"
-restore=${source:+ --restore $source$options}
+case $recovery in "" | *" --recover"* | *" --rejoin "*) ;; *) fail "give --recover together with$recovery" ;; esac
+[ -z "$source" ] || [ -z "$recovery" ] || fail "give either --restore or$recovery"
+restore=${source:+ --restore $source$options}$recovery
 [ -z "$source" ] || [ $# -gt 0 ] || fail "give --restore the backup's location, and then USER@HOST or --local"
 [ -z "$source" ] || [ "$1" != --local ] || [ $# = 1 ] || fail "a restore has no option $2"
 [ $# -gt 0 ] || fail "give the machine as USER@HOST, or --local for this one"
@@ -93,6 +106,30 @@ data=/var/lib/raftkv/$name
 
 [ -x $raftkv ] || fail "there is no $raftkv: install the raftkv command on this machine first"
 command -v systemctl >/dev/null || fail "this machine has no systemd: run \`raftkv node start --config raftkv.yaml\` under its supervisor"
+
+# Runs the command as the node's user, with the variables that systemd will give it.
+as_node() (
+  unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN
+  while IFS='= ' read -r variable value; do
+    case $variable in AWS_* | NODE_EXTRA_CA_CERTS) export "$variable=$value" ;; esac
+  done <<END
+$(cat "$certificates/backup.env" 2>/dev/null | tr -d "\r\"'")
+END
+  cd / && runuser -u raftkv -- $raftkv "$@"
+)
+
+recover() {
+  eval "as_node recover $(printf %s "$recovery" | sed 's/ --recover//')"' --config "$settings"'
+}
+
+case $recovery in
+  *" --recover"*)
+    [ -e "$settings" ] || fail "$name is not installed here: recover on a surviving member, or give --rejoin"
+    # The look changes nothing, so the installer stops after it.
+    case $recovery in *" --yes"*) ;; *) recover; exit ;; esac
+    ;;
+esac
+
 if [ ! -e "$settings" ]; then
   [ ! -e "$folder/data" ] || fail "$folder/data holds this node's data: stop the node, move that to $data, and give it to the user raftkv"
   # The check fails on a machine that lacks the node's address, before anything has changed there.
@@ -148,17 +185,6 @@ elif [ -e "$folder/backup.key" ] && [ "$(keys_in "$folder/backup.key")" != "$(ke
 fi
 [ -z "$credentials" ] || install --mode=0600 "$folder/$shared/backup.env" "$certificates/backup.env"
 
-# Runs the command as the node's user, with the variables that systemd will give it.
-as_node() (
-  unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN
-  while IFS='= ' read -r variable value; do
-    case $variable in AWS_* | NODE_EXTRA_CA_CERTS) export "$variable=$value" ;; esac
-  done <<END
-$(cat "$certificates/backup.env" 2>/dev/null | tr -d "\r\"'")
-END
-  cd / && runuser -u raftkv -- $raftkv "$@"
-)
-
 placed() {
   # A machine that still has 0.4 would refuse this setting.
   case $($raftkv --version) in 0.4.* | "raftkv 0.4."*) unknown='/^backup-verify-ms:/d' ;; *) unknown= ;; esac
@@ -181,7 +207,7 @@ if [ -e "$settings.new" ]; then
   case $backup in /*) find "$backup" -maxdepth 0 -type d -empty -user root ! -perm -g+w -exec chown raftkv: {} + || true ;; esac
   # A node that replaces a member must not have to wait for the location.
   if [ -n "$backup" ] && ! as_node node start --config "$settings.new" --check >/dev/null &&
-    { [ -e "$settings" ] || ! grep -q '^join: *true' "$settings.new"; }; then
+    { [ -e "$settings" ] || { [ -z "$recovery" ] && ! grep -q '^join: *true' "$settings.new"; }; }; then
     rm "$settings.new"
     fail "$name cannot use its backup. A directory must be writable for the user raftkv, and a bucket needs backup.env or a role"
   fi
@@ -211,6 +237,17 @@ if [ -n "$source" ]; then
   # A node without data may be waiting for this restore. One that has a cluster is never stopped unasked.
   has_cluster || systemctl stop "raftkv@$name" 2>/dev/null || true
   eval "as_node backup restore $source$options"' --config "$settings"'
+fi
+
+if [ -n "$recovery" ]; then
+  was_running=$(systemctl is-active "raftkv@$name" || true)
+  systemctl stop "raftkv@$name" 2>/dev/null || true
+  recover || {
+    status=$?
+    # A refusal has changed nothing, and the other survivors need this node's answer.
+    [ "$was_running" != active ] || systemctl start "raftkv@$name"
+    exit $status
+  }
 fi
 
 property() {
@@ -252,7 +289,7 @@ wait_until_listening() {
 
 since=$(date +%s)
 state=$(property ActiveState)
-if [ -n "$source" ] || [ "$state" = failed ] || [ "$state" = activating ] || ! systemctl is-enabled --quiet "raftkv@$name"; then
+if [ -n "$source$recovery" ] || [ "$state" = failed ] || [ "$state" = activating ] || ! systemctl is-enabled --quiet "raftkv@$name"; then
   # A node that waits for its next attempt is started at once.
   [ "$state" != activating ] || systemctl stop "raftkv@$name"
   systemctl enable --now "raftkv@$name" || fail_with_journal "did not start"

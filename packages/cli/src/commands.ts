@@ -102,6 +102,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     "list, search, verify and restore the continuous backup",
     () => import("./commands/backup.js"),
   ),
+  recover: single(
+    "recover",
+    "make a new cluster from a survivor after the majority is lost",
+    () => import("./commands/recover.js"),
+  ),
   wal: group("wal", "inspect a node's write-ahead log", () => import("./commands/wal.js")),
 };
 

@@ -53,10 +53,10 @@ export async function retireDamagedServer(
     options,
   );
   const identity = identityOf(record, options, parts.logFormat ?? LOG_FORMAT);
-  if (!(await othersHaveMajority(options, identity, logger))) {
+  if (!(await othersHaveMajority(options, identity))) {
     damage.message +=
       "; the node moves its data aside once a majority of the voters runs without it, on 0.3.0 or later: start them, and then this node. " +
-      "If their data is lost too, run `raftkv admin force-new-cluster` on a survivor, or restore a backup";
+      "If their data is lost too, run `raftkv recover` on a survivor, or restore a backup";
     throw Object.assign(damage, { mayPass: true });
   }
   await whileLocked(options, parts, () => {

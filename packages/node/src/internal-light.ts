@@ -15,5 +15,7 @@ export type { Destination } from "./backup/destination.js";
 export type { unseal } from "./backup/format/seal.js";
 export type { Location } from "./backup/location/location.js";
 export type { ClusterBackup, Point, catalogOf } from "./backup/replay/catalog.js";
-export type { Work, replayTo } from "./backup/replay/to-point.js";
+export type { Reached, Work, replayTo } from "./backup/replay/to-point.js";
 export type { verify } from "./backup/replay/verify.js";
+export type { recover, rejoin } from "./recovery/recover.js";
+export type { withSurvey } from "./recovery/survey.js";

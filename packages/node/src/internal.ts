@@ -19,3 +19,6 @@ export { verify as verifyBackup } from "./backup/replay/verify.js";
 export { Replay } from "./backup/replay/replay.js";
 export { ElectionWait } from "./service/reads/election-wait.js";
 export type { SocketClient } from "./service/connection.js";
+export { recover, recoveredIn, rejoin } from "./recovery/recover.js";
+export { positionText, withSurvey } from "./recovery/survey.js";
+export type { Survey } from "./recovery/survey.js";

@@ -7,6 +7,7 @@ export async function withNodeErrors<T>(body: () => Promise<T>): Promise<T> {
   try {
     return await body();
   } catch (error) {
+    if (error instanceof CliError) throw error;
     const { code } = error as { readonly code?: unknown };
     const exitCode = exitCodeOf(error);
     if (!(error instanceof Error) || typeof code !== "string" || !isExitCode(exitCode)) throw error;

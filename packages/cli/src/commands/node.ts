@@ -51,7 +51,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
 };
 
 /** Returns the yargs options. They have no defaults, since those would override the environment and the config file. */
-function nodeOptions(): Record<string, Options> {
+export function nodeOptions(): Record<string, Options> {
   const options: Record<string, Options> = { config: textOption("a YAML file of settings") };
   for (const [name, { default: fallback, description, kind }] of Object.entries(SETTINGS))
     options[name] =
@@ -88,7 +88,7 @@ function withSettings(parser: Argv): Argv {
 }
 
 /** Returns the options that were given on the command line, keyed by their `NodeOptions` names. */
-function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
+export function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
   const raw: Record<string, string | boolean> = {};
   for (const name of Object.keys(nodeOptions())) {
     const value = argv[name];
@@ -128,7 +128,7 @@ function startKindOf({ options, resumes }: StartReport): string {
 }
 
 /** Runs the node and never returns. Startup failures get the node's own exit codes. */
-function run(context: Context, raw: RawNodeOptions): Promise<never> {
+export function run(context: Context, raw: RawNodeOptions): Promise<never> {
   const { INVOCATION_ID, JOURNAL_STREAM, SYSTEMD_EXEC_PID } = context.env;
   // A service has no terminal that could hang up, and tools send it SIGHUP to request a reload. Old versions of systemd
   // do not name the service's process.

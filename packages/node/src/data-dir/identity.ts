@@ -6,6 +6,7 @@ import { checkedJson, parseCheckedJson } from "./checked-json.js";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
 import { OlderCopyError } from "./older-copy.js";
 import { DataDirectoryError } from "../base/errors.js";
+import { holdsStore } from "../settings/holds-data.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
@@ -31,6 +32,8 @@ export interface RestoredFrom {
   readonly source: string;
   /** The members that had no vote in the snapshot's cluster. It is absent if there were none (B15). */
   readonly standbys?: readonly string[];
+  /** The cluster that had lost its majority, if `raftkv recover` made this one. Its other members then join (R37). */
+  readonly recovers?: string;
 }
 
 type OlderMemberRecord = Omit<MemberRecord, "witness"> & { readonly witness?: boolean };
@@ -61,7 +64,7 @@ export interface NodeRecord {
   readonly olderCopy?: string | undefined;
   /** The round of forming in which the members' ids were learned. It is absent in the first round (R31). */
   readonly round?: number;
-  /** The cluster of the damaged server that was moved aside in this directory. The node may join no other. */
+  /** The only cluster that the node may join, after its earlier data was moved aside. */
   readonly rejoins?: string;
 }
 
@@ -79,7 +82,7 @@ export function checkDataDirectory(options: NodeOptions): void {
     checkRecord(withOptions(readRecord(dataDir), options), options);
     return;
   }
-  if (existsSync(join(dataDir, "groups"))) throw missingRecord(dataDir);
+  if (holdsStore(dataDir)) throw missingRecord(dataDir);
   if (start === "resume") {
     throw new DataDirectoryError(
       "NO_DATA",

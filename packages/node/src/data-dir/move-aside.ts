@@ -18,7 +18,7 @@ import {
 const PREFIX = "damaged-";
 /** A restore sets a node's data aside in a directory whose name begins like this. */
 export const BEFORE_RESTORE = "before-restore-";
-const STAYS = new Set(["LOCK", "lost+found"]);
+const STAYS = new Set(["LOCK", "lost+found", "restoring"]);
 
 function retiredPath(dataDir: string): string {
   return join(dataDir, "node.json.damaged");

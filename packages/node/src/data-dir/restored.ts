@@ -7,11 +7,10 @@ import { ConfigurationError } from "../settings/settings.js";
 import { clusterIdOf, readRecord, recordPath } from "./identity.js";
 import type { NodeRecord } from "./identity.js";
 
-/**
- * `snapshot restore --config` builds the node's new data in this folder. If the folder remains, the restore did not
- * finish.
- */
+/** This folder exists while a restore or a recovery is under way. If it remains, that did not finish. */
 export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");
+/** Every restore builds the new store in this data directory, because `groups` may be a disk of its own. */
+export const stagedOf = (dataDir: string): string => join(dataDir, "groups", "restoring");
 
 /** @throws {DataDirectoryError} UNFINISHED if the node would start empty although a restore was meant to fill it. */
 export function requireNoUnfinishedRestore(dataDir: string): void {
@@ -19,7 +18,7 @@ export function requireNoUnfinishedRestore(dataDir: string): void {
   if (hasOrigin(existsSync(recordPath(dataDir)) ? readRecord(dataDir) : null)) return;
   throw new DataDirectoryError(
     "UNFINISHED",
-    `\`raftkv snapshot restore\` has not finished in ${dataDir}: run it again, or remove ${restoringOf(dataDir)} to start without data`,
+    `\`raftkv recover\` or \`raftkv snapshot restore\` has not finished in ${dataDir}: run it again, or remove ${restoringOf(dataDir)} to start without data`,
   );
 }
 

@@ -1,18 +1,20 @@
-import { LOG_FORMAT } from "@raftkv/fsm";
 import { randomBytes } from "node:crypto";
 import { statSync } from "node:fs";
 import type { Stats } from "node:fs";
 import { join } from "node:path";
 import { LogWriter, encodeConfiguration, encodeFrame, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, MemberEntry, RecoveredShapes, ServerId } from "raft-ts";
+import { storeOf } from "../backup/founding/restore-in-place.js";
+import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { configurationOf } from "../group/writes/entry-bodies.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { leaseBaseEntry } from "../group/replica/lease-base.js";
-import { Replica } from "../group/replica/replica.js";
 import { isWitness, newServerId, openRecordOf, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
+
+const READ_BYTES = 4 * 1024 * 1024;
 
 /** The state of a surviving member's data directory. */
 export interface Survivor {
@@ -30,6 +32,8 @@ export interface Survivor {
   readonly committedIndex: number;
   /** The store's revision at `committedIndex`. */
   readonly revision: number;
+  /** The revision at `lastIndex`, with which the new cluster begins. */
+  readonly lastRevision: number;
 }
 
 export interface ForcedCluster extends Survivor {
@@ -121,17 +125,23 @@ async function inspect(
       `${dataDir} cannot be used to start a cluster: ${quarantine.message}`,
     );
   }
-  const groupDir = join(dataDir, "groups", String(FIRST_GROUP));
-  const replica = await Replica.open(groupDir, {}, recovered.base, LOG_FORMAT);
-  const { appliedIndex } = replica;
-  const revision = replica.store?.revision ?? 0;
-  await replica.close({ checkpoint: null });
-  const lastIndex = recovered.lastIndex;
-  if (appliedIndex > lastIndex || recovered.base.index > appliedIndex) {
-    throw new DataDirectoryError(
-      "DAMAGED",
-      `the log holds indexes ${recovered.base.index + 1} to ${lastIndex}, the store's checkpoint is at ${appliedIndex} (S3, S4)`,
-    );
+  const replay = await Replay.ofNode(storeOf(dataDir), recovered.base);
+  const [appliedIndex, revision, { lastIndex }] = [replay.index, replay.store.revision, recovered];
+  let lastRevision: number;
+  try {
+    if (appliedIndex > lastIndex || recovered.base.index > appliedIndex) {
+      throw new DataDirectoryError(
+        "DAMAGED",
+        `the log holds indexes ${recovered.base.index + 1} to ${lastIndex}, the store's checkpoint is at ${appliedIndex} (S3, S4)`,
+      );
+    }
+    while (replay.index < lastIndex) {
+      const rest = { from: logIndex(replay.index + 1), to: logIndex(lastIndex + 1) };
+      await replay.apply(null, await log.read(FIRST_GROUP, rest, { maxBytes: READ_BYTES }));
+    }
+    lastRevision = replay.store.revision;
+  } finally {
+    await replay.close();
   }
   return {
     name: record.name,
@@ -143,6 +153,7 @@ async function inspect(
     lastTerm: shapes?.runs.at(-1)?.term ?? recovered.base.term,
     committedIndex: appliedIndex,
     revision,
+    lastRevision,
   };
 }
 

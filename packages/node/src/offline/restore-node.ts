@@ -1,38 +1,22 @@
 // A restore into a node's own data directory, which leaves the node ready to start with its usual settings.
-import { existsSync, lchownSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { peekCheckpoint } from "@raftkv/store";
 import { nodeFileSystem } from "raft-ts";
+import { moveIn, storeOf } from "../backup/founding/restore-in-place.js";
 import { lineageIn } from "../backup/promise/record.js";
 import { entryOf, readClusterFile } from "../data-dir/cluster-file.js";
-import { syncDirectory } from "../data-dir/durable-file.js";
-import { createDirectory, openRecordOf, recordPath, standbysOf } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import { isWitness, openRecordOf, saveRecord, standbysOf } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
-import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
-import { hasOrigin, restoringOf } from "../data-dir/restored.js";
+import { stagedOf } from "../data-dir/restored.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
-import { FIRST_GROUP } from "../group/open-group.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { MEMBERS_ALLOWED, parseMembers } from "../settings/options.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
+import { beginStaging, endStaging, recordIn, replacingData, setAside } from "./replace-data.js";
 import { clusterOfFile, restoreSnapshot } from "./restore.js";
 import type { RestoreOptions, Restored } from "./restore.js";
-
-const GROUP = String(FIRST_GROUP);
-/**
- * The files that a restore moves aside, in order. The identity (node.json) comes first, because the old server must
- * never start with a part of its log (R25).
- */
-const NODE_FILES = [
-  "node.json",
-  "node.json.damaged",
-  "floors.json",
-  "addresses.json",
-  "quarantine.json",
-  "root-reset.json",
-];
 
 export interface RestoredNode extends Restored {
   /** The directory that holds the node's earlier data, or null if it had none. */
@@ -106,133 +90,35 @@ function listOf(members: readonly InitialMember[]): string {
  * those from which that one was restored (B15).
  * @throws {WalLockedError} if the node is running, and the errors of `restoreSnapshot`.
  */
-export async function restoreNode(
+export function restoreNode(
   options: NodeOptions,
   restore: Omit<RestoreOptions, "targets">,
   approve?: (source: string, lineage: readonly string[]) => void,
 ): Promise<RestoredNode> {
   const { dataDir, name } = options;
-  demandMounted(dataDir);
-  const nearestExistingDir = requireWritable(dataDir);
-  const oldRecord = recordIn(dataDir);
-  requireReplaceable(options, oldRecord);
-  const storeDir = join(dataDir, "groups", GROUP);
-  const outermostCreated = createDirectory(join(dataDir, "wal"));
-  const stagingDir = restoringOf(dataDir);
-  try {
-    const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
+  return replacingData(options, async () => {
+    const oldRecord = recordIn(dataDir);
+    beginStaging(dataDir);
     try {
-      rmSync(stagingDir, { recursive: true, force: true });
       const clusterFile = readClusterFile(options);
       const hasServed = (oldRecord?.clusterId ?? null) !== null;
-      const checkpoint = hasServed ? await peekCheckpoint(storeDir).catch(() => null) : null;
+      const checkpoint = hasServed ? await peekCheckpoint(storeOf(dataDir)).catch(() => null) : null;
       const formerCluster = oldRecord?.clusterId ?? clusterFile?.clusterId ?? null;
       const snapshotCluster = await clusterOfFile(restore.file);
       const ancestors = checkpoint ? lineageIn(checkpoint) : [];
       if (snapshotCluster !== null)
         approve?.(snapshotCluster, formerCluster === null ? [] : [formerCluster, ...ancestors]);
-      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: stagingDir }] });
+      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: stagedOf(dataDir) }] });
       const formerRevision = Math.max(clusterFile?.revision ?? 0, checkpoint?.revision ?? 0);
-      const aside = setAside(dataDir, oldRecord);
-      moveStagedIn(stagingDir, dataDir);
-      return {
-        ...restored,
-        aside,
-        formerCluster,
-        formerRevision,
-        standbys: standbysOf(openRecordOf(dataDir)).map((member) => member.name),
-      };
+      const record = openRecordOf(stagedOf(dataDir));
+      const aside = setAside(dataDir);
+      // A witness has no store.
+      if (!isWitness(record)) moveIn(dataDir);
+      saveRecord(dataDir, record);
+      const standbys = standbysOf(record).map((member) => member.name);
+      return { ...restored, aside, formerCluster, formerRevision, standbys };
     } finally {
-      rmSync(stagingDir, { recursive: true, force: true });
-      // If the restore failed, an empty staging folder keeps the next start from founding an empty cluster.
-      if (!hasOrigin(recordIn(dataDir))) createDirectory(stagingDir);
-      await lock.release();
+      endStaging(dataDir);
     }
-  } finally {
-    chownToServiceUser(nearestExistingDir, dataDir, outermostCreated);
-  }
-}
-
-function requireReplaceable({ dataDir, name }: NodeOptions, oldRecord: NodeRecord | null): void {
-  if (oldRecord !== null && oldRecord.name !== name)
-    throw new ConfigurationError("--name", name, `"${oldRecord.name}", whose data ${dataDir} holds`);
-  const groupsDir = join(dataDir, "groups");
-  if (existsSync(groupsDir) && statSync(groupsDir).dev !== statSync(dataDir).dev)
-    throw new ConfigurationError(
-      "--data-dir",
-      dataDir,
-      "a directory whose groups/ is on the same file system: move that away first",
-    );
-}
-
-function moveStagedIn(stagingDir: string, dataDir: string): void {
-  // A witness has no store.
-  if (existsSync(join(stagingDir, "groups"))) {
-    const groupsDir = join(dataDir, "groups");
-    createDirectory(groupsDir);
-    renameSync(join(stagingDir, "groups", GROUP), join(groupsDir, GROUP));
-    syncDirectory(groupsDir);
-  }
-  renameSync(recordPath(stagingDir), recordPath(dataDir));
-  syncDirectory(dataDir);
-}
-
-/** Reads node.json. Returns null if it is missing or damaged, since damage is a reason to restore. */
-function recordIn(dataDir: string): NodeRecord | null {
-  try {
-    return openRecordOf(dataDir);
-  } catch {
-    return null;
-  }
-}
-
-/** Lists the log segments and store folders. Both are checked, because a witness has only a log. */
-function namesOfData(dataDir: string): string[] {
-  const parts = ["wal", "groups"].map((part) => join(dataDir, part)).filter((path) => existsSync(path));
-  return parts.flatMap((path) => readdirSync(path)).filter((name) => /^\d+$|\.wal$/.test(name));
-}
-
-/** Empties the data directory. Returns where its data went, or null if it held none of a cluster. */
-function setAside(dataDir: string, oldRecord: NodeRecord | null): string | null {
-  const name = `${BEFORE_RESTORE}${new Date().toISOString().replaceAll(":", "")}`;
-  const aside = join(dataDir, name);
-  const hasData = oldRecord === null ? namesOfData(dataDir).length > 0 : oldRecord.clusterId !== null;
-  createDirectory(aside);
-  for (const file of NODE_FILES)
-    if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
-  syncDirectory(aside);
-  syncDirectory(dataDir);
-  for (const part of ["wal", "groups"]) moveContents(join(dataDir, part), join(aside, part), name);
-  if (hasData) return aside;
-  rmSync(aside, { recursive: true });
-  return null;
-}
-
-/**
- * If run as root, changes the owner of the restored files. Root usually restores for a service that runs as the owner
- * of the data directory, or of the directory above it.
- */
-function chownToServiceUser(
-  nearestExistingDir: string,
-  dataDir: string,
-  outermostCreated: string | null,
-): void {
-  if (process.getuid?.() !== 0) return;
-  const ownerCandidates = nearestExistingDir === dataDir ? [dataDir, dirname(dataDir)] : [nearestExistingDir];
-  const owner = ownerCandidates.map((path) => statSync(path)).find(({ uid }) => uid !== 0);
-  if (owner === undefined) return;
-  const chownTree = (path: string): void => {
-    lchownSync(path, owner.uid, owner.gid);
-    for (const entry of readdirSync(path, { withFileTypes: true })) {
-      if (entry.isDirectory()) chownTree(join(path, entry.name));
-      else lchownSync(join(path, entry.name), owner.uid, owner.gid);
-    }
-  };
-  // If the restore created the data directory, everything that it created changes owner. Otherwise only the directory
-  // itself and the node's own files do.
-  if (outermostCreated !== null && nearestExistingDir !== dataDir) return chownTree(outermostCreated);
-  lchownSync(dataDir, owner.uid, owner.gid);
-  if (existsSync(recordPath(dataDir))) lchownSync(recordPath(dataDir), owner.uid, owner.gid);
-  for (const part of ["wal", "groups", "restoring"])
-    if (existsSync(join(dataDir, part))) chownTree(join(dataDir, part));
+  });
 }

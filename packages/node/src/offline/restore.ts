@@ -126,8 +126,10 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
 
 /** Removes a failed restore's files. The directory was empty or missing before, so no other node's files are lost. */
 async function removeCreated({ dataDir, outermost }: CreatedDirectory): Promise<void> {
-  for (const name of ["node.json.tmp", "node.json", "groups"])
+  for (const name of ["node.json.tmp", "node.json", join("groups", String(FIRST_GROUP))])
     await rm(join(dataDir, name), { recursive: true, force: true });
+  // The folder stays if it is a mount point, and a witness has none.
+  await rmdir(join(dataDir, "groups")).catch(() => undefined);
   if (outermost === null) return;
   try {
     let at = resolve(dataDir);
@@ -149,11 +151,13 @@ async function namesIn(directory: string): Promise<readonly string[]> {
 }
 
 export async function requireEmptyDataDir(dataDir: string): Promise<void> {
-  // A `wal` directory is allowed if it is empty, because it may be the mount point of a separate disk for the log.
-  const log = join(dataDir, "wal");
-  const isLogEmpty =
-    statSync(log, { throwIfNoEntry: false })?.isDirectory() === true && (await namesIn(log)).length === 0;
-  const allowedNames = isLogEmpty ? ["wal", basename(markerOf(log))] : [];
+  const allowedNames: string[] = [];
+  // These two are allowed if they are empty, because each may be the mount point of a disk of its own.
+  for (const part of ["wal", "groups"]) {
+    const path = join(dataDir, part);
+    const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+    if (isFolder && (await namesIn(path)).length === 0) allowedNames.push(part, basename(markerOf(path)));
+  }
   const foreignNames = (await namesIn(dataDir)).filter((name) => !allowedNames.includes(name));
   if (foreignNames.length === 0) return;
   throw new DataDirectoryError(

@@ -1,37 +1,43 @@
+// Asks the other members about themselves, for a node that does not run. It only shakes hands, which a member does even
+// while it is still opening its data.
 import { PEER_HELLO_BYTES_MAX } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
+import { NameBook } from "@raftkv/protocol/internal/names";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { majority } from "raft-ts";
 import { withResolvers } from "../base/with-resolvers.js";
-import type { Logger } from "../log-lines/logger.js";
+import { readAddresses } from "../data-dir/addresses-file.js";
+import { createLogger } from "../log-lines/logger.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LaneConnection } from "./lane.js";
-import { MemberNames } from "./member-names.js";
 
 const ROLL_CALL_MS = 5_000;
 
-/**
- * Returns whether the cluster can do without this server's damaged log, so that the server may move its data aside.
- * That is so if a majority of the voters runs without this server, or if the cluster has removed it.
- *
- * The function only shakes hands with each member. A node does that even while it is still opening its data, but it
- * reports the number of `voters` only once its log is open and it is a voter itself. `whole` has the names of those.
- */
-export async function othersHaveMajority(
+/** A member's identity, or else its refusal. The code is null if no handshake took place. */
+export type Answer = PeerIdentity | { readonly code: string | null; readonly message: string };
+export type Answers = ReadonlyMap<string, Answer>;
+
+/** Returns each member's answer by name, once they are enough or the time is up. It writes nothing to the disk. */
+export async function rollCall(
   options: NodeOptions,
   identity: PeerIdentity,
-  logger: Logger,
-): Promise<boolean> {
+  isEnough: (answers: Answers) => boolean = () => false,
+): Promise<Answers> {
+  const logger = createLogger("silent", options.name, () => ({ group: 0, term: 0 }), options);
   const certificates = LiveCertificates.ofPeerAddress(options, logger);
-  const whole = new Set<string>();
-  let voters = 0;
-  let isRemoved = false;
-  const isEnough = (): boolean => isRemoved || whole.size >= majority(voters);
+  const names = new NameBook();
+  for (const [host, address] of readAddresses(options.dataDir)) names.worked(host, address);
+  const answers = new Map<string, Answer>();
   const over = withResolvers();
   const others = identity.members.filter(({ name }) => name !== identity.name);
-  const names = new MemberNames(options, () => others, logger);
   const connections = others.map(({ name, peer: address }) => {
+    const hear = (answer: Answer): string => {
+      answers.set(name, answer);
+      if (isEnough(answers)) over.resolve();
+      // The handshake is repeated, because a member that is starting will know more in a moment.
+      return "it has answered";
+    };
     return new LaneConnection({
       lane: "snapshot",
       name: identity.name,
@@ -42,26 +48,40 @@ export async function othersHaveMajority(
       names,
       logger,
       identity: () => identity,
-      meet(peer) {
-        if (peer.clusterId !== identity.clusterId) return "it does not belong to the cluster";
-        if (peer.voters === undefined) return "it does not vote, or has not opened its data yet";
-        voters = Math.max(voters, peer.voters);
-        whole.add(name);
-        return null;
-      },
-      onUp: () => (isEnough() ? over.resolve() : undefined),
-      // A majority has committed the removal, for example by `raftkv member replace`, and no longer needs this log.
-      onRefused(code) {
-        isRemoved ||= code === "REMOVED";
-        if (isRemoved) over.resolve();
-      },
-      onDown: () => undefined,
+      meet: hear,
+      onRefused: (code, message) => void hear({ code, message }),
+      onUp: ignore,
+      onDown: ignore,
     });
   });
   const timer = setTimeout(over.resolve, ROLL_CALL_MS);
   for (const connection of connections) connection.dial();
   await over.promise;
   clearTimeout(timer);
-  for (const connection of connections) connection.close();
-  return isEnough();
+  for (const [at, { name }] of others.entries()) {
+    const connection = connections[at] as LaneConnection;
+    if (!answers.has(name)) answers.set(name, { code: null, message: connection.lastError ?? "no reply" });
+    connection.close();
+  }
+  return answers;
+}
+
+function ignore(): void {}
+
+/**
+ * Returns whether the cluster can do without this server's damaged log, so that the server may move its data aside.
+ * That is so if a majority of the voters runs without this server, or if the cluster has removed it. A member reports
+ * the number of `voters` only once its log is open and it is a voter itself.
+ */
+export async function othersHaveMajority(options: NodeOptions, identity: PeerIdentity): Promise<boolean> {
+  const isEnough = (answers: Answers): boolean => {
+    const all = [...answers.values()];
+    const counts = all.flatMap((answer) =>
+      "code" in answer || answer.clusterId !== identity.clusterId ? [] : (answer.voters ?? []),
+    );
+    // A majority has committed the removal, for example by `raftkv member replace`, and no longer needs this log.
+    const isRemoved = all.some((answer) => "code" in answer && answer.code === "REMOVED");
+    return isRemoved || counts.length >= majority(Math.max(0, ...counts));
+  };
+  return isEnough(await rollCall(options, identity, isEnough));
 }

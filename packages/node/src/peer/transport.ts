@@ -306,7 +306,9 @@ export class PeerTransport {
   }
 
   #identity(): PeerIdentity {
-    return { ...this.#options.formation.identity(), floors: this.#watermarks.all() };
+    const status = this.#options.status();
+    const end = status && { logEnd: { term: status.lastTerm, index: status.lastIndex } };
+    return { ...this.#options.formation.identity(), floors: this.#watermarks.all(), ...end };
   }
 
   /** Checks a peer. If the peer proves this data directory outdated, the node fails before it can vote (R27). */

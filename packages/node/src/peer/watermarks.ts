@@ -7,7 +7,7 @@ const SAVE_MS = 30_000;
 
 export type CoreStatus = Pick<
   RaftStatus,
-  "currentTerm" | "lastIndex" | "durableTerm" | "durableIndex" | "commitIndex"
+  "currentTerm" | "lastTerm" | "lastIndex" | "durableTerm" | "durableIndex" | "commitIndex"
 > & {
   readonly base: { readonly index: number };
   readonly progress: readonly { readonly id: string; readonly matchIndex: number }[];

@@ -93,7 +93,7 @@ async function crashBeforeRestoreEnds(cluster: SimulatedCluster): Promise<void> 
   let diskAtCrash = null as typeof disk | null;
   disk.rename = (from, to) => {
     rename(from, to);
-    if (from.endsWith("auto-restore/store")) diskAtCrash = disk.copy();
+    if (to === "/data/groups/1") diskAtCrash = disk.copy();
   };
   // Until then, only n1 can read the backup.
   cluster.backup.bucket.impair({

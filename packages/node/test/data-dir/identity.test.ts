@@ -79,7 +79,9 @@ describe("A node's identity", () => {
     expect(() => checkDataDirectory(options())).to.throw("holds no node");
     const init = () => checkDataDirectory(options({ start: "init" }));
     expect(init).not.to.throw();
-    mkdirSync(join(dataDir, "groups"));
+    mkdirSync(join(dataDir, "groups", "lost+found"), { recursive: true });
+    expect(init, "an empty disk for the store").not.to.throw();
+    mkdirSync(join(dataDir, "groups", "1"));
     expect(init).to.throw("node.json is missing");
   });
 

@@ -152,7 +152,8 @@ describe("restoreNode", () => {
   it("restores a witness, which gets no store", async () => {
     const { dataDir, restore } = await setUp();
     await restore({ members: [{ ...N1, witness: true }, N2] });
-    expect(readdirSync(dataDir)).to.have.members(["node.json", "wal"]);
+    expect(readdirSync(dataDir)).to.have.members(["groups", "node.json", "wal"]);
+    expect(readdirSync(join(dataDir, "groups"))).to.deep.equal([]);
   });
 
   it("refuses the directory of another member", async () => {

@@ -79,14 +79,14 @@ describe("forming a cluster with --auto (R31)", () => {
         const put = async () =>
           (await cluster.connect({ endpoints: [cluster.endpoint(one)], timeoutMs: 500 })).put("k", "v");
         expect(await codeOf(put()), one).to.not.equal("none");
-        expect(await probe(cluster, one, "/ready"), one).to.match(/^503 .*force-new-cluster/);
+        expect(await probe(cluster, one, "/ready"), one).to.match(/^503 .*raftkv recover/);
         expect(await probe(cluster, one, "/health"), one).to.match(
           one === name ? /^200 / : /^503 .*"refused"/,
         );
       }
       expect(await clusterIds(cluster)).to.have.members([clusterId, null, null]);
       expect(await cluster.status(name)).to.deep.include({ members });
-      expect(cluster.world.lines.some(({ text }) => /^warn.*force-new-cluster/.test(text))).to.equal(true);
+      expect(cluster.world.lines.some(({ text }) => /^warn.*raftkv recover/.test(text))).to.equal(true);
     }));
 
   it("keeps the only survivor healthy when the others are wiped and restart with --init", () =>

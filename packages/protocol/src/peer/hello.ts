@@ -73,6 +73,8 @@ export interface PeerIdentity {
    * The longest pause between an idle leader's heartbeats that the node accepts. If absent, the usual interval applies.
    */
   readonly quietMs?: number;
+  /** The last entry of the log, once that is open. Versions before 0.7.0 omit it (R37). */
+  readonly logEnd?: { readonly term: number; readonly index: number };
   /** Present only in a hello to a last known address that no lookup confirms (C25). */
   readonly dialsFromMemory?: true;
 }
@@ -163,15 +165,17 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
     member.client,
     member.witness,
   ]);
-  const tailFields: unknown[] = [membersIndex, restored, logFormat];
-  const rounds = auto === undefined ? null : [auto.round, auto.nextRound];
-  // The optional fields are `floors, rounds, voters, quietMs, dialsFromMemory`. They are identified by position, so an
-  // absent one is sent as a placeholder if a later one follows.
-  const hasFieldAfterFloors = (rounds ?? voters ?? quietMs ?? dialsFromMemory) !== undefined;
-  if (floors !== undefined || hasFieldAfterFloors) tailFields.push(floorsToWire(floors ?? []));
-  if (hasFieldAfterFloors) tailFields.push(rounds, voters ?? null);
-  if (dialsFromMemory) tailFields.push(quietMs ?? null, true);
-  else if (quietMs !== undefined) tailFields.push(quietMs);
+  const rounds = auto && [auto.round, auto.nextRound];
+  const end = identity.logEnd && [identity.logEnd.term, identity.logEnd.index];
+  // The optional fields are identified by position, so an absent one is sent as a placeholder if a later one follows.
+  const optional = [floors && floorsToWire(floors), rounds, voters, quietMs, dialsFromMemory, end];
+  const sent = optional.slice(0, optional.findLastIndex((field) => field !== undefined) + 1);
+  const tailFields = [
+    membersIndex,
+    restored,
+    logFormat,
+    ...sent.map((field, at) => field ?? (at === 0 ? [] : null)),
+  ];
   return [clusterId, name, serverId, advertisePeer, advertiseClient, wireMembers, ...tailFields];
 }
 
@@ -186,6 +190,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     voters = null,
     quietMs = null,
     dialsFromMemory,
+    logEnd = null,
   ] = fields.slice(5);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
@@ -202,7 +207,13 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     ...(voters === null ? {} : { voters: count(voters, "the number of voters") }),
     ...(quietMs === null ? {} : { quietMs: count(quietMs, "the quiet pause") }),
     ...(dialsFromMemory === true ? { dialsFromMemory } : {}),
+    ...(logEnd === null ? {} : { logEnd: logEndFromWire(logEnd) }),
   };
+}
+
+function logEndFromWire(value: unknown): Required<PeerIdentity>["logEnd"] {
+  const [term, index] = tuple(value, 2, "the log's end");
+  return { term: count(term, "the last term"), index: count(index, "the last index") };
 }
 
 function roundsFromWire(value: unknown): FormingRounds {

@@ -1,5 +1,6 @@
-import type { GroupId, LogIndex, Term } from "../core/types.js";
+import type { GroupId, LogBase, LogIndex, Term } from "../core/types.js";
 import { frameChecksum } from "../frame.js";
+import type { Frame } from "../frame.js";
 import type { FileSystem } from "./file-system.js";
 import { nodeFileSystem } from "./node-file-system.js";
 import { BATCH_HEADER_BYTES, RECORD_HEADER_BYTES } from "./record.js";
@@ -33,6 +34,8 @@ export interface InspectOptions {
   readonly dir: string;
   /** Called and awaited for each batch whose position is at least `from`, in order. */
   readonly onRecords?: (records: readonly InspectedRecord[]) => void | Promise<void>;
+  /** @internal Called and awaited for each append's entries, even if later ones replace them, and for each base. */
+  readonly onWritten?: (written: readonly Frame[] | LogBase) => void | Promise<void>;
   readonly from?: number;
   /** Called periodically with the number of bytes read so far. */
   readonly onProgress?: (bytes: number, bytesTotal: number) => void;
@@ -68,18 +71,22 @@ export interface Inspection {
  * @throws {WalCorruptError | WalEpochError | WalFormatError}
  */
 export async function inspectLog(options: InspectOptions): Promise<Inspection> {
-  const { dir, from = 0, onProgress, onRecords } = options;
+  const { dir, from = 0, onProgress, onRecords, onWritten } = options;
   const view = await StableView.open(options.fileSystem ?? nodeFileSystem, dir);
   try {
     const totalBytes = view.bytes;
     let batches = 0;
     let entries = 0;
     let finishedBytes = 0;
-    const run = new RecoveryRun(dir, (batch) => {
+    const run = new RecoveryRun(dir, async (batch) => {
       batches += 1;
       for (const record of batch.records) if (record.kind === "entries") entries += record.frames.length;
       onProgress?.(finishedBytes + batch.offset + batch.header.length, totalBytes);
-      return onRecords === undefined || batch.header.lastSeq < from ? undefined : onRecords(recordsOf(batch));
+      if (onRecords !== undefined && batch.header.lastSeq >= from) await onRecords(recordsOf(batch));
+      if (onWritten === undefined) return;
+      for (const record of batch.records)
+        if (record.kind !== "hardState")
+          await onWritten(record.kind === "base" ? record.base : record.frames);
     });
     for (const name of view.names()) {
       const path = `${dir}/${name}`;

@@ -5,7 +5,7 @@ import { ROOT } from "@raftkv/compatibility/build";
 
 /** Returns the one shell block of a page that contains `mark`. `changes` put the check's values for the examples. */
 export function block(page: string, mark: string, changes: Readonly<Record<string, string>> = {}): string {
-  return only(page, /^```sh\n([^]*?)^```/gm, mark, changes);
+  return only(page, /^ *```sh\n([^]*?)^ *```/gm, mark, changes);
 }
 
 /** Like `block`, for a command within a sentence. */

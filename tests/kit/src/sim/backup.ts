@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { ClusterBackup, Destination, Point, Work, verify } from "@raftkv/node/internal/light";
+import type { ClusterBackup, Destination, Point, Reached, Work, verify } from "@raftkv/node/internal/light";
 import type { Store } from "@raftkv/store";
 import { SimulatedDate } from "./modules/others.js";
 import type { Product } from "./product.js";
@@ -41,6 +41,8 @@ export class SimulatedBackup {
   onRemove: (names: readonly string[]) => void = () => undefined;
   /** Is called outside of any process, when an object has been stored. */
   onStored: (name: string) => void = () => undefined;
+  /** The processes that run a command, and no node. */
+  readonly commands = new WeakSet<Process>();
   readonly #world: World;
   readonly #product: Product;
   /** A digest of the contents of every object that was ever sent. A second attempt has another salt. */
@@ -81,14 +83,18 @@ export class SimulatedBackup {
   }
 
   /** Replays the backup to a point, and returns what `look` finds in that store. */
-  async restore<T>(point: Point, look: (store: Store) => Promise<T> | T, clusterId?: string): Promise<T> {
+  async restore<T>(
+    point: Point,
+    look: (store: Store, reached: Reached) => Promise<T> | T,
+    clusterId?: string,
+  ): Promise<T> {
     const backup = await this.latest(clusterId);
     const own = point instanceof Date ? new SimulatedDate(point.getTime()) : point;
-    const { replay } = await this.#product.backup.replayTo(this.folder(backup.clusterId), backup, own, WORK);
+    const reached = await this.#product.backup.replayTo(this.folder(backup.clusterId), backup, own, WORK);
     try {
-      return await look(replay.store);
+      return await look(reached.replay.store, reached);
     } finally {
-      await replay.close();
+      await reached.replay.close();
     }
   }
 
@@ -106,7 +112,9 @@ export class SimulatedBackup {
     if (kind === "remove") this.onRemove(names);
     if (bytes !== null) this.#checkPut(name, this.#product.backup.unseal([KEY, OTHER_KEY], name, bytes));
     // A replay reads ahead, but its process has no log that a hanging mount could hold up.
-    const isReplay = kind === "get" && machine.disk.find("/data/auto-restore") !== undefined;
+    const isReplay =
+      kind === "get" &&
+      (machine.disk.find("/data/auto-restore") !== undefined || this.commands.has(currentProcess()));
     if (isReplay || machine.name === "driver") return undefined;
     const process = currentProcess();
     const count = (change: number): number => {

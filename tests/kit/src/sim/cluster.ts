@@ -13,6 +13,8 @@ import type { Process } from "./system/process.js";
 import { currentProcess } from "./system/world.js";
 import type { World } from "./system/world.js";
 
+type NodeOptions = ReturnType<Product["parseNodeOptions"]>;
+
 export const CLIENT_PORT = 7401;
 export const PEER_PORT = 7501;
 export const DATA_DIR = "/data";
@@ -148,10 +150,7 @@ export class SimulatedCluster {
 
   /** Starts a node's process, and does not wait for anything. */
   launch(name: string): void {
-    // The driver parses the settings, so it needs the key too.
-    if (this.settings.get(name)?.backupKeyFile !== undefined)
-      for (const { disk } of [this.driver.machine, this.machine(name)]) mountKey(disk);
-    const options = this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
+    const options = this.#optionsOf(name);
     const process = this.machine(name).spawn((error) => this.onFailed(name, error));
     const { protocols = [], ...parts } = { ...this.parts, ...this.partsOf.get(name) };
     const borrow = (service: Service): object => {
@@ -165,6 +164,32 @@ export class SimulatedCluster {
       process.kill();
     };
     process.post(() => void live().catch((error: unknown) => process.crash(error)));
+  }
+
+  #optionsOf(name: string): NodeOptions {
+    // The driver parses the settings, so it needs the key too.
+    if (this.settings.get(name)?.backupKeyFile !== undefined)
+      for (const { disk } of [this.driver.machine, this.machine(name)]) mountKey(disk);
+    return this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
+  }
+
+  /** Runs `act` in a process of its own on a stopped member's machine, as a command with that node's settings runs. */
+  onMachine<T>(name: string, act: (options: NodeOptions) => Promise<T>): Promise<T> {
+    const [caller, options] = [currentProcess(), this.#optionsOf(name)];
+    const process = this.machine(name).spawn((error) => this.world.fail(error));
+    this.backup.commands.add(process);
+    return new Promise((resolve, reject) => {
+      const exit = (settle: () => void): void => {
+        caller.post(settle);
+        process.kill();
+      };
+      process.post(() => {
+        void act(options).then(
+          (result) => exit(() => resolve(result)),
+          (error: unknown) => exit(() => reject(error)),
+        );
+      });
+    });
   }
 
   /** Starts a node that is expected to fail, and returns the error that ends it. */

@@ -4,6 +4,7 @@ export { ROOT, bundle, misfitOf } from "./bundle.js";
 export type { Bundle, Patch } from "./bundle.js";
 export { CLIENT_PORT, CLUSTER_FILE, DATA_DIR, PEER_PORT, SimulatedCluster } from "./cluster.js";
 export type { SimulatedClusterOptions } from "./cluster.js";
+export { SimulatedDate } from "./modules/others.js";
 export { wait as pause } from "./modules/timers.js";
 export { WebSocket as SimulatedWebSocket } from "./modules/ws.js";
 export { loadProduct } from "./product.js";

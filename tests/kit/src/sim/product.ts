@@ -5,7 +5,16 @@ import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import type * as ClientLibrary from "@raftkv/client";
 import type { NodeParts, RunningNode, parseNodeOptions } from "@raftkv/node";
-import type { Destination, catalogOf, replayTo, unseal, verify } from "@raftkv/node/internal/light";
+import type {
+  Destination,
+  catalogOf,
+  recover,
+  rejoin,
+  replayTo,
+  unseal,
+  verify,
+  withSurvey,
+} from "@raftkv/node/internal/light";
 import { ROOT } from "./bundle.js";
 import type { Bundle } from "./bundle.js";
 import { collectDefaultMetrics, random, workerThreads } from "./modules/others.js";
@@ -39,6 +48,9 @@ interface Exports<Guest> {
     readonly verify: typeof verify;
     readonly unseal: typeof unseal;
   };
+  readonly recover: typeof recover;
+  readonly rejoin: typeof rejoin;
+  readonly withSurvey: typeof withSurvey;
   readonly guest: Guest;
 }
 

@@ -12,6 +12,7 @@ import { say, sayJson } from "../../output/output.js";
 function forceDescription({
   committedIndex,
   lastIndex,
+  lastRevision,
   lastTerm,
   members,
   name,
@@ -22,13 +23,14 @@ function forceDescription({
   return [
     `${name}, from a cluster of ${members.join(", ")}`,
     ...(removed ? [`${name} was removed from that cluster, which continued without it`] : []),
-    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}`,
+    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}, revision ${lastRevision}`,
     `entries are known to be committed up to index ${committedIndex}, revision ${revision}`,
     `kept:  the whole log, including the ${behind} later ${behind === 1 ? "entry" : "entries"}, which may never have been acknowledged`,
     "lost:  any writes that the other members acknowledged beyond this log. This node cannot tell whether there are any.",
     "       If several nodes survived, choose the one with the highest last term, and then the highest last index",
     "locks: the revisions of lost writes are given out again, so a fencing token can repeat. Stop all holders of locks first",
     "after: a single-node cluster with a new id. Old members can join it only as new members, with empty directories",
+    "note:  `raftkv recover` also compares the other survivors and the backup, and keeps fencing tokens rising",
   ].join("\n");
 }
 

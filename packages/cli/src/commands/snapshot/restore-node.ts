@@ -154,7 +154,7 @@ function omittedMembersNotes(name: string, members: Members, listedInSettings: M
  * would override the restored ones at the first start. It sets `join` instead, because a node with neither data nor a
  * cluster id could otherwise form a new cluster.
  */
-function updateSettingsFile(path: string, members: Members): string[] {
+export function updateSettingsFile(path: string, members: Members): string[] {
   const settingText = (option: string): string | null =>
     openConfigFile(path, undefined)?.given(option)?.text ?? null;
   const hasOldId = settingText("clusterId") !== null;

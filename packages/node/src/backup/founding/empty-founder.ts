@@ -3,6 +3,7 @@ import { delay, performance } from "@raftkv/protocol/timers";
 import { readClusterFile } from "../../data-dir/cluster-file.js";
 import { isWitness } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
+import { stagedOf } from "../../data-dir/restored.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { restoreCommand } from "../../settings/backup-location.js";
 import { formatHostPort } from "../../settings/host-port.js";
@@ -15,7 +16,7 @@ import { catalogOf, choose, revisionAfter } from "../replay/catalog.js";
 import type { ClusterBackup } from "../replay/catalog.js";
 import type { Replay } from "../replay/replay.js";
 import { replayTo } from "../replay/to-point.js";
-import { discardUnfinished, moveIn, stage, stagingOf } from "./restore-in-place.js";
+import { beginRestore, discardUnfinished, moveIn, stage } from "./restore-in-place.js";
 
 /**
  * A backup counts as abandoned after this many times `backupEveryMs` without a write, capped at `QUIET_MS_MAX`. Even a
@@ -223,12 +224,13 @@ export class EmptyFounder {
       );
     };
     const work = {
-      directory: join(stagingOf(dataDir), "replay"),
+      directory: join(stagedOf(dataDir), "replay"),
       onProgress,
       onWarning: (text: string) => logger.warn(text),
     };
     try {
       onProgress(0, 1);
+      beginRestore(dataDir);
       const { replay, timeMs } = await replayTo(destination.folder(clusterId), backup, null, work);
       const reached = markText({ revision: replay.store.revision, timeMs });
       let restored: RestoredFrom;

@@ -1,4 +1,4 @@
-// The file operations of `--auto-restore`: the restored store is built in a staging folder, and then moved into place.
+// The file operations of a restore in place: the store is built in a staging folder, and then moved into place.
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { installSnapshot, receiveSnapshot } from "@raftkv/store";
@@ -6,13 +6,19 @@ import type { Checkpoint, Store } from "@raftkv/store";
 import { syncDirectory } from "../../data-dir/durable-file.js";
 import { createDirectory } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
+import { stagedOf } from "../../data-dir/restored.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import { changedHead, replayedDigest, sourceOf } from "../../group/snapshot/restored-head.js";
 import { standbysIn } from "../promise/record.js";
 
 /** While this folder exists, an empty node's store is a part of an unfinished restore (B11). */
-export const stagingOf = (dataDir: string): string => join(dataDir, "auto-restore");
-const storeOf = (dataDir: string): string => join(dataDir, "groups", String(FIRST_GROUP));
+const stagingOf = (dataDir: string): string => join(dataDir, "auto-restore");
+export const storeOf = (dataDir: string): string => join(dataDir, "groups", String(FIRST_GROUP));
+
+/** Marks an automatic restore as unfinished. */
+export function beginRestore(dataDir: string): void {
+  createDirectory(stagingOf(dataDir));
+}
 
 /** Removes what a restore has left behind. The caller must hold the directory's lock. */
 export function discardUnfinished(dataDir: string, { clusterId, restored }: NodeRecord): void {
@@ -21,29 +27,31 @@ export function discardUnfinished(dataDir: string, { clusterId, restored }: Node
     rmSync(storeOf(dataDir), { recursive: true });
     syncDirectory(join(dataDir, "groups"));
   }
-  rmSync(stagingOf(dataDir), { recursive: true, force: true });
+  for (const folder of [stagedOf(dataDir), stagingOf(dataDir)])
+    rmSync(folder, { recursive: true, force: true });
   syncDirectory(dataDir);
 }
 
 /**
  * Copies a replayed store into the staging folder, as the first store of a cluster that begins at `revision` (B9).
- * @param goOn is called after each chunk, and throws to cancel the copy.
+ * @param goOn is called with the size of each chunk, and throws to cancel the copy.
  */
 export async function stage(
   dataDir: string,
   store: Store,
   { clusterId, revision }: { readonly clusterId: string; readonly revision: number },
-  goOn: () => void,
+  goOn: (bytes: number) => void,
 ): Promise<RestoredFrom> {
-  const directory = join(stagingOf(dataDir), "store");
+  const directory = storeOf(stagedOf(dataDir));
   createDirectory(directory);
   const writer = await receiveSnapshot(directory);
   const reader = await store.openSnapshot();
   try {
     for (let number = 0; !writer.complete; number += 1) {
-      await writer.add((await reader.chunk(number)) as Buffer);
+      const chunk = (await reader.chunk(number)) as Buffer;
+      await writer.add(chunk);
       reader.release(number + 1);
-      goOn();
+      goOn(chunk.length);
     }
     // The "head" is the snapshot's checkpoint. The new cluster's has no sessions, and no history below `revision`.
     const head = writer.head as Checkpoint;
@@ -64,7 +72,6 @@ export async function stage(
 
 /** Makes the staged store the node's own. The restore is complete only once node.json records it (B11). */
 export function moveIn(dataDir: string): void {
-  createDirectory(join(dataDir, "groups"));
-  renameSync(join(stagingOf(dataDir), "store"), storeOf(dataDir));
-  syncDirectory(join(dataDir, "groups"));
+  renameSync(storeOf(stagedOf(dataDir)), storeOf(dataDir));
+  for (const directory of [dataDir, stagedOf(dataDir)]) syncDirectory(join(directory, "groups"));
 }

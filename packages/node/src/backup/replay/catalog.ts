@@ -61,10 +61,10 @@ export async function catalogOf(
 }
 
 /** Returns the first revision of a restored cluster. It exceeds every fencing token of the clusters before it (B9). */
-export function revisionAfter(clusters: readonly ClusterBackup[]): number {
+export function revisionAfter(clusters: readonly ClusterBackup[], reached = 0): number {
   const highest = clusters
     .flatMap(({ logs, snapshots }) => [...logs, ...snapshots])
-    .reduce((most, { revision }) => Math.max(most, revision), 0);
+    .reduce((most, { revision }) => Math.max(most, revision), reached);
   return (Math.floor(highest / REVISION_STEP + 0.1) + 1) * REVISION_STEP;
 }
 

@@ -1,7 +1,8 @@
 import { rm } from "node:fs/promises";
-import { StateMachine, dueTimeOf } from "@raftkv/fsm";
+import { StateMachine, bootstrapCatalog, dueTimeOf } from "@raftkv/fsm";
 import { nextTurn } from "@raftkv/protocol/timers";
-import { SnapshotFileParser, Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
+import { SnapshotFileParser, Store, installSnapshot, receiveSnapshot, settleSnapshot } from "@raftkv/store";
+import type { LogBegin } from "@raftkv/store";
 import type { Frame } from "raft-ts";
 import { createDirectory } from "../../data-dir/identity.js";
 import { storeBufferSizes } from "../../settings/memory-limit.js";
@@ -28,10 +29,11 @@ export interface Workplace {
 export class Replay {
   readonly store: Store;
   readonly machine: StateMachine;
-  readonly #directory: string;
+  /** Null for a node's own store. */
+  readonly #directory: string | null;
   #bytesSinceCheckpoint = 0;
 
-  private constructor(store: Store, directory: string) {
+  private constructor(store: Store, directory: string | null) {
     this.store = store;
     this.machine = new StateMachine(store);
     this.#directory = directory;
@@ -70,9 +72,20 @@ export class Replay {
       throw error;
     }
     await installSnapshot(directory);
+    return Replay.#open(directory, true);
+  }
+
+  /** Opens a stopped node's store. It gets no checkpoint, so its next opening undoes what the replay applies (S3). */
+  static async ofNode(directory: string, logBase: LogBegin): Promise<Replay> {
+    await settleSnapshot(directory, logBase);
+    return Replay.#open(directory, false);
+  }
+
+  static async #open(directory: string, isTemporary: boolean): Promise<Replay> {
     const store = await Store.open(directory, { ...storeBufferSizes(), onFailure: () => undefined });
     try {
-      return new Replay(store, directory);
+      if (!isTemporary) await bootstrapCatalog(store);
+      return new Replay(store, isTemporary ? directory : null);
     } catch (error) {
       await store.close();
       throw error;
@@ -105,10 +118,10 @@ export class Replay {
   }
 
   /**
-   * Applies entries of `object`, and stops early at `revisionMax`.
+   * Applies entries of `object`, or of a node's log if that is null, and stops early at `revisionMax`.
    * @throws {BackupError} BACKUP_DIVERGED if the revision is not the one that the cluster had (B8).
    */
-  async apply(object: Stored, frames: readonly Frame[], revisionMax = Infinity): Promise<void> {
+  async apply(object: Stored | null, frames: readonly Frame[], revisionMax = Infinity): Promise<void> {
     const { machine, store } = this;
     for (let at = 0; at < frames.length && store.revision < revisionMax;) {
       // An entry makes one revision at most, so no batch passes the wanted one.
@@ -116,20 +129,20 @@ export class Replay {
       at += (await machine.apply(batch, ANSWER_BYTES_MAX)).length;
       await nextTurn();
     }
-    if (this.index !== object.index) return;
+    if (this.index !== object?.index) return;
     if (object.revision !== 0 && object.revision !== store.revision)
       throw new BackupError(
         "BACKUP_DIVERGED",
         `replaying ${object.name} gives revision ${store.revision}, but the cluster had ${object.revision}: use the raftkv version that wrote it`,
       );
     this.#bytesSinceCheckpoint += object.bytes;
-    if (this.#bytesSinceCheckpoint < CHECKPOINT_BYTES) return;
+    if (this.#bytesSinceCheckpoint < CHECKPOINT_BYTES || this.#directory === null) return;
     this.#bytesSinceCheckpoint = 0;
     await store.checkpoint(() => Promise.resolve());
   }
 
   async close(): Promise<void> {
     await this.store.close();
-    await rm(this.#directory, { recursive: true, force: true });
+    if (this.#directory !== null) await rm(this.#directory, { recursive: true, force: true });
   }
 }

@@ -76,4 +76,4 @@ export class AutomaticChanges {
 
 export const WITHOUT_MAJORITY =
   "the cluster has no leader: start the members that still have their data. " +
-  "If a majority has lost its data, run `raftkv admin force-new-cluster` on a survivor, or restore a backup";
+  "If a majority has lost its data, run `raftkv recover` on a survivor, or restore a backup";

@@ -1,5 +1,13 @@
 import { logIndex, serverId, term } from "raft-ts";
-import type { Configuration, GroupId, LogIndex, LogWriter, RaftRestart, ServerId } from "raft-ts";
+import type {
+  Configuration,
+  GroupId,
+  LogIndex,
+  LogWriter,
+  MemberDirectory,
+  RaftRestart,
+  ServerId,
+} from "raft-ts";
 import { DataDirectoryError } from "../../base/errors.js";
 import { standbysOf } from "../../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
@@ -128,5 +136,19 @@ function initialConfiguration(record: NodeRecord): Configuration {
     learners: ids(standbys),
     witnesses: ids(record.members.filter((member) => member.witness)),
     autoLeave: false,
+    ...(record.restored?.recovers === undefined ? {} : { directory: awaitedMembers(record, standbys) }),
   };
+}
+
+/** A recovered cluster lists its other members as if they had just been added (R37). */
+function awaitedMembers({ members }: NodeRecord, standbys: readonly MemberRecord[]): MemberDirectory {
+  const entries = members.map((member) => {
+    const { serverId: id, ...rest } = member;
+    return {
+      ...rest,
+      id: id === null ? null : serverId(id),
+      willVote: id === null && !standbys.includes(member),
+    };
+  });
+  return { members: entries, removed: [] };
 }

@@ -7,6 +7,7 @@ import { holds, installCommand, isWhole } from "./part.js";
 import type { Ground, Part } from "./part.js";
 
 const DEPLOY = "docs/deploy.md";
+const TROUBLESHOOT = "docs/troubleshoot.md";
 const BACKUP = "/mnt/backups/shop";
 const DATA = "/var/lib/raftkv/n3";
 const GREETS = holds("raftkv", "greeting", "hello");
@@ -114,6 +115,24 @@ function steps({ boot, builds, layers }: Ground): Step[] {
     ],
     ["n3 gets a new, empty disk", () => loseDisk("/srv/disks/second")],
     ["the backup follows a share that is mounted anew", () => moveShare().then(newShareGetsWrites)],
+    [
+      "recover from a lost majority, with one new machine and one that has its old data",
+      async () => {
+        await servers[2].run("systemctl stop raftkv@n3");
+        await servers[0].run("systemctl disable --now raftkv@n1; rm -r /etc/raftkv /var/lib/raftkv");
+        const look = block(TROUBLESHOOT, "--recover root@").trim();
+        await desk.run(`if ${look} >said 2>&1; then exit 1; fi; cat said; grep NOT_CONFIRMED said`);
+        const printed = await desk.run(block(TROUBLESHOOT, "--recover --yes"));
+        const [id = ""] = /(?<=--rejoin )\w+/.exec(printed) ?? [];
+        const returns = block(TROUBLESHOOT, "install.sh --rejoin", { "CLUSTER-ID": id });
+        const missing = returns.split("\n").find((line) => !printed.includes(line.trim()));
+        if (missing !== undefined) throw new Error(`the recovery has not printed ${missing}: ${printed}`);
+        await desk.run(returns);
+        await desk.eventually("all members vote", "test $(raftkv member list | grep -c ' voter') = 3");
+        await desk.run(`${GREETS}; raftkv user list | grep billing; raftkv kv put recovered yes`);
+        await desk.eventually("the new cluster has a backup", isBackedUp("recovered"));
+      },
+    ],
     [
       "restore after the loss of all machines",
       async () => {

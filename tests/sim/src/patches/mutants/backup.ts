@@ -12,8 +12,10 @@ const inCompaction = mutantsIn("node/src/group/replica/log-compaction.ts");
 const inEntries = mutantsIn("node/src/backup/replay/entries.ts");
 const inReplay = mutantsIn("node/src/backup/replay/replay.ts");
 const inToPoint = mutantsIn("node/src/backup/replay/to-point.ts");
+const inDates = mutantsIn("node/src/backup/replay/dates.ts");
 const inFounder = mutantsIn("node/src/backup/founding/empty-founder.ts");
 const inRestore = mutantsIn("node/src/backup/founding/restore-in-place.ts");
+const inRecover = mutantsIn("node/src/recovery/recover.ts");
 const inRecord = mutantsIn("node/src/backup/promise/record.ts");
 const inRecorder = mutantsIn("node/src/backup/promise/recorder.ts");
 const inInspect = mutantsIn("node/src/backup/promise/inspect.ts");
@@ -51,13 +53,9 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     "Math.min(BATCH_ENTRIES, revisionMax - store.revision)",
     "BATCH_ENTRIES",
   ]),
-  inToPoint("B8", "a restore to a time omits the writes of that millisecond", [
-    "+ originMs > untilMs",
-    "+ originMs >= untilMs",
-  ]),
-  inToPoint("B8", "a restore to a time ends at an election whose agreed time is in the next object", [
-    "&& object.revision !== 0 &&",
-    "&&",
+  inDates("B8", "a restore to a time omits the writes of that millisecond", [
+    "entry.logTimeMs > stop.logTimeMs",
+    "entry.logTimeMs >= stop.logTimeMs",
   ]),
   ...noticedBy(
     testOf("promise"),
@@ -144,9 +142,9 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "object.revision !== store.revision",
       "false",
     ]),
-    inToPoint("B8", "an entry after downtime is dated by the old term's calendar", [
-      "[term, originMs] = [frame.term, 0]",
-      "term = frame.term",
+    inDates("B8", "an entry after downtime is dated by the old term's calendar", [
+      "if (frame.term !== term || command",
+      "if (command",
     ]),
     inShipper("B8", "a deposed leader dates an object by its own clock", [
       "Math.max(stampMs, performance.now() + this.#offsetMs)",
@@ -191,6 +189,37 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     ]),
   ),
   ...noticedBy(
+    testOf("clock-errors"),
+    inBackup("B7", "pruning believes a clock that has just jumped", [
+      "(steadyMs, keepMs)",
+      "(agreedMs, keepMs)",
+    ]),
+    inDates("F20", "a restore begins at a snapshot that a wrong clock has dated too early", [
+      "readings.some(isTooLate)",
+      "false",
+    ]),
+    inToPoint("F20", "a restore guesses among several revisions", ["new Set(revisions).size > 1", "false"]),
+  ),
+  ...noticedBy(
+    "packages/node/test/recovery/recover.sim.test.ts",
+    inRecover("R37", "a recovery ignores its obstacle", [
+      "if (survey.obstacle !== null) throw survey.obstacle;",
+      "",
+    ]),
+    inRecover("R37", "a recovery repeats revisions", [
+      "revisionAfter(clusters, replay.store.revision)",
+      "replay.store.revision",
+    ]),
+    inRecover("R37", "an interrupted recovery forgets its new record", [
+      "saveRecord(restoringOf(dataDir), record);",
+      "",
+    ]),
+    mutantsIn("node/src/recovery/remains.ts")("R37", "a recovery drops the end of the log", [
+      "log.end.index > at.index",
+      "false",
+    ]),
+  ),
+  ...noticedBy(
     testOf("auto-restore"),
     inFounder("B9", "every restore begins at the same revision", [
       "revisionAfter(clusters)",
@@ -224,8 +253,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "",
     ]),
     inToPoint("B11", "a restore ends at a gap", [
-      "replay.index >= backup.highestIndex && targetRevision",
-      "targetRevision",
+      "revision === null ? replay.index >= backup.highestIndex :",
+      "revision === null ? true :",
     ]),
   ),
 ];

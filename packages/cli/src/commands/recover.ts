@@ -1,0 +1,180 @@
+// `raftkv recover` makes a new cluster from a survivor of a lost majority, and brings the other members back to it.
+import { keyOf, parseNodeOptions } from "@raftkv/node/configuration";
+import type * as NodePackage from "@raftkv/node/internal";
+import { visible } from "@raftkv/node/visible-text";
+import type { Argv } from "yargs";
+import type { Chosen, Context, Heading } from "../base/context.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
+import { withNodeErrors } from "../base/node-errors.js";
+import { unescapeText } from "../input/arguments.js";
+import { asCliError } from "../input/backup-source.js";
+import { directoryArgument } from "../input/directory-argument.js";
+import { shownMoment } from "../input/moment.js";
+import { flagOption, textOption } from "../input/shared-options.js";
+import { say } from "../output/output.js";
+import { bytesProgress } from "../output/progress-lines.js";
+import type { Progress } from "../output/progress-lines.js";
+import { shellWord } from "../output/shell-word.js";
+import { nodeOptions, rawOptions, run } from "./node.js";
+import { updateSettingsFile } from "./snapshot/restore-node.js";
+
+interface RecoverArguments extends Readonly<Record<string, unknown>> {
+  readonly yes: boolean;
+  readonly start: boolean;
+  readonly withoutBackup: boolean;
+  readonly logFrom: string | undefined;
+  readonly rejoin: string | undefined;
+}
+
+interface Job {
+  readonly context: Context;
+  readonly argv: RecoverArguments;
+  readonly node: typeof NodePackage;
+  readonly options: ReturnType<typeof parseNodeOptions>;
+  /** The settings file as it was named, or null. */
+  readonly config: string | null;
+}
+
+function tell({ context, node }: Job, survey: NodePackage.Survey): void {
+  const { end, findings, lastWrite, newest, obstacle, record } = survey;
+  const lines = [
+    `${record.name} is a member of cluster ${record.clusterId}`,
+    ...findings.map((line) => `  ${line}`),
+  ];
+  const time = lastWrite.timeMs === null ? "an unknown time" : shownMoment(new Date(lastWrite.timeMs));
+  if (obstacle === null)
+    lines.push(
+      `newest: ${newest === null ? "the backup" : `the log of ${newest}`}`,
+      `kept:   every write up to ${node.positionText(end)}. The last one is from ${lastWrite.isEarlier ? "before " : ""}${time}`,
+      "lost:   any later write that only a member which does not answer has. If its disk has survived, start it and look again",
+    );
+  for (const line of lines) say(context, visible(line));
+}
+
+/** Returns the command for another member's machine. Its settings are assumed to be named like this node's. */
+function returnCommand(
+  { config, context, options }: Job,
+  member: { name: string; peer: string },
+  id: string,
+): string {
+  if (config === `/etc/raftkv/${options.name}.yaml`) {
+    const host = member.peer.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
+    return `raftkv-setup/nodes/${member.name}/install.sh --rejoin ${id} root@${host}`;
+  }
+  const at = config?.lastIndexOf(options.name) ?? -1;
+  const theirs =
+    config === null || at === -1
+      ? null
+      : config.slice(0, at) + member.name + config.slice(at + options.name.length);
+  const settings = theirs === null ? `SETTINGS-OF-${member.name}` : `--config ${shellWord(theirs)}`;
+  return `${context.commandName ?? "raftkv"} recover ${settings} --rejoin ${id} --start`;
+}
+
+async function recover(job: Job): Promise<void> {
+  const { argv, context, node, options } = job;
+  const logFrom = argv.logFrom === undefined ? null : directoryArgument(context, "--log-from", argv.logFrom);
+  const sources = { options, environment: context.env, withoutBackup: argv.withoutBackup, logFrom };
+  if (!argv.yes) {
+    if (node.recoveredIn(options.dataDir) !== null)
+      throw usageError(
+        `a recovery of ${options.name} has been made, and the node has not run since: add --yes to finish it`,
+        "NOT_CONFIRMED",
+      );
+    const obstacle = await node.withSurvey(sources, (survey) => (tell(job, survey), survey.obstacle));
+    throw (
+      obstacle ?? usageError("nothing was changed: stop the node, and add --yes to recover", "NOT_CONFIRMED")
+    );
+  }
+  const bars = new Map<string, Progress>();
+  const { aside, record } = await node
+    .recover(sources, {
+      onSurvey: (survey) => tell(job, survey),
+      onProgress(doing, bytes, total) {
+        for (const [other, bar] of bars) if (other !== doing) bar.end();
+        if (!bars.has(doing)) bars.set(doing, bytesProgress(context, doing));
+        bars.get(doing)?.at(bytes, total);
+      },
+    })
+    .finally(() => bars.forEach((bar) => bar.end()));
+  const id = record.clusterId as string;
+  say(
+    context,
+    `done:   ${options.name} is the only voter of the new cluster ${id}, whose fencing tokens exceed all earlier ones`,
+  );
+  if (aside !== null) say(context, `        Its earlier data is kept in ${visible(aside)}`);
+  const others = record.members.filter(({ name }) => name !== options.name);
+  const returning =
+    others.length === 0 ? "" : ", and bring each other member back, on its old machine or a new one:";
+  say(context, `next:   once ${options.name} runs, restart your applications${returning}`);
+  for (const member of others) say(context, `  ${returnCommand(job, member, id)}`);
+}
+
+async function rejoin({ argv, context, node, options }: Job, typedId: string): Promise<void> {
+  const id = unescapeText(typedId).trim().toLowerCase();
+  if (!/^[\da-f]{32}$/.test(id))
+    throw usageError(
+      `--rejoin is "${id}", but must be the cluster id that \`raftkv recover --yes\` has printed`,
+    );
+  if (argv.logFrom !== undefined || argv.withoutBackup)
+    throw usageError(
+      "--log-from and --without-backup apply to the survivor, and cannot be used with --rejoin",
+    );
+  const aside = await node.rejoin(options, id);
+  const kept = aside === null ? "" : `. Its earlier data is kept in ${visible(aside)}`;
+  say(context, `once it runs, ${options.name} is a member of cluster ${id}${kept}`);
+}
+
+async function runRecover(context: Context, argv: RecoverArguments): Promise<ExitCode> {
+  const raw = rawOptions(argv);
+  await withNodeErrors(async () => {
+    const options = parseNodeOptions(raw, context.env);
+    const config = raw.config ?? context.env["RAFTKV_CONFIG"] ?? null;
+    const job = { context, argv, options, config, node: await import("@raftkv/node/internal") };
+    await (argv.rejoin === undefined ? recover(job) : rejoin(job, argv.rejoin)).catch(
+      (error: Error & { code?: string }) => {
+        if (error.code === "WAL_LOCKED")
+          error.message = `${options.name} is running: stop it first (${error.message})`;
+        throw error.name === "RecoveryError"
+          ? new CliError(error.code ?? "", EXIT.refused, error.message)
+          : asCliError(error);
+      },
+    );
+    const notes = config === null ? [] : updateSettingsFile(config, []);
+    if (parseNodeOptions(raw, context.env).clusterId !== undefined)
+      notes.push("the settings still name the old cluster: put --join in place of --cluster-id");
+    for (const note of notes) context.err.write(`note: ${visible(note)}\n`);
+  });
+  return argv.start ? run(context, raw) : EXIT.done;
+}
+
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+  return parser.command(
+    heading.usage,
+    heading.describe,
+    (command) => {
+      for (const [name, option] of Object.entries(nodeOptions()))
+        command.option(keyOf(name), { ...option, hidden: name !== "config" });
+      return command
+        .option(
+          "yes",
+          flagOption("make the change, on a stopped node; without this, only show what would be kept"),
+        )
+        .option(
+          "rejoin",
+          textOption("on another member: set its data aside, and join the recovered cluster with this id"),
+        )
+        .option("start", flagOption("run the node afterwards, as node start does"))
+        .option("without-backup", flagOption("go on although the backup cannot be read"))
+        .option("log-from", textOption("also use the log in this copy of another survivor's data directory"))
+        .epilogue(
+          "Give the node's settings as for node start. The command compares the node's log with the other " +
+            "members' and with the backup, and refuses while the cluster has a majority. It deletes nothing.",
+        )
+        .example("$0 recover --config /etc/raftkv/n2.yaml", "see what a recovery on n2 would keep")
+        .example("$0 recover --config /etc/raftkv/n2.yaml --yes", "recover, and print how the others return");
+    },
+    chosen.runs(runRecover),
+  );
+}
