@@ -128,8 +128,8 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R32",
     says: "a damaged log is moved aside without a majority of the others",
     file: "node/src/peer/roll-call.ts",
-    original: "whole.size >= majority(voters)",
-    replacement: "whole.size >= 1",
+    original: "counts.length >= majority(Math.max(0, ...counts))",
+    replacement: "counts.length >= 1",
     tests: REPLACEMENT,
   },
   {

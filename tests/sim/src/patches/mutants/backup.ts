@@ -177,7 +177,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   ),
   ...noticedBy(
     testOf("pruning"),
-    inBackup("B7", "the leader prunes by its own clock", ["#prune(agreedMs,", "#prune(Date.now(),"]),
+    inBackup("B7", "the leader prunes by its own clock", ["#prune(steadyMs,", "#prune(Date.now(),"]),
     inBackup("B7", "the leader prunes while no majority agrees on the time", [
       "time.agreedMs()",
       "time.nowMs()",
