@@ -51,19 +51,24 @@ export class Ranges {
     ]);
   }
 
-  /** Sends each page as a response of its own, as fast as the client reads. The last has the header and the totals. */
+  /**
+   * Sends each page as a response of its own, as fast as the client reads. As in etcd, the response with the last key
+   * also has the header and the totals, because Kubernetes reads no further once its limit is filled.
+   */
   async stream(caller: Caller, request: RangeRequest, call: Call<RangeStreamResponse>): Promise<void> {
     const range = rangeOf(request);
     const scan = await RangeScan.begin(caller, range, !request.serializable, clamped(request.revision));
-    const send = async (range_response: Uint8Array): Promise<void> => {
-      if (range_response.length > 0 && !call.send({ range_response })) await drained(caller, call);
+    let lastPage: Uint8Array = NO_BYTES;
+    const send = async (page: Uint8Array, isLast: boolean): Promise<void> => {
+      if (isLast) lastPage = page;
+      else if (!call.send({ range_response: page })) await drained(caller, call);
     };
     let totals: Uint8Array = NO_BYTES;
     let answer: RangeAnswer | undefined;
     try {
       if (range !== null && request.sort_target === SORT_TARGET.KEY && !request.count_only) {
         const ids = new LeaseIds(caller.member);
-        const take: TakePage = (entries) => send(encodeList(entries, ids));
+        const take: TakePage = (entries, isLast) => send(encodeList(entries, ids), isLast);
         totals = encode(RangeResponse, await this.#inKeyOrder({ range, request, scan }, take));
       } else if (range !== null) {
         // A sort or a count must see the whole range before anything can be sent.
@@ -71,14 +76,15 @@ export class Ranges {
         const pieces = await this.#piecesOf({ request, range, scan, answer });
         answer.finish();
         totals = pieces.pop() as Uint8Array;
-        for (const piece of pieces) await send(isInMemory(piece) ? piece : await piece.read());
+        for (const piece of pieces)
+          await send(isInMemory(piece) ? piece : await piece.read(), piece === pieces.at(-1));
       }
     } finally {
       answer?.release();
       scan.release();
     }
     const header = encode(RangeResponse, { header: caller.member.header(scan.latestRevision) });
-    call.reply({ range_response: Buffer.concat([header, totals]) });
+    call.reply({ range_response: Buffer.concat([header, lastPage, totals]) });
   }
 
   /** Sends a response that `make` assembles from several ranges, each at a revision that this member has applied. */

@@ -12,13 +12,15 @@ import type { Values } from "@raftkv/kit";
 import { NO_S3_SERVER, installedS3Programs } from "@raftkv/kit/harness/s3-server";
 import { checkAcceptance } from "./contrib/acceptance.js";
 import { OWN_NAMESPACES, missingSandbox } from "./contrib/sandbox.js";
+import { checkStorageClient } from "./storage-client.js";
 import { runScenario } from "@raftkv/bench/kubernetes/scenario";
 
 const SANDBOX_MAIN = fileURLToPath(new URL("contrib/sandbox-main.js", import.meta.url));
 
-const ABOUT = `The check has three parts. The first two need a kube-apiserver, and the third needs root on Linux and rclone or weed.
+const ABOUT = `The check has four parts. The first needs Go, the next two a kube-apiserver, and the last root on Linux and rclone or weed.
 A part that lacks what it needs is skipped.
 
+  client     builds Kubernetes' storage client and etcd, and compares its lists, streams and watches on both servers
   store      runs the kube-apiserver on three fresh nodes, and checks its watches, lists, contended updates, expiry
              and compaction
   manifests  gives it contrib/kubernetes, under strict field validation and the restricted Pod Security level
@@ -26,7 +28,7 @@ A part that lacks what it needs is skipped.
              a rolling restart, a lost volume, a backup and a restore. No kubelet or container engine takes part`;
 
 const OPTIONS = {
-  only: someOf("the parts to run", ["store", "manifests", "pods"]),
+  only: someOf("the parts to run", ["client", "store", "manifests", "pods"]),
   kubeApiserver: option.text("the program", "kube-apiserver"),
   size: option.integer("ConfigMaps to create; the other steps scale along", 1_000, 1, 100_000),
 };
@@ -67,6 +69,7 @@ async function runPods(signal: AbortSignal): Promise<void> {
 
 async function main(values: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
   const { only: parts, kubeApiserver, size } = values;
+  if (parts.includes("client")) await checkStorageClient(signal);
   if (parts.includes("store") || parts.includes("manifests"))
     await withApiServer(kubeApiserver, signal, async (api) => {
       if (parts.includes("store")) await runScenario(api, { size, onStep });
