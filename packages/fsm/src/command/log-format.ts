@@ -22,8 +22,11 @@ import { NewerFormatError } from "../errors.js";
  * - 9: kind 28 (`backupNote`), the state piece `backup`, and the changes described at `REVERT_FORMAT`.
  * - 10: kind 29 (`quotaChange`), the state pieces `quotas`, `lease-holders`, `session-holders` and `stream-holders`,
  *   and the changes described at `QUOTAS_FORMAT` and `UNDO_TRACE_FORMAT`.
+ * - 11: the change described at `SUCCESSORS_FORMAT`.
  */
-export const LOG_FORMAT = 10;
+export const LOG_FORMAT = 11;
+/** Judges a job that takes the place of one that is kept as done or dead like any new job under a quota (F19). */
+export const SUCCESSORS_FORMAT = 11;
 /** Gives leases, streams and sessions an owner, and keeps a reserve beyond their limits (F18). */
 export const QUOTAS_FORMAT = 10;
 /** Notes in the stamp of an undo's write how far back the undo went (F17). */

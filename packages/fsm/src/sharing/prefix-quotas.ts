@@ -8,6 +8,7 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
+import { SUCCESSORS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
@@ -15,9 +16,9 @@ import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limit
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
-/** These are the keys of a queue's stored format. It has one under `due/` for each job that is waiting or running. */
+/** These are the keys of a queue's stored format. Each job has one under `due/`, `dead/` or `result/`. */
 const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:time\0|(?:(due)|claim|claimed|claimer|control|cron|dead|delay|job|payload|progress|quota|rate|result)\/)/;
+  /queues\/[^/]+\/v1\/(?:time\0|(?:(due|dead|result)|claim|claimed|claimer|control|cron|delay|job|payload|progress|quota|rate)\/)/;
 
 interface Use {
   keys: number;
@@ -48,6 +49,11 @@ export class PrefixQuotas {
   #root: Branch = { quota: null, next: new Map() };
   /** An entry may write over several turns, and a checkpoint in between must not see its changes in the figures. */
   readonly #unsettled = new Map<PrefixQuota, Use>();
+  readonly #logFormat: () => number;
+
+  constructor(logFormat: () => number) {
+    this.#logFormat = logFormat;
+  }
 
   get size(): number {
     return this.#byName.size;
@@ -91,7 +97,7 @@ export class PrefixQuotas {
     if (this.#byName.size === 0) return null;
     const plan = new Plan();
     this.#plan(plan, [key, valueBytes], batch);
-    return refusalOf(plan.growth);
+    return refusalOf(plan.growth(this.#logFormat()));
   }
 
   /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
@@ -99,7 +105,7 @@ export class PrefixQuotas {
     if (this.#byName.size === 0) return null;
     const plan = new Plan();
     for (const write of writes) yield this.#plan(plan, write, batch);
-    return refusalOf(plan.growth);
+    return refusalOf(plan.growth(this.#logFormat()));
   }
 
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
@@ -190,16 +196,26 @@ export class PrefixQuotas {
 
 /**
  * Adds up what an entry would change. Workers must write claims and outcomes before a queue can shrink, so the growth of
- * a queue's own keys is judged only if the entry adds a job under that quota (F19).
+ * a queue's own keys is judged only if the entry adds a job under that quota (F19). A retry only moves a job, but a
+ * successor is one more if its predecessor is kept.
  */
 class Plan {
   readonly #all = new Map<PrefixQuota, Use>();
   readonly #withoutQueueGrowth = new Map<PrefixQuota, Use>();
+  /** These count the keys under `due/`, those of them that are created, and the jobs in any state. */
   readonly #entries = new Map<PrefixQuota, Use>();
+  readonly #newEntries = new Map<PrefixQuota, Use>();
+  readonly #jobs = new Map<PrefixQuota, Use>();
 
-  get growth(): ReadonlyMap<PrefixQuota, Use> {
+  growth(logFormat: number): ReadonlyMap<PrefixQuota, Use> {
     if (this.#entries.size === 0) return this.#withoutQueueGrowth;
-    const gainingJobs = [...this.#all].filter(([quota]) => (this.#entries.get(quota)?.keys ?? 0) > 0);
+    const gainingJobs = [...this.#all].filter(([quota]) => {
+      const gains = (sums: Map<PrefixQuota, Use>): boolean => (sums.get(quota)?.keys ?? 0) > 0;
+      return (
+        gains(this.#entries) ||
+        (logFormat >= SUCCESSORS_FORMAT && gains(this.#newEntries) && gains(this.#jobs))
+      );
+    });
     return new Map([...this.#withoutQueueGrowth, ...gainingJobs]);
   }
 
@@ -210,7 +226,10 @@ class Plan {
     sizeAfter: number | null,
   ): void {
     const queueKey = QUEUE_KEY.exec(nameOf(key));
-    if (queueKey?.[1] !== undefined) tally(this.#entries, quotas, sizeBefore, sizeAfter);
+    const state = queueKey?.[1];
+    if (state !== undefined) tally(this.#jobs, quotas, sizeBefore, sizeAfter);
+    if (state === "due") tally(this.#entries, quotas, sizeBefore, sizeAfter);
+    if (state === "due" && sizeBefore === null) tally(this.#newEntries, quotas, null, sizeAfter);
     tally(this.#all, quotas, sizeBefore, sizeAfter);
     if (queueKey === null || (sizeAfter ?? 0) < (sizeBefore ?? 0))
       tally(this.#withoutQueueGrowth, quotas, sizeBefore, sizeAfter);

@@ -29,7 +29,7 @@ export type SharingView = Pick<Sharing, "held" | "hasUserQuotas" | "leaseOwners"
 
 /** Decides who may take one more lease, stream or session (F18), and keeps the quotas. */
 export class Sharing {
-  readonly prefixes = new PrefixQuotas();
+  readonly prefixes = new PrefixQuotas(() => this.#state.settings.logFormat);
   /** The envelope of the entry that is being applied. */
   sender: { readonly user: number; readonly client: ClientRef } = { user: 0, client: 0 };
   readonly #state: MachineState;

@@ -102,4 +102,20 @@ describe("a shared cluster", () => {
     await log.apply(delRange("p", "q"));
     expect(used()).to.deep.equal([{ keys: 0, bytes: 0 }]);
   });
+
+  it("judges a job's successor from log format 11 on, and never its retry (F1, F19)", async () => {
+    const key = (name: string): string => `a/queues/q/v1/${name}`;
+    const step = (from: number, ...more: string[]) =>
+      log.apply(
+        txn([], [del(key(`due/${from}`)), ...[`due/${from + 1}`, ...more].map((name) => put(key(name), ""))]),
+      );
+    await raise(10);
+    await log.apply(put(key("due/0"), ""));
+    await quota("prefix", "a/", { keys: 1 });
+    expect((await step(0, "result/0")).kind).to.equal("txn");
+    await raise(11);
+    for (const kept of ["result/1", "dead/1"])
+      expect(await step(1, kept)).to.include({ code: "QUOTA_EXCEEDED" });
+    expect((await step(1, "job/1")).kind).to.equal("txn");
+  });
 });

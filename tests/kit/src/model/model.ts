@@ -183,7 +183,7 @@ export class Model {
     try {
       const result = this.#carryOut(command, envelope.session, this.#world(keys, streams, chunksMax));
       this.#checkLeaseKeys(keys);
-      if (this.keys.changed) this.#sharing.demandWithinQuotas(keys, this.keys);
+      if (this.keys.changed) this.#sharing.demandWithinQuotas(keys, this.keys, this.settings.logFormat);
       if (this.keys.changed) this.#past.push({ revision: ++this.revision, keys: this.keys });
       if (this.keys.changed && (command.kind === "expire" || command.kind === "clock"))
         this.#expiryRevisions.add(this.revision);

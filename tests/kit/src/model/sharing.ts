@@ -58,18 +58,21 @@ export class ModelSharing {
   }
 
   /** No prefix has grown to more than its quota. Unless a job is added, a queue's own keys count as if they had not grown. */
-  demandWithinQuotas(before: ModelKeys, after: ModelKeys): void {
+  demandWithinQuotas(before: ModelKeys, after: ModelKeys, logFormat: number): void {
     const prefixes = [...this.#quotas.prefix.keys()].sort();
     if (prefixes.length === 0) return;
-    const jobsIn = (keys: ModelKeys): number =>
+    const jobsIn = (keys: ModelKeys, states: string): string[] =>
       keys
         .all()
         .map(({ key }) => nameOf(key))
-        .filter(
-          (name) => /queues\/[^/]+\/v1\/due\//.test(name) && prefixes.some((one) => name.startsWith(one)),
-        ).length;
+        .filter((name) => new RegExp(`queues/[^/]+/v1/(${states})/`).test(name))
+        .filter((name) => prefixes.some((one) => name.startsWith(one)));
+    const hasMore = (states: string): boolean => jobsIn(after, states).length > jobsIn(before, states).length;
+    const dueBefore = new Set(jobsIn(before, "due"));
+    const hasSuccessor =
+      hasMore("due|dead|result") && jobsIn(after, "due").some((name) => !dueBefore.has(name));
     const judged = after.copy();
-    for (const { key, value } of jobsIn(after) > jobsIn(before) ? [] : after.all()) {
+    for (const { key, value } of hasMore("due") || (logFormat >= 11 && hasSuccessor) ? [] : after.all()) {
       const earlier = /queues\/[^/]+\/v1\//.test(nameOf(key)) ? before.get(key) : undefined;
       if (earlier === null) judged.delete(key);
       else if (earlier !== undefined && earlier.value.length < value.length)

@@ -1,0 +1,74 @@
+import { LOG_FORMAT } from "@raftkv/fsm";
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { TODAY } from "./build.js";
+import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
+import { MixedCluster } from "./mixed/mixed-cluster.js";
+import { RELEASES } from "./releases.js";
+
+const [, , , , , RELEASE] = RELEASES;
+const KEYS_MAX = 10;
+
+describe(`a cluster of ${RELEASE.version} with quotas and a job that enqueues its own next step`, function () {
+  this.timeout(300_000);
+
+  it("is upgraded node by node under load with equal hashes, and only then stops the job (F1, F10, F19)", async function () {
+    const obstacle = whyNoReleasedBuild(RELEASE);
+    if (obstacle !== null) {
+      process.stderr.write(`skipped: ${obstacle}\n`);
+      this.skip();
+    }
+    const released = await releasedBuild(RELEASE);
+    const cluster = await MixedCluster.start(released);
+    try {
+      await cluster.reachFormat(RELEASE.logFormat);
+      const client = await cluster.connect(released);
+      await client.quotas.set({ prefix: "reports/" }, { keys: KEYS_MAX });
+      await client.quotas.set({ prefix: "shop/" }, { bytes: "1GiB" });
+      cluster.write(await cluster.connect(TODAY), "shop/load/");
+      const queue = client.namespace("reports/").queue("sync");
+      const kept = { keepMs: 86_400_000 };
+      let [steps, refusals] = [0, 0];
+      await queue.add(0, kept);
+      const worker = queue.work(
+        async (_job, tx) => {
+          await new Promise((resolve) => setTimeout(resolve, 20));
+          tx.enqueue(queue.job((steps += 1), kept));
+          return "a result ".repeat(200);
+        },
+        { onError: (error) => (refusals += Number((error as { code?: string }).code === "QUOTA_EXCEEDED")) },
+      );
+      const expectLooping = async (): Promise<void> => {
+        const goal = steps + 2 * KEYS_MAX;
+        await until("the job goes on", () => steps >= goal || refusals > 0, { limitMs: 60_000 });
+        expect(refusals).to.equal(0);
+        await cluster.expectServing(RELEASE.logFormat);
+        await cluster.expectSameState();
+      };
+      await expectLooping();
+      for (const name of ["n1", "n2"]) {
+        await cluster.stop(name);
+        await cluster.start(name, TODAY);
+        await cluster.lead(name);
+        await expectLooping();
+      }
+
+      // The old release gets a snapshot in which today's store has noted the lengths of large values.
+      await client.put("shop/large", "x".repeat(5_000));
+      await cluster.stop("n3");
+      await cluster.returnBySnapshot("n3", released);
+      await client.delete("shop/large");
+      await expectLooping();
+
+      await cluster.stop("n3");
+      await cluster.start("n3", TODAY);
+      await cluster.reachFormat(LOG_FORMAT);
+      await until("the job is refused", () => refusals > 0, { limitMs: 60_000 });
+      await worker.close();
+      await cluster.expectCompared();
+      await cluster.expectKept();
+    } finally {
+      await cluster.close();
+    }
+  });
+});
