@@ -122,13 +122,13 @@ export class MutationBatch {
     return latest === null || isDeletion(latest) ? null : keyValueOf(latest, bytes, NOTHING);
   }
 
-  /** Returns the length of a key plus that of its value, or null if the key is absent. It may read the disk. */
+  /** Returns the length of a key plus that of its value, or null if the key is absent. It reads no large value. */
   sizeOf(key: Uint8Array): number | null {
     const bytes = asBuffer(key);
     const latest = this.#target.latest.get(bytes);
     if (latest === null || isDeletion(latest)) return null;
     if (latest.valueStart >= 0) return key.length + latest.valueEnd - latest.valueStart;
-    return key.length + this.#target.history.valueOf(latest, bytes).length;
+    return key.length + (latest.omittedBytes || this.#target.history.valueOf(latest, bytes).length);
   }
 
   /** Sets a key and attaches it to `lease` (0 for none). Returns the revision of the put. */

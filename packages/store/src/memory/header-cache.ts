@@ -249,6 +249,7 @@ export class HeaderCache {
     const to = from + this.#headerBytes(this.#foundAt);
     const version = decodeRecord(name, this.#ring, this.#directory, from, to);
     const value = this.value(slabs);
+    version.omittedBytes = this.#word(this.#foundAt, VALUE_BYTES_AT);
     if (value === null) return version;
     version.source = value.source;
     version.valueStart = value.valueStart;

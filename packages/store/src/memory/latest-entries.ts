@@ -1,15 +1,16 @@
 import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { LATEST } from "../record/record-keys.js";
-import { markValueElsewhere } from "../record/record.js";
+import { markValueElsewhere, writeOmitted } from "../record/record.js";
 import { endBeforeStamp, markUnstamped } from "../record/stamp.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
-import { writeVarint } from "../bytes/varint.js";
+import { VARINT_BYTES_MAX, writeVarint } from "../bytes/varint.js";
 import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 
+const OMITTED = Buffer.alloc(VARINT_BYTES_MAX);
 const FIRST_KEY = Buffer.alloc(0);
 /** Reading changes in key order jumps around in memory, so they are prefetched in groups of this size. */
 const AHEAD = 32;
@@ -68,7 +69,7 @@ export class LatestEntries implements EntrySource {
   #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangeRef): void {
     const isInline = to - valueFrom <= this.#inlineValueBytesMax;
     const headerTo = endBeforeStamp(source, headerFrom, valueFrom);
-    const valueBytes = isInline ? to - valueFrom : 0;
+    const valueBytes = isInline ? to - valueFrom : writeOmitted(OMITTED, 0, to - valueFrom);
     const recordBytes = headerTo - headerFrom + valueBytes;
     // The extra byte is the key's prefix, LATEST.
     const keyBytes = 1 + headerFrom - keyFrom;
@@ -85,6 +86,9 @@ export class LatestEntries implements EntrySource {
     copyBytes(source, keyFrom, headerTo, bytes, offsets.keyFrom + 1);
     markUnstamped(bytes, offsets.keyTo);
     if (isInline) copyBytes(source, valueFrom, to, bytes, offsets.to - valueBytes);
-    else markValueElsewhere(bytes, offsets.keyTo);
+    else {
+      markValueElsewhere(bytes, offsets.keyTo);
+      copyBytes(OMITTED, 0, valueBytes, bytes, offsets.to - valueBytes);
+    }
   }
 }

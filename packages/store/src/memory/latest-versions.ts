@@ -310,9 +310,9 @@ export class LatestVersions {
     entry.headerFrom = key.length;
     entry.headerTo = encodeHeader(version, SCRATCH, key.length);
     entry.modRevision = modRevision;
-    entry.valueBytes = from < 0 ? 0 : valueEnd - from;
+    entry.valueBytes = from < 0 ? (version.omittedBytes ?? 0) : valueEnd - from;
     entry.isEmpty = from === valueEnd;
-    const { slab, start } = entry.valueBytes === 0 ? NO_SLAB : this.#slabs.copy(source, from, valueEnd);
+    const { slab, start } = from < 0 || entry.isEmpty ? NO_SLAB : this.#slabs.copy(source, from, valueEnd);
     entry.slab = slab;
     entry.valueStart = start;
     entry.slot = NO_SLOT;

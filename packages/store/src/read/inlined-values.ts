@@ -24,7 +24,8 @@ export class InlinedValues implements EntryFiller {
    */
   fill(source: Buffer, { keyFrom, keyTo, to }: EntryOffsets): boolean {
     const header = this.#header;
-    if (header.read(source, keyTo, to) !== null || header.valueFrom >= 0) return false;
+    if (header.read(source, keyTo, to) !== null || header.valueFrom >= 0 || header.omittedBytes > 0)
+      return false;
     const value = this.#valueOf(source, keyFrom + LATEST_PREFIX_BYTES, keyTo, header.modRevision);
     if (value === null) return false;
     const valueBytes = value.valueEnd - value.valueStart;

@@ -1,6 +1,6 @@
 // A record encodes one version of a key as a header and a value (see docs/internals/storage-format.md). The history
 // stores each version as a "change". A key's latest version is also stored as an `L` record, which omits the stamp, and
-// a value above `inlineValueBytesMax`.
+// a value above `inlineValueBytesMax`. In place of a large value it has that value's length.
 //
 // A header begins with a byte of flags. Besides etcd's revisions, version and lease, it has these fields:
 // - `sub` is the index of the change within its revision, and `previous` is the revision of the key's previous version.
@@ -30,6 +30,11 @@ const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LE
 export const FIXED_BYTES = 3;
 /** A header holds at most 255 roots of two numbers each. */
 export const ROOT_NUMBERS_MAX = 2 * 255;
+/**
+ * The length of an omitted value is noted only above this. Releases up to 0.6.0 ignore the bytes after the header of
+ * such a record, but may append a smaller value to its record.
+ */
+const UNNOTED_BYTES_MAX = 1_024;
 const READER = new VarintReader();
 
 export function headerBytesMax(rootNumbers: number): number {
@@ -92,16 +97,22 @@ export function markValueInline(target: Buffer, offset: number): void {
   target[offset] = (target[offset] ?? 0) & ~VALUE_ELSEWHERE;
 }
 
+/** Writes what stands in place of an omitted value, and returns the offset after it. A quota needs the length (F19). */
+export function writeOmitted(target: Buffer, offset: number, valueBytes: number): number {
+  return valueBytes > UNNOTED_BYTES_MAX ? writeVarint(target, offset, valueBytes) : offset;
+}
+
 /** Encodes an `L` record from a version whose value is in memory. A value above the limit is omitted. */
 export function encodeLatest(version: Version, inlineValueBytesMax: number): Buffer {
   const { source, valueStart, valueEnd } = version;
   const isInline = valueEnd - valueStart <= inlineValueBytesMax;
   const valueBytes = isInline ? valueEnd - valueStart : 0;
-  const record = Buffer.allocUnsafe(headerBytesMax(version.roots.length) + valueBytes);
+  const record = Buffer.allocUnsafe(headerBytesMax(version.roots.length) + valueBytes + VARINT_BYTES_MAX);
   const headerEnd = encodeHeader(version, record, 0);
   if (valueBytes > 0) source.copy(record, headerEnd, valueStart, valueEnd);
-  if (!isInline) markValueElsewhere(record, 0);
-  return record.subarray(0, headerEnd + valueBytes);
+  if (isInline) return record.subarray(0, headerEnd + valueBytes);
+  markValueElsewhere(record, 0);
+  return record.subarray(0, writeOmitted(record, headerEnd, valueEnd - valueStart));
 }
 
 /** Reads the modify revision from the header at offset `from`, without validating it. */
@@ -130,6 +141,8 @@ export class RecordHeader {
   stampFrom = 0;
   /** The offset of the value, or -1 if the value is stored only in the change record. */
   valueFrom = 0;
+  /** The length of the omitted value, or 0 if the record does not tell it. */
+  omittedBytes = 0;
 
   /** Decodes the record in [from, to). Returns a description of the problem if it is malformed, otherwise null. */
   read(bytes: Buffer, from: number, to: number): string | null {
@@ -153,6 +166,7 @@ export class RecordHeader {
     this.stampFrom = (flags & STAMPED) === 0 ? -1 : READER.at;
     if (this.stampFrom >= 0) READER.skip(STAMP_NUMBERS);
     this.valueFrom = (flags & VALUE_ELSEWHERE) === 0 ? READER.at : -1;
+    this.omittedBytes = this.valueFrom < 0 && READER.at < to ? READER.next() : 0;
     if (READER.at > to) return `${to - from} bytes, its header needs more`;
     const isDeletion = (flags & DELETED) !== 0;
     if ((this.version === 0) !== isDeletion || (isDeletion && this.lease !== 0))
@@ -193,6 +207,7 @@ export function decodeRecord(
     stampFrom,
     valueStart: valueFrom,
     valueEnd: to,
+    omittedBytes: HEADER.omittedBytes,
   };
 }
 

@@ -29,6 +29,8 @@ export interface Version {
   /** -1 if the value was not loaded and must be read from the history. */
   readonly valueStart: number;
   readonly valueEnd: number;
+  /** The length of a value that was not loaded. It is 0 or absent if that is not known. */
+  readonly omittedBytes?: number;
 }
 
 /** A shared empty list of roots or bases, which saves two allocations for most versions. */

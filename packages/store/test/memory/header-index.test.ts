@@ -104,7 +104,8 @@ function usualHeader(i: number): Header {
   };
 }
 
-function headerOf({ source, stampFrom: _stampFrom, valueStart, valueEnd, ...header }: Version): Header {
+function headerOf(version: Version): Header {
+  const { source, stampFrom: _stampFrom, valueStart, valueEnd, omittedBytes: _omitted, ...header } = version;
   const isValueOnDisk = valueStart === -1 && source.length > 0;
   const isDeletion = header.version === 0 && valueStart === valueEnd;
   if (!isValueOnDisk && !isDeletion) expect.fail("a header has no value in memory");

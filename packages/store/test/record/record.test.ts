@@ -55,12 +55,13 @@ describe("A version's record", () => {
         key,
         source,
         stampFrom: _stampFrom,
+        omittedBytes,
         valueStart,
         valueEnd,
         ...read
       } = decodeRecord("k", record, "dir");
       expect(read).to.deep.equal(header);
-      expect(key).to.equal("k");
+      expect([key, omittedBytes]).to.deep.equal(["k", 0]);
       expect(source.subarray(valueStart, valueEnd)).to.deep.equal(value);
     });
   });
