@@ -103,14 +103,29 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
     for (const change of changes) tally.addChecked(change, query);
     onProgress?.({ checked: tally.checked, total: null, done: tally.done });
   }
-  if (isDryRun) return tally.result(changesToRevert.map(({ key }) => key));
-  for (const changes of steps(changesToRevert, source.limits())) {
+  if (isDryRun)
+    return tally.result(
+      changesToRevert.map(({ key }) => key),
+      changesToRevert,
+    );
+  const waiting = new Set(steps(changesToRevert, source.limits()));
+  let refusedInARow = 0;
+  for (const changes of waiting) {
     if (!mode.isPartial && hasConflict(query, skipped)) break;
-    const outcome = await source.write({ kind: "undo", changes, isPartial });
-    tally.addWritten(changes, outcome, { isPartial });
+    waiting.delete(changes);
+    try {
+      tally.addWritten(changes, await source.write({ kind: "undo", changes, isPartial }), { isPartial });
+    } catch (error) {
+      // The other steps may make room under a quota, so this one goes to the end, where the loop meets it again (F19).
+      if ((error as { code?: unknown }).code !== "QUOTA_EXCEEDED" || refusedInARow++ >= waiting.size)
+        throw error;
+      waiting.add(changes);
+      continue;
+    }
+    refusedInARow = 0;
     onProgress?.({ checked: tally.checked, total: changesToRevert.length, done: tally.done });
   }
-  return tally.result(tally.restoredKeys);
+  return tally.result(tally.restoredKeys, [...waiting].flat());
 }
 
 /** Sorts the keys of one undo by their verdicts, first those of the check and then those of the writes. */
@@ -165,7 +180,7 @@ class Tally {
     this.done += changes.length;
   }
 
-  result(keys: readonly Uint8Array[]): UndoRun {
+  result(keys: readonly Uint8Array[], unsent: readonly CheckedChange[]): UndoRun {
     const skippedNames = new Set(this.skipped.map(({ key }) => nameOf(key)));
     const partlyReverted = this.#keysWithRemains.filter((key) => !skippedNames.has(nameOf(key)));
     return {
@@ -175,7 +190,7 @@ class Tally {
       revisions: this.#revisions,
       unchanged: this.#unchanged,
       skipped: this.skipped,
-      rest: this.#cancelledChanges.concat(this.changesToRevert.slice(this.done)),
+      rest: this.#cancelledChanges.concat(unsent),
     };
   }
 }
