@@ -32,7 +32,13 @@ import { segmentBytes } from "./settings/limits.js";
 import type { NodeOptions } from "./settings/options.js";
 import type { HolderFigures } from "./metrics/holder-metrics.js";
 import type { NearLimit } from "./service/holders/limit-findings.js";
-import { holdersReport, largestHolders, nearLimits, sharedLimits } from "./service/holders/report.js";
+import {
+  fullestQuotas,
+  holdersReport,
+  largestHolders,
+  nearLimits,
+  sharedLimits,
+} from "./service/holders/report.js";
 
 /** The calls through which the assembled parts read the node's state and report events to it. */
 interface NodeCallbacks {
@@ -151,6 +157,7 @@ export function assemble(
   const holderFigures: HolderFigures = {
     limits: () => sharedLimits(frontend.holders),
     largest: (count) => largestHolders(frontend.holders, count),
+    fullest: (count) => fullestQuotas(frontend.holders, count),
   };
   const metrics = createMetrics({
     holders: holderFigures,

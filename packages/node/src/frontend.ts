@@ -122,6 +122,7 @@ export class Frontend {
       unsentBytesMax: Math.min(options.watchUnreadBytes, unreadBytesMax(options) >> 1),
       allUnsentBytesMax: answerMemoryBytes(options.memoryBytes),
       progressMs: options.watchProgressMs,
+      silenceMs: options.clientSilenceMs,
       store: () => serving()?.store ?? null,
       users: authority.users,
       onDenied: (login, denial) => authority.audit.refused(login ?? ANONYMOUS, denial),
@@ -160,6 +161,7 @@ export class Frontend {
         members: memberAddresses(formation),
       }),
       clients: () => this.vitals.clients(),
+      allHolders: () => this.vitals.holders(),
       replay: (expiresAtMs) => this.forwarding.forwarder.answered.replay(expiresAtMs),
     });
     const laneTo = (member: string) => frontend.peers.forwardLane(member);
@@ -275,7 +277,7 @@ export class Frontend {
   tick(nowMs: number, hasSpare: boolean): void {
     this.holders.look();
     this.admission.tick(nowMs);
-    this.watches.tick(nowMs);
+    this.watches.tick(nowMs, hasSpare);
     this.#dispatcher.tick(nowMs, hasSpare);
     this.forwarding.forwarder.tick(nowMs);
     this.#options.authority.tick(nowMs);

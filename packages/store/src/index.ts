@@ -32,7 +32,7 @@ export type { LeaseMark, LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
 export type { MutationBatch } from "./mutation-batch.js";
 export type { StoreOptions } from "./options.js";
 export type { RangeList, RangeQuery, RangeResult } from "./read/range.js";
-export type { Applied, ContentsHash, HeldRevision, StateHash } from "./readable-store.js";
+export type { Applied, ContentsHash, HeldHistory, HeldRevision, StateHash } from "./readable-store.js";
 export type { StoreSizes } from "./disk/sizes.js";
 export { EtcdTrailer } from "./snapshot/etcd-trailer.js";
 export { SnapshotDamagedError, SnapshotFormatError } from "./snapshot/snapshot-chunk.js";

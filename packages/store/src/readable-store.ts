@@ -63,6 +63,15 @@ export interface HeldRevision {
   release(): void;
 }
 
+/** @internal The history from `floor` on. It stays readable when a compaction passes it, until `raise` or `release`. */
+export interface HeldHistory extends Pick<ReadableStore, "changes"> {
+  readonly floor: number;
+  get(key: Uint8Array, options: { readonly revision: number }): KeyValue | null;
+  /** Gives up the history below `floor`, which must not be above the compaction floor. */
+  raise(floor: number): void;
+  release(): void;
+}
+
 /** The read methods of `Store`. */
 export abstract class ReadableStore {
   protected readonly parts: StoreParts;
@@ -191,9 +200,31 @@ export abstract class ReadableStore {
    * exceeds the limits. The caller continues at `nextRevision`.
    * @throws {CompactedError} `fromRevision` is below the compaction floor, or at it without `limit.fromFloor`.
    */
-  async changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {
+  changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {
+    return this.#changes(fromRevision, limit, this.compactionFloor);
+  }
+
+  /** @internal Holds the history from the present compaction floor on. */
+  holdHistory(): HeldHistory {
+    const { pins } = this.parts;
+    const held = {
+      floor: this.compactionFloor,
+      release: pins.pin(this.compactionFloor),
+      changes: (from: number, limit: ChangesLimit) => this.#changes(from, limit, held.floor),
+      get: (key: Uint8Array, { revision }: { readonly revision: number }): KeyValue | null =>
+        this.#readOne(readKey, key, this.#resolveRevision(revision, held.floor)),
+      raise(floor: number): void {
+        const { release } = held;
+        Object.assign(held, { floor, release: pins.pin(floor) });
+        release();
+      },
+    };
+    return held;
+  }
+
+  async #changes(fromRevision: number, limit: ChangesLimit, floor: number): Promise<ChangeList> {
     this.assertServing();
-    const { floor, revision } = this.parts.position;
+    const { revision } = this.parts.position;
     const firstAllowed = limit.fromFloor === true && floor > 0 ? floor : floor + 1;
     if (fromRevision < firstAllowed) throw new CompactedError(fromRevision, floor);
     const source = { ...this.parts, floor };
@@ -345,9 +376,9 @@ export abstract class ReadableStore {
   }
 
   /** Returns the revision to read, by default the current one. Throws if it cannot be read (S8). */
-  #resolveRevision(requestedRevision: number | undefined): number {
+  #resolveRevision(requestedRevision: number | undefined, floor = this.compactionFloor): number {
     this.assertServing();
-    const { revision, floor } = this.parts.position;
+    const { revision } = this.parts.position;
     if (requestedRevision === undefined) return revision;
     if (requestedRevision > revision) throw new FutureRevisionError(requestedRevision, revision);
     if (requestedRevision < floor) throw new CompactedError(requestedRevision, floor);

@@ -34,7 +34,7 @@ export interface Quota {
   readonly user: string | null;
   readonly prefix: Bytes | null;
   readonly limits: QuotaFigures;
-  /** A user's leases and streams, or a prefix's keys and bytes. */
+  /** A user's leases and streams, and its connections and watches at the fullest member, or a prefix's keys and bytes. */
   readonly used: QuotaFigures;
   /** False if a `set` was cut short while it counted the prefix's keys. Repeat it to count the rest. */
   readonly isCounted: boolean;

@@ -1,7 +1,7 @@
 // These calls name keys and clients regardless of permissions, so only root may make them (A10).
 import { performance } from "node:perf_hooks";
 import type { Service } from "@raftkv/node";
-import { clientsOf, holdersOf } from "@raftkv/node/internal";
+import { clientsOf, holdersOf, withFullestUse } from "@raftkv/node/internal";
 import { holdersTogether, loadBetween } from "@raftkv/protocol/internal";
 import type { ClientLoads, WireUsage } from "@raftkv/protocol/internal";
 import { defineCall } from "../call.js";
@@ -66,16 +66,10 @@ const holders = defineCall({
     user.admit("root");
     const answers = await holdersOf(user.service);
     const rows = answers.flatMap(({ answer }) => answer?.holders ?? []);
-    // A quota on connections or watches holds at each member, so its use is that at the fullest one.
-    const most = { connections: new Map<string | null, number>(), watches: new Map<string | null, number>() };
-    for (const row of rows)
-      for (const kind of ["connections", "watches"] as const)
-        most[kind].set(row.user, Math.max(most[kind].get(row.user) ?? 0, row[kind]));
-    const quotas = (user.service.data()?.machine.sharing.quotas() ?? []).map((quota) => {
-      const name = Buffer.from(quota.name, "latin1").toString();
-      const local = { connections: most.connections.get(name) ?? 0, watches: most.watches.get(name) ?? 0 };
-      return { ...quota, name, used: quota.scope === "user" ? { ...quota.used, ...local } : quota.used };
-    });
+    const quotas = (user.service.data()?.machine.sharing.quotas() ?? []).map((quota) => ({
+      ...withFullestUse(quota, rows),
+      name: Buffer.from(quota.name, "latin1").toString(),
+    }));
     const missing = answers.flatMap(({ answer, name }) => (answer === null ? name : []));
     return { holders: holdersTogether(rows).slice(0, ROWS_MAX), quotas, missing };
   },

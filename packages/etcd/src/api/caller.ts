@@ -32,20 +32,24 @@ type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status)
 export class Caller {
   readonly member: LocalMember;
   readonly link: ServiceConnection;
+  /** The node drops the requests that still wait when this call ends. */
+  readonly pending: ClientCall | undefined;
   readonly #call: ClientCall;
   #isCanceled = false;
   #failCurrentWait: ((status: Status) => void) | null = null;
 
-  constructor(member: LocalMember, call: ClientCall, link: ServiceConnection = member.linkOf(call)) {
+  constructor(member: LocalMember, call: ClientCall, link = member.linkOf(call), outlastsCall = false) {
     this.member = member;
     this.link = link;
+    this.pending = outlastsCall ? undefined : call;
     this.#call = call;
   }
 
-  /** Returns a caller for the same user whose requests complete even if the client disconnects. */
-  detached(): Caller {
+  /** Returns a caller for the same user that learns each outcome, even if the client disconnects. */
+  detached({ outlastsCall }: { readonly outlastsCall: boolean }): Caller {
     const { member } = this;
-    return new Caller(member, this.#call, member.ownLink.as(member.identityOf(this.#call).login));
+    const link = member.ownLink.as(member.identityOf(this.#call).login);
+    return new Caller(member, this.#call, link, outlastsCall);
   }
 
   get isCanceled(): boolean {
@@ -69,8 +73,9 @@ export class Caller {
 
   /** Resolves with the command's result, even if the state machine rejected the command. */
   propose(command: Command): Promise<CommandResult> {
+    const { link, member, pending } = this;
     return this.wait((done, fail) =>
-      this.link.write(command, 0, { done, refused: (refusal) => fail(this.member.statusOf(refusal)) }),
+      link.write(command, 0, { done, refused: (refusal) => fail(member.statusOf(refusal)) }, pending),
     );
   }
 
@@ -104,13 +109,13 @@ export class Caller {
           if (!this.member.retryReadLater(this.#call, refusal, read)) fail(this.member.statusOf(refusal));
         },
       };
-      this.link.query(read);
+      this.link.query(read, this.pending);
     });
   }
 
   /** Resolves with the leader's reply, even if the reply is an error. */
   askLeader(request: WireRequest): Promise<Reply> {
-    return this.wait((resolve) => this.link.askLeader(request, resolve));
+    return this.wait((resolve) => this.link.askLeader(request, resolve, this.pending));
   }
 
   /** Like `askLeader`, but rejects on an error reply. `op` must be the request's opcode. */

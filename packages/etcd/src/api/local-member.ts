@@ -13,7 +13,7 @@ import { statusOf } from "../wire/errors.js";
 
 const READ_RETRY_MS = 50;
 
-export type ClientCall = Pick<Call<unknown>, "connection" | "context" | "isOver" | "metadata">;
+export type ClientCall = Pick<Call<unknown>, "connection" | "context" | "deadlineMs" | "isOver" | "metadata">;
 
 /** With the header `hasleader`, an etcd client asks for an error instead of a wait while there is no leader. */
 export const requiresLeader = (call: ClientCall): boolean => call.metadata("hasleader") === "true";
@@ -78,7 +78,7 @@ export class LocalMember {
   retryReadLater<Result>(call: ClientCall, refusal: RequestRefusal, read: Read<Result>): boolean {
     // `again` runs no read for a call that has ended, so such a read fails at once instead of waiting in vain.
     if (call.isOver) return false;
-    const again = (): void => (call.isOver ? read.refused(refusal) : this.linkOf(call).query(read));
+    const again = (): void => (call.isOver ? read.refused(refusal) : this.linkOf(call).query(read, call));
     // OVERLOADED with unsent data may pass as the client reads on, so it is retried after a pause. Any other refusal is
     // retried only if `willRetry` finds that the read lacked just a leader, and still has time.
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0)

@@ -17,6 +17,7 @@ import type { Route } from "../calls/call.js";
 import { STATUS } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
 import { rangeOf } from "../kv/keys.js";
+import { hasEnded } from "@raftkv/node/internal";
 import type { Keys } from "../kv/keys.js";
 import { checkKeys } from "../kv/validate.js";
 import { Auth, NO_BYTES } from "../wire/index.js";
@@ -32,12 +33,12 @@ type ErrorOverrides = Readonly<Record<string, Status>>;
 export function authRoutes(member: LocalMember): Route[] {
   const change = async (caller: Caller, authRequest: AuthChange, overrides: ErrorOverrides = {}) => {
     checkNames(authRequest);
-    unwrap(member, await caller.link.changeAuth(authRequest), overrides);
+    unwrap(member, await caller.link.changeAuth(authRequest, caller.pending), overrides);
     return { header: member.header() };
   };
   const query = async (caller: Caller, authRequest: AuthQuery): Promise<AuthView> => {
     checkNames(authRequest);
-    return unwrap(member, await caller.link.queryAuth(authRequest));
+    return unwrap(member, await caller.link.queryAuth(authRequest, caller.pending));
   };
   const permissionRange = (keys: Keys, whenEmpty: Status): Permission["range"] => {
     const range = rangeOf(keys) ?? refuse(whenEmpty);
@@ -57,7 +58,7 @@ export function authRoutes(member: LocalMember): Route[] {
       const { authRevision, enabled } = await query(caller, { kind: "status" });
       return { header: member.header(), enabled, authRevision };
     }),
-    asyncRoute(member, Auth.Authenticate, async ({ name, password }, caller, call) => {
+    asyncRoute(member, Auth.Authenticate, async ({ name, password }, _caller, call) => {
       if (Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX) refuse(AUTH_FAILED);
       const { own } = member.identitiesOf(call);
       const attempt = attemptOf(password);
@@ -65,7 +66,7 @@ export function authRoutes(member: LocalMember): Route[] {
         own.login,
         name,
         attempt.password,
-        () => !caller.isCanceled,
+        () => !hasEnded(call),
         attempt.legacyForm,
       );
       const { enabled, ticket } = unwrap(member, result);

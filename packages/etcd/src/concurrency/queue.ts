@@ -70,12 +70,16 @@ export async function withWaiter<Result>(
   const key = concatUnpooled(prefix, lease.toString(16));
   // Use a detached caller, so that the writes complete even if the call is canceled. Otherwise the key could be left
   // behind, and would block the queue until its lease expired.
-  const detached = caller.detached();
-  const { createRevision, hasOtherValue, revision } = await enqueue(detached, key, value, lease);
+  const { createRevision, hasOtherValue, revision } = await enqueue(
+    caller.detached({ outlastsCall: false }),
+    key,
+    value,
+    lease,
+  );
   try {
     return await wait({ prefix, key, lease, createRevision, revision }, hasOtherValue);
   } catch (error) {
-    await dequeue(detached, key, createRevision).catch(() => null);
+    await dequeue(caller.detached({ outlastsCall: true }), key, createRevision).catch(() => null);
     throw error;
   }
 }

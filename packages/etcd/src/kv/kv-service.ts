@@ -39,7 +39,7 @@ export function kvRoutes(member: LocalMember): Route[] {
     route(KV.Range, (request, call) => {
       checkRange(request);
       refuseUnderAlarm(member, false);
-      if (request.range_end.length === 0) member.linkOf(call).query(new KeyRead(member, request, call));
+      if (request.range_end.length === 0) member.linkOf(call).query(new KeyRead(member, request, call), call);
       else runCall(member, call, (caller) => ranges.answer(caller, request, call));
     }),
     route(KV.RangeStream, (request, call) => {
@@ -52,7 +52,7 @@ export function kvRoutes(member: LocalMember): Route[] {
       checkWrite(member, call, true);
       if (request.prev_kv)
         runCall(member, call, async (caller) => call.reply(await putWithPrevious(caller, request)));
-      else member.linkOf(call).write(putOf(request), 0, new PutAnswer(member, call));
+      else member.linkOf(call).write(putOf(request), 0, new PutAnswer(member, call), call);
     }),
     route(KV.DeleteRange, (request, call) => {
       checkKeys(request, member.node.limits);

@@ -18,6 +18,9 @@ export interface Measured {
   bytes: number;
 }
 
+/** A sink adds this to its unsent bytes to get no events. The sum still shows the node whether the client reads. */
+export const PAUSING_BYTES = 2 ** 50;
+
 const HISTORY_CHANGED = {
   code: "UNAVAILABLE",
   message: "a large revision was compacted or denied while it was sent: open the stream again",
@@ -37,6 +40,8 @@ export class LongRevision implements WatchSink {
   readonly #group: WatchGroup;
   #sendPiece: ((piece: Uint8Array) => boolean) | null = null;
   #bytesLeft: number;
+  /** While this is set, the revision is only held against compaction, because an earlier one is being sent. */
+  isWaiting = true;
 
   constructor(
     { call, ids, member }: { call: Call<WatchResponse>; member: LocalMember; ids: LeaseIds },
@@ -53,12 +58,12 @@ export class LongRevision implements WatchSink {
   }
 
   get unsentBytes(): number {
-    return this.#call.unsentBytes;
+    return this.#call.unsentBytes + (this.isWaiting ? PAUSING_BYTES : 0);
   }
 
-  start(): void {
+  open(): void {
     const { filter, revision } = this.#measured;
-    const opened = this.#group.open(1, { ...filter, fromRevision: revision });
+    const opened = this.#group.open(1, { ...filter, fromRevision: revision, isResumed: true });
     if (typeof opened !== "number") this.#end(opened);
   }
 

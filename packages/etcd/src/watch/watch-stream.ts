@@ -10,7 +10,7 @@ import { LeaseIds } from "../api/lease-ids.js";
 import { FILTER_TYPE } from "../wire/index.js";
 import type { Id, Init, WatchCreateRequest, WatchRequest, WatchResponse } from "../wire/index.js";
 import { encodedEvent, fieldBytesOf, fragmentsOf } from "./event-responses.js";
-import { LongRevision } from "./long-revision.js";
+import { LongRevision, PAUSING_BYTES } from "./long-revision.js";
 import type { Measured, WatchFilter } from "./long-revision.js";
 
 /** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
@@ -92,10 +92,9 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #catchingUp = new Set<OpenWatch>();
   /** For each pending progress request, the minimum revision that its response must report. */
   readonly #progressWanted: number[] = [];
-  /** The watches that have measured a long revision. The first one's is being sent, by `#long`. */
-  readonly #longQueue: { readonly watch: OpenWatch; readonly measured: Measured }[] = [];
-  #long: LongRevision | null = null;
-  /** These responses wait for the end of `#long`. */
+  /** The long revisions that have been measured. The first is being sent. */
+  readonly #longQueue: LongRevision[] = [];
+  /** These responses wait for the end of that revision. */
   readonly #deferred: Init<WatchResponse>[] = [];
   #nextId = 0;
   #nextNumber = 1;
@@ -123,7 +122,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   get unsentBytes(): number {
-    return this.#long === null ? this.#call.unsentBytes : Infinity;
+    return this.#call.unsentBytes + (this.#longQueue.length > 0 ? PAUSING_BYTES : 0);
   }
 
   onRequest({ cancel_request, create_request, progress_request }: WatchRequest): void {
@@ -184,28 +183,25 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#watches.cancel(watch.number);
     this.#catchingUp.delete(watch);
     this.#call.pause();
-    if (this.#longQueue.push({ watch, measured }) === 1) queueMicrotask(() => this.#sendLong());
+    const stream = { call: this.#call, member: this.#host.member, ids: this.#ids };
+    // Both steps would run within a delivery of events, which must not open watches.
+    const long = new LongRevision(stream, measured, (refusal) =>
+      queueMicrotask(() => this.#longEnded(watch, measured.revision + 1, refusal)),
+    );
+    long.isWaiting = this.#longQueue.push(long) > 1;
+    queueMicrotask(() => long.open());
   }
 
-  #sendLong(): void {
+  #longEnded(watch: OpenWatch, fromRevision: number, refusal: RequestRefusal | null): void {
+    if (this.#call.isOver) return;
+    const opened =
+      refusal ?? this.#watches.open(watch.number, { ...watch.filter, fromRevision, isResumed: true });
+    if (typeof opened !== "number") return this.#failStream({ ...opened, code: "UNAVAILABLE" });
+    this.#longQueue.shift();
+    for (const response of this.#deferred.splice(0)) this.#call.send(response);
     const [next] = this.#longQueue;
-    if (next === undefined || this.#call.isOver) return this.#resumeRequests();
-    const { measured, watch } = next;
-    const stream = { call: this.#call, member: this.#host.member, ids: this.#ids };
-    // The callback runs within a delivery of events, which must not open watches.
-    this.#long = new LongRevision(stream, measured, (refusal) =>
-      queueMicrotask(() => {
-        if (this.#call.isOver) return;
-        const fromRevision = measured.revision + 1;
-        const opened = refusal ?? this.#watches.open(watch.number, { ...watch.filter, fromRevision });
-        if (typeof opened !== "number") return this.#failStream({ ...opened, code: "UNAVAILABLE" });
-        this.#long = null;
-        this.#longQueue.shift();
-        for (const response of this.#deferred.splice(0)) this.#call.send(response);
-        this.#sendLong();
-      }),
-    );
-    this.#long.start();
+    if (next === undefined) this.#resumeRequests();
+    else next.isWaiting = false;
   }
 
   #resumeRequests(): void {
@@ -214,7 +210,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   #send(response: Init<WatchResponse>): boolean {
-    if (this.#long === null) return this.#call.send(response);
+    if (this.#longQueue.length === 0) return this.#call.send(response);
     this.#deferred.push(response);
     return true;
   }
@@ -322,7 +318,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     lagError: RequestRefusal | null,
   ): void {
     const { code, message } = refusal;
-    if (code === "TOO_LARGE") return this.#refuse(`raftkv: ${message}`);
+    if (code === "TOO_LARGE" || code === "QUOTA_EXCEEDED") return this.#refuse(`raftkv: ${message}`);
     if (lagError !== null) return this.#failStream(lagError);
     const isDenied = code === "UNAUTHENTICATED" || code === "PERMISSION_DENIED";
     if (!isDenied) return this.#failStream(refusal);
@@ -521,7 +517,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
 
   #close(): void {
     this.#watches.close();
-    this.#long?.close();
+    for (const long of this.#longQueue) long.close();
     for (const watch of this.#byId.values()) this.#forget(watch);
     this.#host.closed(this);
   }

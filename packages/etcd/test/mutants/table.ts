@@ -72,9 +72,14 @@ export const MUTANTS: readonly Mutant[] = [
     "if (moreOfRevision) return this.#measureIfLong(watch);",
     "",
   ]),
+  mutantsIn("watch/long-revision.ts", "services/watch")(
+    "E2",
+    "a fragment within a long revision is marked as its last",
+    ["!isLast || at <", "at <"],
+  ),
   queue("E3", "a waiter whose lease has ended gets the lock", ["if (!isQueued) return null;", ""]),
   queue("E3", "a waiter that left keeps its place", [
-    "await dequeue(detached, key, createRevision).catch(() => null);",
+    "await dequeue(caller.detached({ outlastsCall: true }), key, createRevision).catch(() => null);",
     "",
   ]),
   gate("E4", "every stream ends when no leader is known", [

@@ -20,7 +20,8 @@ async function withTeams(cluster: SimulatedCluster) {
   async function logIn(name: string) {
     const client = simulatedClient(cluster, "n1");
     const { token } = await client.call(Auth.Authenticate, { name, password: bytes("p") });
-    return () => failureOf(client.call(KV.Put, { key: bytes(name) }, { metadata: { token } }));
+    return ({ metadata = {}, ...options }: Parameters<typeof client.call>[2] = {}) =>
+      failureOf(client.call(KV.Put, { key: bytes(name) }, { ...options, metadata: { token, ...metadata } }));
   }
   return { logIn, root };
 }
@@ -46,9 +47,41 @@ describe("etcd's clients as holders (F18)", () => {
       await root.quotas.set({ user: "reports" }, { connections: 1, requestsPerSecond: 2 });
       const put = await logIn("reports");
       expect(await (await logIn("reports"))()).to.match(/^8: .*quota of 1 connections/);
-      const answers = await Promise.all(Array.from({ length: 20 }, put));
+      const answers = await Promise.all(Array.from({ length: 20 }, () => put()));
       expect(answers.filter((answer) => answer === SUCCESS).length).to.be.within(6, 7);
       expect(answers.at(-1)).to.match(/^8: .*quota of 2 requests a second/);
     }),
   );
+
+  it("spend no rate on calls that have passed their deadline or were canceled", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { logIn, root } = await withTeams(cluster);
+      await root.quotas.set({ user: "reports" }, { requestsPerSecond: 2 });
+      const put = await logIn("reports");
+      const hurried = { metadata: { "grpc-timeout": "600m" } };
+      const answers = await Promise.all(Array.from({ length: 10 }, () => put(hurried)));
+      expect(answers.map((answer) => answer.split(":")[0]).join("")).to.equal("0088888888");
+
+      const cancel = new AbortController();
+      const canceled = Array.from({ length: 10 }, () => put({ signal: cancel.signal }));
+      await pause(50);
+      cancel.abort();
+      await Promise.all(canceled);
+      await pause(3_000);
+      expect((await root.get("reports"))?.version).to.equal(2);
+    }));
+
+  it("do not write once a leader is back, if their deadline has passed meanwhile", () =>
+    simulate({ nodes: 2, settings: { requestTimeoutMs: 60_000 } }, async (cluster) => {
+      const { KV } = etcdOf(cluster);
+      const client = simulatedClient(cluster, "n1");
+      await client.call(KV.Put, { key: bytes("first") });
+      await cluster.stop("n2");
+      await pause(10_000);
+      const late = client.call(KV.Put, { key: bytes("late") }, { metadata: { "grpc-timeout": "100m" } });
+      expect(await failureOf(late)).to.match(/^4: /);
+      await cluster.start("n2");
+      await client.call(KV.Put, { key: bytes("last") });
+      expect((await client.call(KV.Range, { key: bytes("late") })).count).to.equal(0);
+    }));
 });

@@ -147,6 +147,18 @@ describe("etcd's Watch service", () => {
       ]);
     });
 
+    it("marks only its last fragment as the last", async () => {
+      for (let at = 0; at < 3 * KEYS; at += 1) await served.put(`cut/${at}`, "x".repeat(100_000));
+      const { create, next } = open();
+      await create({ ...prefix("cut/"), prev_kv: true, fragment: true });
+      await served.client.call(KV.DeleteRange, prefix("cut/"));
+      for (let left = 3 * KEYS; left > 0;) {
+        const { events, fragment } = await next();
+        left -= events.length;
+        expect(fragment, `${left} events follow`).to.equal(left > 0);
+      }
+    });
+
     it("sends it as one line of JSON through the gateway", async () => {
       await fill("json/");
       const { header } = await served.client.call(KV.DeleteRange, prefix("json/"));

@@ -4,16 +4,26 @@ import { quotedLabel } from "./exposition.js";
 
 /** Only the largest holders of each kind get a series, which bounds the number of labels. */
 const HOLDERS_MAX = 10;
-const HELD_TYPE = "# TYPE raftkv_held gauge\n";
+const RANKED = [
+  { figure: "largest", name: "raftkv_held", help: "What the ten largest holders of each kind hold" },
+  {
+    figure: "fullest",
+    name: "raftkv_quota_used_ratio",
+    help: "The used part of the ten fullest quotas of each kind",
+  },
+] as const;
 
 export interface HolderFigures {
   limits(): readonly { readonly kind: string; readonly used: number; readonly limit: number }[];
-  largest(count: number): readonly {
-    readonly kind: string;
-    readonly rank: number;
-    readonly holder: string;
-    readonly held: number;
-  }[];
+  largest(count: number): readonly Ranked[];
+  fullest(count: number): readonly Ranked[];
+}
+
+interface Ranked {
+  readonly kind: string;
+  readonly rank: number;
+  readonly holder: string;
+  readonly held: number;
 }
 
 /** The registry calls each holder by its rank, because its metrics may be open to anybody (A10). */
@@ -28,25 +38,23 @@ export function registerHolderMetrics(registry: Registry, figures: HolderFigures
       .limits()
       .flatMap(({ kind, limit, used }) => (limit > 0 ? { labels: { kind }, value: used / limit } : [])),
   );
-  const holdings = {
-    name: "raftkv_held",
-    help: "What the ten largest holders of each kind hold",
-    labelNames: ["kind", "holder"],
-  };
-  registerFamily(registry, { ...holdings, type: "gauge" }, () =>
-    figures
-      .largest(HOLDERS_MAX)
-      .map(({ held, kind, rank }) => ({ labels: { kind, holder: `#${rank}` }, value: held })),
-  );
+  for (const { figure, help, name } of RANKED)
+    registerFamily(registry, { name, help, labelNames: ["kind", "holder"], type: "gauge" }, () =>
+      figures[figure](HOLDERS_MAX).map(({ held, kind, rank }) => ({
+        labels: { kind, holder: `#${rank}` },
+        value: held,
+      })),
+    );
 }
 
 /** Returns the text of the metrics with the holders' names in place of their ranks. */
 export function withHolderNames(text: string, node: string, figures: HolderFigures): string {
-  const lines = figures
-    .largest(HOLDERS_MAX)
-    .map(
+  return RANKED.reduce((named, { figure, name }) => {
+    const type = `# TYPE ${name} gauge\n`;
+    const lines = figures[figure](HOLDERS_MAX).map(
       ({ held, holder, kind }) =>
-        `raftkv_held{kind="${kind}",holder=${quotedLabel(holder)},node=${quotedLabel(node)}} ${held}\n`,
+        `${name}{kind="${kind}",holder=${quotedLabel(holder)},node=${quotedLabel(node)}} ${held}\n`,
     );
-  return text.replace(/^raftkv_held\{.*\n/gm, "").replace(HELD_TYPE, () => HELD_TYPE + lines.join(""));
+    return named.replace(new RegExp(`^${name}\\{.*\n`, "gm"), "").replace(type, () => type + lines.join(""));
+  }, text);
 }

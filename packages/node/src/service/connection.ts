@@ -22,11 +22,13 @@ import type { Caller } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import { adaptLentRead } from "./reads/lent-read.js";
 import type { LentRead } from "./reads/lent-read.js";
+import { TOO_LATE } from "./reads/read-path.js";
 import type { PathRead, ReadContext, ReadPath, Reader } from "./reads/read-path.js";
 import { refusalOf, refusalReply } from "./refusals.js";
 import { ClientShare } from "./scheduling/client-share.js";
 import type { RequestScheduler } from "./scheduling/request-scheduler.js";
 import type {
+  PendingCall,
   Read,
   ServiceClient,
   ServiceConnection,
@@ -34,7 +36,7 @@ import type {
   WatchSink,
   WriteAnswer,
 } from "./service.js";
-import { expiryOf } from "./time-left.js";
+import { expiryOf, hasEnded } from "./time-left.js";
 import { Meter } from "./vitals/load-ledger.js";
 import type { LoadLedger, Tally } from "./vitals/load-ledger.js";
 import { WatchSet } from "./watch/watch-set.js";
@@ -102,7 +104,7 @@ export class ClientState implements Caller, Reader {
   }
 
   permitted(call: WriteCall): void {
-    if (this.closed) call.refused(unavailable("the client has gone"));
+    if (call.isAbandoned) call.refused(unavailable("the client has gone"));
     else this.options.forwarder.add(call, this.share.isLight);
   }
 
@@ -135,7 +137,7 @@ export class Connection implements ServiceConnection {
     return connection;
   }
 
-  write(command: Command, deadlineMs: number, answer: WriteAnswer): void {
+  write(command: Command, deadlineMs: number, answer: WriteAnswer, pending?: PendingCall): void {
     const caller = this.#client;
     if (caller.closed) return;
     const { authority, budget, commandLimits, holders, timings, traffic } = this.#options;
@@ -149,6 +151,7 @@ export class Connection implements ServiceConnection {
       // on the way if the leader or the log cannot take it yet (F10).
       client: clientOf(command, this.#label, this.#options.serving(), this.#label),
       expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
+      pending,
       answer: authority.enabled ? this.#audited(answer) : answer,
       account: { budget, traffic, took: timings.write, beganMs },
     });
@@ -158,21 +161,21 @@ export class Connection implements ServiceConnection {
       this.#scheduleWrite(call, beganMs);
     else {
       const start = (): void => this.#scheduleWrite(call, performance.now());
-      rate.wait(this.#delayed(call.commandBytes, start, answer), call.expiresAtMs - beganMs);
+      rate.wait(this.#delayed(call.commandBytes, start, answer, pending), call.expiresAtMs - beganMs);
     }
   }
 
-  query<Result>(read: Read<Result>): void {
+  query<Result>(read: Read<Result>, pending?: PendingCall): void {
     if (this.#client.closed) return;
     const refusal = this.#whyUnseated();
     if (refusal !== null) return this.#refuse(read, refusal);
     this.#tally.request(false);
     const nowMs = performance.now();
     const rate = this.#options.holders.rateOf(this.#login);
-    if (rate === null || rate.tryStart(0)) this.#scheduleRead(read, nowMs);
+    if (rate === null || rate.tryStart(0)) this.#scheduleRead(read, nowMs, pending);
     else {
-      const start = (): void => this.#scheduleRead(read, nowMs);
-      rate.wait(this.#delayed(0, start, read), expiryOf(read.deadlineMs, this.#options, 0));
+      const start = (): void => this.#scheduleRead(read, nowMs, pending);
+      rate.wait(this.#delayed(0, start, read, pending), expiryOf(read.deadlineMs, this.#options, 0));
     }
   }
 
@@ -180,7 +183,7 @@ export class Connection implements ServiceConnection {
     this.query(adaptLentRead(read));
   }
 
-  askLeader(request: WireRequest, onReply: (reply: Reply) => void): void {
+  askLeader(request: WireRequest, onReply: (reply: Reply) => void, pending?: PendingCall): void {
     const caller = this.#client;
     if (caller.closed) return;
     const { authority, forwarder, serving, whyNot } = this.#options;
@@ -190,6 +193,7 @@ export class Connection implements ServiceConnection {
       user: this.#userNumber,
       // A request on the wire begins with its id, its operation and its deadline.
       expiresAtMs: expiryOf(request[2], this.#options, nowMs),
+      pending,
       onReply: (reply) => {
         this.#options.traffic.served(reply.op === REPLY_ERROR ? "failed" : "read");
         if (reply.op === REPLY_ERROR) authority.audit.refused(this.#login, reply as RequestRefusal);
@@ -209,7 +213,7 @@ export class Connection implements ServiceConnection {
     if (rate === null || rate.tryStart(0)) return start();
     const refused = (refusal: RequestRefusal): void =>
       onReply(decodedReply(refusalReply(request[0], refusal)));
-    rate.wait(this.#delayed(0, start, { refused }), call.expiresAtMs - nowMs);
+    rate.wait(this.#delayed(0, start, { refused }, pending), call.expiresAtMs - nowMs);
   }
 
   watches(sink: WatchSink): WatchGroup {
@@ -244,17 +248,21 @@ export class Connection implements ServiceConnection {
     return watchSet;
   }
 
-  async changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal> {
+  async changeAuth(
+    change: AuthChange,
+    pending?: PendingCall,
+  ): Promise<{ readonly authRevision: number } | RequestRefusal> {
     const { authority } = this.#options;
     const { audit } = authority;
     const actor = audit.actor(this.#login);
-    const command = await authority.prepare(change, this.#login, () => !this.#client.closed);
+    const isWanted = (): boolean => !this.#client.closed && !hasEnded(pending);
+    const command = await authority.prepare(change, this.#login, isWanted);
     if ("code" in command) {
       audit.refused(this.#login, command);
       return command;
     }
     const outcome = await new Promise<CommandResult | RequestRefusal>((resolve) => {
-      this.write(command, 0, { done: resolve, refused: resolve });
+      this.write(command, 0, { done: resolve, refused: resolve }, pending);
     });
     if ("authRevision" in outcome) {
       audit.changed(actor, change, true);
@@ -266,9 +274,9 @@ export class Connection implements ServiceConnection {
     return "facts" in outcome ? refusalOf(outcome) : outcome;
   }
 
-  queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal> {
+  queryAuth(query: AuthQuery, pending?: PendingCall): Promise<AuthView | RequestRefusal> {
     return new Promise((resolve) => {
-      this.query({
+      const read: Read<AuthView | RequestRefusal> = {
         // "anybody" skips the usual check. The permission depends on the query, so `answerQuery` checks it instead.
         needs: "anybody",
         linearizable: true,
@@ -281,7 +289,8 @@ export class Connection implements ServiceConnection {
           return 0;
         },
         refused: resolve,
-      });
+      };
+      this.query(read, pending);
     });
   }
 
@@ -312,9 +321,14 @@ export class Connection implements ServiceConnection {
     answer.refused(refusal);
   }
 
-  #delayed(bytes: number, start: () => void, answer: Pick<WriteAnswer, "refused">): Delayed {
+  #delayed(
+    bytes: number,
+    start: () => void,
+    answer: Pick<WriteAnswer, "refused">,
+    call?: PendingCall,
+  ): Delayed {
     const refuse = (refusal: RequestRefusal): void => this.#refuse(answer, refusal);
-    return { client: this.#client, bytes, keptBytes: bytes, start, refuse };
+    return { client: this.#client, call, bytes, keptBytes: bytes, start, refuse };
   }
 
   #scheduleWrite(call: WriteCall, nowMs: number): void {
@@ -323,10 +337,10 @@ export class Connection implements ServiceConnection {
     else share.wait(call.commandBytes, () => this.#beginWrite(call));
   }
 
-  #scheduleRead<Result>(read: Read<Result>, beganMs: number): void {
+  #scheduleRead<Result>(read: Read<Result>, beganMs: number, pending?: PendingCall): void {
     const { share } = this.#client;
     if (share.tryStart(REQUEST_OVERHEAD_BYTES, beganMs)) this.#beginRead(read, beganMs);
-    else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, beganMs));
+    else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, beganMs, hasEnded(pending)));
   }
 
   #beginWrite(call: WriteCall): void {
@@ -335,11 +349,12 @@ export class Connection implements ServiceConnection {
     else budget.reserve(call);
   }
 
-  #beginRead<Result>(protocolRead: Read<Result>, beganMs: number): void {
+  #beginRead<Result>(protocolRead: Read<Result>, beganMs: number, isLate = false): void {
     const { forwarder, readPath } = this.#options;
     const expiresAtMs = expiryOf(protocolRead.deadlineMs, this.#options, beganMs);
     const read = new ClientRead(protocolRead, this.#client, this.#login, this.#tally);
-    if (read.linearizable) readPath.serve(read, this.#client, beganMs, expiresAtMs);
+    if (isLate) read.refused(TOO_LATE);
+    else if (read.linearizable) readPath.serve(read, this.#client, beganMs, expiresAtMs);
     else {
       // Even a serializable read must reflect the writes that this member has already acknowledged (C10).
       forwarder.answered.whenApplied(

@@ -104,23 +104,33 @@ export interface ServiceClient {
 export interface ServiceConnection {
   /** Returns the same connection with the permissions of `login`. A new connection is anonymous. */
   as(login: Login): ServiceConnection;
-  changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal>;
-  queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal>;
+  changeAuth(
+    change: AuthChange,
+    call?: PendingCall,
+  ): Promise<{ readonly authRevision: number } | RequestRefusal>;
+  queryAuth(query: AuthQuery, call?: PendingCall): Promise<AuthView | RequestRefusal>;
   /**
    * Validates a command, and executes it on the leader at most once, waiting for a leader until the deadline. Do not
    * modify the command's bytes before the answer. Any refusal except OUTCOME_UNKNOWN means that the write had no
    * effect. Reads and watches that start on this node after the answer see the write.
    */
-  write(command: Command, deadlineMs: number, answer: WriteAnswer): void;
-  query<Result>(read: Read<Result>): void;
+  write(command: Command, deadlineMs: number, answer: WriteAnswer, call?: PendingCall): void;
+  query<Result>(read: Read<Result>, call?: PendingCall): void;
   /** @deprecated Use `query`, which checks the leader's lease by itself. */
   read(read: LentRead): void;
   /** Sends a native request about leases or members to the leader. The request's id is ignored. */
-  askLeader(request: WireRequest, onReply: (reply: Reply) => void): void;
+  askLeader(request: WireRequest, onReply: (reply: Reply) => void, call?: PendingCall): void;
   /** Opens a group of watches whose events go to one sink. */
   watches(sink: WatchSink): WatchGroup;
   /** Drops the requests that have not started, and cancels all watches. */
   close(): void;
+}
+
+/** @internal The protocol's call that a request serves. A request that still waits when its call ends is refused. */
+export interface PendingCall {
+  readonly isOver: boolean;
+  /** The monotonic time at which the client gives up, or Infinity. */
+  readonly deadlineMs: number;
 }
 
 export interface WriteAnswer {
@@ -155,6 +165,8 @@ export interface WatchSpec {
   readonly wantPrevious: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
+  /** @internal The watch continues one that was cancelled in this turn, so no quota or compaction refuses it. */
+  readonly isResumed?: boolean;
 }
 
 /** An event of a watch. One event object is often shared by several watches. */

@@ -1,4 +1,5 @@
 import { performance } from "@raftkv/protocol/timers";
+import type { PendingCall } from "./service.js";
 
 /** To avoid copying the request, its deadline is not adjusted for a wait shorter than this fraction of the deadline. */
 const PART_MIN = 0.1;
@@ -11,6 +12,14 @@ export function withTimeLeft<Request extends { readonly deadlineMs: number }>(
   const { deadlineMs } = request;
   if (waitedMs < PART_MIN * deadlineMs || deadlineMs === 0) return request;
   return { ...request, deadlineMs: Math.max(1, Math.floor(deadlineMs - waitedMs)) };
+}
+
+/** A protocol notices a passed deadline only at its next check, so the clock is read too. */
+export function hasEnded(call: PendingCall | undefined): boolean {
+  return (
+    call !== undefined &&
+    (call.isOver || (call.deadlineMs < Infinity && performance.now() >= call.deadlineMs))
+  );
 }
 
 /** Converts a relative deadline to a monotonic time. A deadline of 0 means the node's default. */

@@ -1,5 +1,7 @@
 // Unit tests of the parts of authentication, over a user table that contains only Ann.
+import type { HeldHistory } from "@raftkv/store";
 import { expect } from "chai";
+import { unheldHistory } from "../support/watched-store.js";
 import { pino } from "pino";
 import type { User } from "@raftkv/fsm";
 import { standIn, until } from "@raftkv/kit";
@@ -244,6 +246,8 @@ describe("Watches, when a user loses the permission (A2)", () => {
     let users = mayRead;
     const store = {
       revision: REVOKED_AT - 1,
+      compactionFloor: 0,
+      holdHistory: (): HeldHistory => unheldHistory(store),
       get: () => expect.fail("no previous value is wanted"),
       onChanges: null as WatchedStore["onChanges"],
       changes: (from: number) => Promise.resolve({ changes: [changeAt(from)], nextRevision: from + 1 }),

@@ -104,4 +104,54 @@ describe("teams that share a cluster", () => {
           /leasesMax is 4 .*raftkv lease revoke --owner/,
         );
     }));
+
+  it("cannot outgrow a quota with a job that enqueues its own next step (F19)", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const client = await cluster.connect();
+      await client.quotas.set({ prefix: "reports/" }, { keys: 20 });
+      const queue = client.namespace("reports/").queue<number>("sync");
+      const kept = { keepMs: 86_400_000, attempts: 2, backoffMs: 10 };
+      await queue.add(0, kept);
+      queue.work(({ data }, tx) => tx.enqueue(queue.job(data + 1, kept)), { onError() {} });
+      await until("the job has died", async () => (await queue.counts()).dead === 1);
+      expect((await client.quotas.list())[0]?.used.keys).to.be.within(15, 25);
+    }));
+
+  it("revert a full prefix if the result fits, in whatever order its keys are (F19)", () =>
+    simulate({ nodes: 1, settings: { maxTxnOperations: 10 } }, async (cluster) => {
+      const client = await cluster.connect();
+      const fill = (folder: string) =>
+        Promise.all([...Array(25).keys()].map((at) => client.put(`r/${folder}/${at}`, "")));
+      await fill("a");
+      const { revision: fromRevision } = await client.delete({ prefix: "r/" });
+      await fill("z");
+      await client.quotas.set({ prefix: "r/" }, { keys: 25 });
+      expect(await codeOf(client.revert({ prefix: "r/a/" }, { fromRevision }))).to.equal("QUOTA_EXCEEDED");
+      const { restored, revisions } = await client.revert({ prefix: "r/" }, { fromRevision });
+      expect([restored, revisions.length, await client.count({ prefix: "r/a/" })]).to.deep.equal([50, 5, 25]);
+    }));
+
+  it("see the use of a quota at the fullest member, and in its metrics (A10)", () =>
+    simulate({}, async (cluster) => {
+      const { root, shop } = await teams(cluster);
+      await root.quotas.set({ user: "shop" }, { watches: 4 });
+      await root.quotas.set({ prefix: "shop/" }, { keys: 4 });
+      await shop.put("shop/flag", "");
+      const { name: leader } = await cluster.leader();
+      const follower = cluster.names.find((name) => name !== leader) as string;
+      const watcher = await cluster.connect({
+        endpoints: [cluster.endpoint(follower)],
+        user: "shop",
+        password: "shop",
+      });
+      for (let at = 0; at < 3; at += 1) await watcher.watch("shop/flag").started;
+      for (const client of [root, shop]) expect((await client.quotas.list())[0]?.used.watches).to.equal(3);
+      const asRoot = { authorization: `Basic ${btoa("root:root")}` };
+      expect((await cluster.page(follower, "/metrics", asRoot)).text)
+        .to.contain(`raftkv_quota_used_ratio{kind="watches",holder="shop",node="${follower}"} 0.75\n`)
+        .and.contain(`raftkv_quota_used_ratio{kind="keys",holder="shop/",node="${follower}"} 0.25\n`);
+      expect((await cluster.page(follower, "/metrics")).text)
+        .to.contain('raftkv_quota_used_ratio{kind="keys",holder="#1"')
+        .and.not.contain("shop");
+    }));
 });

@@ -24,7 +24,7 @@ export function idleSource(): MetricsSource {
         certificateExpiresAtMs: null,
       }) as never,
     peers: () => ({ waiting: 0, cutCount: 0, refused: 0, certificateExpiresAtMs: null }),
-    holders: { limits: () => [], largest: () => [] },
+    holders: { limits: () => [], largest: () => [], fullest: () => [] },
     proposed: () => 0,
     rangesWaiting: () => 0,
     failure: () => null,

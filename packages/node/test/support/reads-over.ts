@@ -26,7 +26,7 @@ export function readsOptions(
     limits: DEFAULT_LIMITS,
     requestTimeoutMs: 600_000,
     clients: async () => ({ clients: [], missing: [] }),
-    holders: { withOwnUse: (quota) => quota },
+    allHolders: async () => [],
     ...more,
   };
 }

@@ -27,6 +27,7 @@ export class WatchHost {
       unsentBytesMax: UNSENT_BYTES_MAX,
       allUnsentBytesMax,
       progressMs: PROGRESS_MS,
+      silenceMs: 30_000,
       store: () => (this.isStoreAvailable ? this.store : null),
       whyNot: () => null,
       onFailed,

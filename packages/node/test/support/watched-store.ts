@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { CompactedError, StoreClosedError } from "@raftkv/store";
-import type { Change, KeyValue } from "@raftkv/store";
+import type { Change, HeldHistory, KeyValue } from "@raftkv/store";
 import { decodeNodeFrame } from "@raftkv/protocol";
 import type { EncodedEvent, NodeFrame, WatchEvent, WireReply } from "@raftkv/protocol";
 import { EventFanOut } from "../../dist/native/event-fan-out.js";
@@ -10,6 +10,16 @@ import type { WatchedStore } from "../../dist/service/watch/watches.js";
 
 /** A put of a key with a value, or, with null, a delete. */
 export type Write = readonly [key: string, value: Buffer | null];
+
+export function unheldHistory(store: Pick<HeldHistory, "changes" | "get">): HeldHistory {
+  return {
+    floor: 0,
+    changes: (from, limit) => store.changes(from, limit),
+    get: (key, options) => store.get(key, options),
+    raise() {},
+    release() {},
+  };
+}
 
 /** An in-memory store. `apply` makes changes readable, and `tell` later publishes them to the watches. */
 export class ScriptedStore implements WatchedStore {
@@ -37,6 +47,15 @@ export class ScriptedStore implements WatchedStore {
   /** Publishes all batches applied so far. */
   tell(): void {
     for (const batch of this.#unpublished.splice(0)) if (batch !== null) this.onChanges?.(batch);
+  }
+
+  get compactionFloor(): number {
+    return this.floor;
+  }
+
+  /** This store holds nothing back, so its watchers see each compaction at once. */
+  holdHistory(): HeldHistory {
+    return unheldHistory(this);
   }
 
   get(key: Uint8Array, options?: { readonly revision?: number }): KeyValue | null {

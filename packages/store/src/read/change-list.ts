@@ -89,7 +89,8 @@ async function writtenChanges(
         return { changes: list.changes, nextRevision: revision + 1 };
       }
       for (const [recordKey, record] of records) {
-        const key = userKeyOf(recordKey);
+        // A small copy comes from a pool, and takes far less memory than the record's own buffer.
+        const key = Buffer.from(userKeyOf(recordKey));
         const version = decodeRecord(key.toString("latin1"), record, database.location);
         tally.add(version.modRevision, version.sub, record[0] ?? 0);
         if (!list.add(changeOf(version, key))) return list.cut();

@@ -30,6 +30,9 @@ export interface Change {
   readonly previousRevision: number;
 }
 
+/** An empty view of a record would keep that record in memory, and a revision may have 100,000 deletions. */
+const NO_VALUE = Buffer.alloc(0);
+
 /** Converts a version, whose value must be in memory, to a `Change`. */
 export function changeOf(version: Version, key: Uint8Array): Change {
   const { modRevision, sub, createRevision, lease, source, valueStart, valueEnd } = version;
@@ -41,7 +44,7 @@ export function changeOf(version: Version, key: Uint8Array): Change {
     sub,
     kind: version.version === 0 ? "delete" : "put",
     key,
-    value: source.subarray(valueStart, valueEnd),
+    value: valueStart === valueEnd ? NO_VALUE : source.subarray(valueStart, valueEnd),
     createRevision,
     version: version.version,
     lease,

@@ -50,7 +50,7 @@ import { listingReply } from "./listings.js";
 import type { ListingRequest } from "./listings.js";
 import { pastReply } from "./past.js";
 import { sharingReply } from "./sharing.js";
-import type { Holders } from "../../service/holders/holders.js";
+import type { SharingOptions } from "./sharing.js";
 
 /** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
 const RANGE_REPLY_BYTES = 1024 * 1024;
@@ -73,12 +73,10 @@ export type ReadOperation =
 
 type Answer = WireReply | RequestRefusal;
 
-export interface ReadsOptions {
+export interface ReadsOptions extends SharingOptions {
   readonly readPath: ReadPath;
-  readonly limits: Limits;
   readonly requestTimeoutMs: number;
   readonly clients: () => Promise<ClientLoads>;
-  readonly holders: Pick<Holders, "withOwnUse">;
 }
 
 /**

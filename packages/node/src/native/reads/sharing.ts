@@ -7,19 +7,22 @@ import type { Limits, WireReply } from "@raftkv/protocol";
 import { listPageReply } from "@raftkv/protocol/internal";
 import type { ListPage, ListPageRequest, OwnedLeases, QuotaStatus } from "@raftkv/protocol/internal";
 import type { Login } from "../../auth/login.js";
-import type { Holders } from "../../service/holders/holders.js";
+import { withFullestUse } from "../../service/holders/report.js";
+import type { VitalsExchange } from "../../service/vitals/vitals-exchange.js";
 
 const PAGE_BYTES = 512 * 1024;
 
-export function sharingReply(
+export interface SharingOptions {
+  readonly limits: Limits;
+  readonly allHolders: VitalsExchange["holders"];
+}
+
+export async function sharingReply(
   { from, op, requestId }: ListPageRequest,
   { sharing, users }: StateMachine,
   login: Login | undefined,
-  {
-    holders,
-    limits: { frameBytes },
-  }: { readonly holders: Pick<Holders, "withOwnUse">; readonly limits: Limits },
-): WireReply {
+  { allHolders, limits: { frameBytes } }: SharingOptions,
+): Promise<WireReply> {
   const number = login?.numberIn(users) ?? 0;
   const [rights, name = ""] = [users.rightsOf(number), users.numbered(number)?.name];
   const isRoot = rights?.isRoot === true;
@@ -35,10 +38,12 @@ export function sharingReply(
     quota.scope === "user"
       ? quota.name === name
       : rights?.toRead(prefixRange(Buffer.from(quota.name, "latin1"))) === null;
-  const quotas = sharing
-    .quotas()
-    .filter((quota) => isRoot || isShown(quota))
-    .map((quota) => holders.withOwnUse(quota));
+  const shown = sharing.quotas().filter((quota) => isRoot || isShown(quota));
+  const isPerMember = shown
+    .slice(from)
+    .some(({ limits }) => (limits.connections ?? limits.watches) !== undefined);
+  const rows = (isPerMember ? await allHolders() : []).flatMap(({ answer }) => answer?.holders ?? []);
+  const quotas = shown.map((quota) => withFullestUse(quota, rows));
   let [to, bytes] = [from, 0];
   while (to < quotas.length && bytes < bytesMax) bytes += Buffer.byteLength(JSON.stringify(quotas[to++]));
   return listPageReply(requestId, op, { rows: quotas.slice(from, to), next: to < quotas.length ? to : null });

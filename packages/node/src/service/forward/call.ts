@@ -7,7 +7,8 @@ import { performance } from "@raftkv/protocol/timers";
 import type { DurationHistogram } from "../../base/duration-histogram.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import type { WriteAnswer } from "../service.js";
+import type { PendingCall, WriteAnswer } from "../service.js";
+import { hasEnded } from "../time-left.js";
 import type { BudgetedWrite } from "../writes/write-budget.js";
 
 /** The client on whose behalf this node forwards a call to the leader. */
@@ -32,6 +33,7 @@ interface CallOrigin {
   readonly user?: number;
   readonly client?: ClientRef;
   readonly expiresAtMs: number;
+  readonly pending?: PendingCall | undefined;
 }
 
 /** A call that only the leader can execute. This node may send several copies of it before it gets an answer. */
@@ -47,12 +49,19 @@ abstract class LeaderCall {
   term = 0;
   /** True if an earlier copy may have taken effect, whatever happens to later copies (C1). */
   mayBeDone = false;
+  readonly #pending: PendingCall | undefined;
 
-  constructor({ caller, user = 0, client = 0, expiresAtMs }: CallOrigin) {
+  constructor({ caller, user = 0, client = 0, expiresAtMs, pending }: CallOrigin) {
     this.user = user;
     this.client = client;
     this.caller = caller;
     this.expiresAtMs = expiresAtMs;
+    this.#pending = pending;
+  }
+
+  /** A call that may have taken effect outlasts its protocol's call, which may have to clean up after it. */
+  get isAbandoned(): boolean {
+    return this.caller.closed || (!this.mayBeDone && hasEnded(this.#pending));
   }
 }
 

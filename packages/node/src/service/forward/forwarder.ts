@@ -272,8 +272,7 @@ export class Forwarder {
     const ready: Call[] = [];
     const failedCalls: Call[] = [];
     for (const call of waiting) {
-      if (call.caller.closed || call.expiresAtMs <= nowMs || this.#hasLostSession(call))
-        failedCalls.push(call);
+      if (call.isAbandoned || call.expiresAtMs <= nowMs || this.#hasLostSession(call)) failedCalls.push(call);
       else if (this.#tryAssignSequence(call)) ready.push(call);
       else this.#toSend.push(call);
     }

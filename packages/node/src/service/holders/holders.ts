@@ -3,7 +3,6 @@ import type { StateMachine, UsersView } from "@raftkv/fsm";
 import { Holdings, clientHolder, userHolder } from "@raftkv/fsm/internal";
 import type { Holder } from "@raftkv/fsm/internal";
 import { quotaMessage } from "@raftkv/protocol/internal";
-import type { QuotaStatus } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";
@@ -101,13 +100,6 @@ export class Holders {
     this.#nextRefusalAtMs.set(user, nowMs + waitMs + REFUSAL_GAP_MS);
     // A guest that is evicted while it waits would never learn the cause.
     return this.address.guests.isCrowded ? 0 : Math.min(waitMs, this.address.limits.handshakeMs / 2);
-  }
-
-  /** Adds this member's connections and watches to the use of a quota that limits them. */
-  withOwnUse(quota: QuotaStatus): QuotaStatus {
-    const kinds = (["connections", "watches"] as const).filter((kind) => quota.limits[kind] !== undefined);
-    const counts = kinds.map((kind) => [kind, this[kind].of(userHolder(quota.name))] as const);
-    return { ...quota, used: { ...quota.used, ...Object.fromEntries(counts) } };
   }
 
   lacksLogin({ user }: Tenant): boolean {

@@ -1,8 +1,8 @@
 // Reports who holds what, for `top --clients`, the console, the metrics and the findings.
-import { Holdings, ownerOfHolder } from "@raftkv/fsm/internal";
+import { Holdings, ownerOfHolder, userHolder } from "@raftkv/fsm/internal";
 import type { Holder, HoldingsView } from "@raftkv/fsm/internal";
 import { HELD_KINDS, byHoldings } from "@raftkv/protocol/internal";
-import type { HeldKind, HolderRow } from "@raftkv/protocol/internal";
+import type { HeldKind, HolderRow, QuotaStatus } from "@raftkv/protocol/internal";
 import type { Holders } from "./holders.js";
 import type { NearLimit } from "./limit-findings.js";
 
@@ -73,12 +73,42 @@ export function largestHolders(holders: Holders, count: number) {
   );
 }
 
+/** Returns the `count` fullest quotas of each kind but the rates, with the used part. A quota of 0 is full. */
+export function fullestQuotas(holders: Holders, count: number) {
+  const quotas = holders.machine?.sharing.quotas() ?? [];
+  return (["connections", "watches", "leases", "streams", "keys", "bytes"] as const).flatMap((kind) =>
+    quotas
+      .flatMap(({ limits: { [kind]: limit }, name, used }) => {
+        if (limit === undefined) return [];
+        const use = used[kind] ?? holdingsOf(holders, kind as HeldKind).of(userHolder(name));
+        return { kind, holder: Buffer.from(name, "latin1").toString(), held: limit === 0 ? 1 : use / limit };
+      })
+      .sort((one, other) => other.held - one.held)
+      .slice(0, count)
+      .map((quota, at) => ({ ...quota, rank: at + 1 })),
+  );
+}
+
 export function holdersReport(holders: Holders): HoldersReport {
   const listed = HELD_KINDS.flatMap((kind) => largestOf(holdingsOf(holders, kind), ROWS_MAX));
-  const rows = [...new Map(listed).keys()].map((holder): HolderRow => {
+  // A user may fill its quota with less than the largest holders have.
+  const limited = (holders.machine?.sharing.quotas() ?? [])
+    .filter(({ limits }) => (limits.connections ?? limits.watches) !== undefined)
+    .map(({ name }) => userHolder(name))
+    .filter((holder) => holders.connections.of(holder) + holders.watches.of(holder) > 0);
+  const rows = [...new Set([...new Map(listed).keys(), ...limited])].map((holder): HolderRow => {
     const { address, client: name, user } = ownerOfHolder(holder);
     const counts = HELD_KINDS.map((kind) => [kind, holdingsOf(holders, kind).of(holder)]);
     return { user, name, address, ...(Object.fromEntries(counts) as Record<HeldKind, number>) };
   });
   return { holders: rows.sort(byHoldings), nearLimits: nearLimits(holders) };
+}
+
+/** A quota on connections or watches holds at each member, so its use is that at the fullest one in `rows`. */
+export function withFullestUse(quota: QuotaStatus, rows: readonly HolderRow[]): QuotaStatus {
+  const kinds = (["connections", "watches"] as const).filter((kind) => quota.limits[kind] !== undefined);
+  const { user } = ownerOfHolder(userHolder(quota.name));
+  const own = kinds.length === 0 ? [] : rows.filter((row) => row.user === user);
+  const counts = kinds.map((kind) => [kind, Math.max(0, ...own.map((row) => row[kind]))] as const);
+  return { ...quota, used: { ...quota.used, ...Object.fromEntries(counts) } };
 }

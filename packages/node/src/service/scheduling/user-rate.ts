@@ -6,6 +6,8 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { KeptBytes } from "../../pace/kept-bytes.js";
+import type { PendingCall } from "../service.js";
+import { hasEnded } from "../time-left.js";
 
 /** How often the waiting requests are looked at. */
 const STEP_MS = 10;
@@ -19,6 +21,7 @@ const SLASH = 0x2f;
 /** A request that waits for its user's rate. */
 export interface Delayed {
   readonly client: { readonly closed: boolean };
+  readonly call?: PendingCall | undefined;
   /** The bytes that it writes, which are 0 for a read. */
   readonly bytes: number;
   /** The bytes that it keeps in memory while it waits. */
@@ -71,7 +74,9 @@ export class UserRate {
     if (this.#waiting.size >= WAITING_MAX || this.#waitingBytes >= bytesMax)
       return request.refuse(this.#refusal());
     this.#count(request, 1);
-    if (this.#waiting.set(request, performance.now() + deadlineMs / 2).size === 1) this.#stepSoon();
+    const nowMs = performance.now();
+    const leftMs = Math.min(deadlineMs, (request.call?.deadlineMs ?? Infinity) - nowMs);
+    if (this.#waiting.set(request, nowMs + leftMs / 2).size === 1) this.#stepSoon();
   }
 
   #count({ bytes, keptBytes }: Delayed, sign: 1 | -1): void {
@@ -90,7 +95,8 @@ export class UserRate {
     const due: [Delayed, RequestRefusal | null][] = [];
     let isBlocked = false;
     for (const [request, givesUpAtMs] of this.#waiting) {
-      if (!request.client.closed) {
+      if (hasEnded(request.call)) due.push([request, this.#refusal()]);
+      else if (!request.client.closed) {
         isBlocked ||= !this.#take(request.bytes);
         if (isBlocked && nowMs < givesUpAtMs) continue;
         const refusal = isBlocked ? this.#refusal() : null;

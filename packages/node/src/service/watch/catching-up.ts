@@ -1,7 +1,8 @@
 import { CompactedError, StoreClosedError, StoreFailedError } from "@raftkv/store";
-import type { Change, ChangeList, Store } from "@raftkv/store";
+import type { Change } from "@raftkv/store";
 import { nextTurn, performance } from "@raftkv/protocol/timers";
 import { ChangeEvents } from "./change-events.js";
+import type { Chunk, WatchHistory } from "./watch-history.js";
 import { WatchIndex } from "./watch-index.js";
 import type { Watcher } from "./watcher.js";
 
@@ -18,7 +19,7 @@ const MATCHING_TURN_MS = 4;
 const MATCHES_MAX = 4 * 1024 * 1024;
 
 export interface CatchingUpOptions {
-  readonly store: () => Pick<Store, "changes" | "get"> | null;
+  readonly store: () => Pick<WatchHistory, "changes" | "get"> | null;
   /** Returns the last revision that may be sent to clients (C8). */
   readonly publishedRevision: () => number;
   readonly onCaughtUp: (watcher: Watcher) => void;
@@ -32,7 +33,8 @@ export interface CatchingUpOptions {
 /**
  * Replays history from the store to the watchers that are behind. Each chunk of history is read once for all watchers
  * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers whose
- * positions are in different chunks take turns. A chunk is never kept for a slow watcher, but is read again later (F6).
+ * positions are in different chunks take turns. A slow watcher's chunk is read again later, unless `WatchHistory` has
+ * kept it (F6).
  *
  * A *position* is a revision and `sub`, a change's index within it. `seenBefore` moves a watcher to a position.
  *
@@ -57,6 +59,10 @@ export class CatchingUp {
 
   get size(): number {
     return this.#watchers.size;
+  }
+
+  get watchers(): ReadonlySet<Watcher> {
+    return this.#watchers;
   }
 
   /** `watcher.revision` must not be greater than the published revision. */
@@ -112,7 +118,7 @@ export class CatchingUp {
     return furthest;
   }
 
-  async #read(store: Pick<Store, "changes">, from: number, fromFloor: boolean): Promise<ChangeList | null> {
+  async #read(store: Pick<WatchHistory, "changes">, from: number, fromFloor: boolean): Promise<Chunk | null> {
     try {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
@@ -135,13 +141,16 @@ export class CatchingUp {
   }
 
   /** Delivers a chunk that starts at revision `from` to the watchers positioned within it. */
-  async #deliverChunk(from: number, chunk: ChangeList, fromFloor: boolean): Promise<void> {
+  async #deliverChunk(from: number, chunk: Chunk, fromFloor: boolean): Promise<void> {
     // The store can already hold revisions that have not been published yet.
     const published = this.#options.publishedRevision();
     const next = Math.min(chunk.nextRevision, published + 1);
-    const changes = chunk.changes.filter(({ revision }) => revision < next);
-    const recipients = this.#recipientsOf({ from, next, fromFloor }, changes.length);
-    const changesByWatcher = await this.#matchChanges(recipients, changes);
+    const changes =
+      next < chunk.nextRevision ? chunk.changes.filter(({ revision }) => revision < next) : chunk.changes;
+    // A pass over a kept revision costs only as much as it delivers, however often a client makes its watcher wait.
+    const eventsMax = chunk.keptBytes === undefined ? Infinity : EVENTS_PER_TURN;
+    const recipients = this.#recipientsOf({ from, next, fromFloor }, Math.min(changes.length, eventsMax));
+    const changesByWatcher = await this.#matchChanges(recipients, changes, eventsMax);
     // A watcher may be cancelled during any `await`, so `#watchers` is checked again here and below.
     for (const watcher of recipients)
       if (!changesByWatcher.has(watcher) && this.#watchers.has(watcher)) this.#advance(watcher, next);
@@ -150,7 +159,7 @@ export class CatchingUp {
     let events: ChangeEvents | null = null;
     for (const [watcher, matching] of changesByWatcher) {
       let at = 0;
-      while (at < matching.length && this.#watchers.has(watcher)) {
+      while (at < Math.min(matching.length, eventsMax) && this.#watchers.has(watcher)) {
         // Start a new event-loop turn before the first event, and whenever this turn's events are used up.
         if (events === null || eventsLeftInTurn <= 0) {
           await nextTurn();
@@ -190,12 +199,18 @@ export class CatchingUp {
     return recipients;
   }
 
+  /** Finds each recipient's changes from its position on, until it has more than `eventsMax`. */
   async #matchChanges(
     recipients: ReadonlySet<Watcher>,
     changes: readonly Change[],
+    eventsMax: number,
   ): Promise<ReadonlyMap<Watcher, Change[]>> {
+    const ahead = [...recipients].sort(
+      (a, b) => b.revision - a.revision || b.indexInRevision - a.indexInRevision,
+    );
+    const seeking = new Set<Watcher>();
     const takes = (watcher: Watcher, change: Change): boolean =>
-      recipients.has(watcher) && watcher.takes(change);
+      seeking.has(watcher) && watcher.takes(change);
     const changesByWatcher = new Map<Watcher, Change[]>();
     let beganMs = performance.now();
     for (let at = 0; at < changes.length; at += CHANGES_PER_CHECK) {
@@ -203,11 +218,15 @@ export class CatchingUp {
         await nextTurn();
         beganMs = performance.now();
       }
+      const last = changes[Math.min(at + CHANGES_PER_CHECK, changes.length) - 1] as Change;
+      while (ahead.at(-1)?.hasSeen(last) === false) seeking.add(ahead.pop() as Watcher);
+      if (seeking.size === 0) continue;
       const sliceMatches = this.#index.matching(changes.slice(at, at + CHANGES_PER_CHECK), takes);
       for (const [watcher, matching] of sliceMatches) {
         const earlierMatches = changesByWatcher.get(watcher);
         if (earlierMatches === undefined) changesByWatcher.set(watcher, matching);
         else earlierMatches.push(...matching);
+        if ((earlierMatches ?? matching).length > eventsMax) seeking.delete(watcher);
       }
     }
     return changesByWatcher;

@@ -1,6 +1,6 @@
 import { EncodedEvent } from "@raftkv/protocol";
 import { CompactedError } from "@raftkv/store";
-import type { Change, KeyValue, Store } from "@raftkv/store";
+import type { Change, HeldHistory, KeyValue } from "@raftkv/store";
 import type { WatchEvent } from "../service.js";
 
 const CACHE_BYTES_MAX = 1024 * 1024;
@@ -9,14 +9,14 @@ const COUNTERS_BYTES = 32;
 
 /** Caches each change's event so that watches share it. An instance is valid for one event-loop turn. */
 export class ChangeEvents {
-  readonly #store: Pick<Store, "get">;
+  readonly #store: Pick<HeldHistory, "get">;
   readonly #encodedEvents = new Map<Change, EncodedEvent>();
   readonly #encodedWithPrevious = new Map<Change, EncodedEvent>();
   /** The caches of `decoded`, without and with the previous value. They are created at its first call. */
   #decoded: readonly [Map<Change, WatchEvent>, Map<Change, WatchEvent>] | null = null;
   #cacheBytes = 0;
 
-  constructor(store: Pick<Store, "get">) {
+  constructor(store: Pick<HeldHistory, "get">) {
     this.#store = store;
   }
 

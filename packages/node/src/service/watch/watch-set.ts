@@ -64,14 +64,16 @@ export class WatchSet implements WatchGroup, EventSink {
       return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open already` };
     const denial = watches.denialOf(watch.range, this.login);
     if (denial !== null) this.#options.onDenied(denial);
-    const refusal = denial ?? whyNoMore() ?? watches.whyNot() ?? watches.whyNoRoom(watch.range, this);
+    const overLimit = watch.isResumed === true ? null : (whyNoMore() ?? watches.whyNoRoom(watch.range, this));
+    const refusal = denial ?? overLimit ?? watches.whyNot();
     if (refusal !== null) return refusal;
     this.#lastInternalId += 1;
     // A write that this node has acknowledged may not be applied here yet, and must not appear as a new event.
     const currentRevision = Math.max(watches.publishedRevision, answered.revision);
     const fromRevision = watch.fromRevision === 0 ? currentRevision + 1 : watch.fromRevision;
     const parameters = { ...watch, watchId: this.#lastInternalId, fromRevision, progress: false };
-    this.#watchers.set(watchId, watches.begin(parameters, this, this.#formOf(watchId, this.#lastInternalId)));
+    const form = this.#formOf(watchId, this.#lastInternalId);
+    this.#watchers.set(watchId, watches.begin(parameters, this, form, watch.isResumed));
     onCount(1);
     return currentRevision;
   }

@@ -105,14 +105,17 @@ export class Watcher {
     return this.sink.unsentBytes > this.#unsentBytesMax();
   }
 
-  /**
-   * Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. `sub`
-   * is the change's index within its revision.
-   */
-  takes({ kind, revision, sub }: Change): boolean {
-    if (revision < this.#revision || (revision === this.#revision && sub < this.#indexInRevision))
-      return false;
-    return kind === "put" ? this.#wantsPut : this.#wantsDelete;
+  /** Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. */
+  takes(change: Change): boolean {
+    return !this.hasSeen(change) && (change.kind === "put" ? this.#wantsPut : this.#wantsDelete);
+  }
+
+  hasSeen({ revision, sub }: Change): boolean {
+    return revision < this.#revision || (revision === this.#revision && sub < this.#indexInRevision);
+  }
+
+  get indexInRevision(): number {
+    return this.#indexInRevision;
   }
 
   /** Sets the position: every change before `revision` and `sub` has been delivered. */

@@ -1,13 +1,16 @@
 import type { UsersView } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/protocol";
+import { CompactedError } from "@raftkv/store";
 import type { Change, Store } from "@raftkv/store";
-import { performance } from "@raftkv/protocol/timers";
+import { performance, queueMicrotask } from "@raftkv/protocol/timers";
 import { authorize } from "../../auth/authorize.js";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { CatchingUp } from "./catching-up.js";
 import { ChangeEvents } from "./change-events.js";
 import { ProgressMarks } from "./progress-marks.js";
+import { WatchHistory } from "./watch-history.js";
+import type { HistoryStore } from "./watch-history.js";
 import { WatchIndex } from "./watch-index.js";
 import { UNSENT_BYTES_MIN, Watcher, keptBytesOf } from "./watcher.js";
 import type { EventForm, EventSink, WatchParameters } from "./watcher.js";
@@ -19,7 +22,7 @@ const SLICE_CHANGES = 256;
  */
 const EVENTS_PER_BATCH = 4_096;
 
-export type WatchedStore = Pick<Store, "changes" | "get" | "revision" | "onChanges">;
+export type WatchedStore = HistoryStore & Pick<Store, "revision" | "onChanges">;
 
 export interface WatchesOptions {
   /** A connection's watches are paused while it has more unsent bytes than this. */
@@ -27,6 +30,8 @@ export interface WatchesOptions {
   /** The connections share this much memory equally, which may lower `unsentBytesMax`. The default is no limit. */
   readonly allUnsentBytesMax?: number;
   readonly progressMs: number;
+  /** A client that has read nothing for this long stops holding back a compaction. The default is at once. */
+  readonly silenceMs?: number;
   /** Returns the store, or null if there is none or a snapshot is being installed (S10). */
   readonly store: () => WatchedStore | null;
   readonly users: () => UsersView | null;
@@ -53,6 +58,7 @@ export class Watches {
   readonly #blocked = new Map<EventSink, Set<Watcher>>();
   /** The connections that have got events, and have not been seen without unsent bytes since. */
   readonly #sending = new Set<EventSink>();
+  #lastHistory: WatchHistory | null = null;
   #size = 0;
   /** The number of live watchers that the changes being delivered concern. */
   #matchingNow = 0;
@@ -68,7 +74,7 @@ export class Watches {
     this.#options = options;
     this.#progress = new ProgressMarks(options.progressMs);
     this.#catchingUp = new CatchingUp({
-      store: options.store,
+      store: () => this.#history(),
       publishedRevision: () => this.#publishedRevision,
       onCaughtUp: (watcher) => {
         this.#sending.add(watcher.sink);
@@ -76,10 +82,7 @@ export class Watches {
         if (watcher.wantsProgress) watcher.sendProgress(this.#publishedRevision);
       },
       onFull: (watcher) => this.#block(watcher),
-      onCompacted: (watcher, { floor, message }) => {
-        watcher.compacted(floor, message);
-        this.#forget(watcher);
-      },
+      onCompacted: (watcher, { floor }) => this.#endCompacted(watcher, floor),
       onDelivered: (events) => {
         this.#eventsSent += events;
       },
@@ -145,10 +148,12 @@ export class Watches {
       this.#publishedRevision = revision;
       this.#deliveredRevision = revision;
     }
+    if (this.#catchingUp.size + this.#blocked.size === 0) this.#followCompaction(performance.now(), false);
     this.#catchingUp.start();
   }
 
-  tick(nowMs: number): void {
+  /** `hasSpare` is true while the disk has room to keep compacted history (W12). */
+  tick(nowMs: number, hasSpare = true): void {
     for (const sink of this.#sending)
       if (sink.unsentBytes === 0 || !this.#bySink.has(sink)) this.#sending.delete(sink);
     for (const [sink, watchers] of this.#blocked) {
@@ -157,8 +162,35 @@ export class Watches {
       this.#blocked.delete(sink);
       for (const watcher of watchers) this.#assignState(watcher);
     }
+    this.#followCompaction(nowMs, hasSpare);
     this.#catchingUp.start();
     this.#progress.tick(nowMs, (watcher) => this.seenThrough(watcher));
+  }
+
+  /** Returns the history of the current store, which a snapshot may have replaced (S10). */
+  #history(): WatchHistory | null {
+    const { allUnsentBytesMax: bytesMax = Infinity, silenceMs = 0 } = this.#options;
+    const store = this.#options.store();
+    if (store === null) return null;
+    if (this.#lastHistory?.store === store) return this.#lastHistory;
+    this.#lastHistory?.close();
+    return (this.#lastHistory = new WatchHistory(store, { bytesMax, silenceMs }));
+  }
+
+  #followCompaction(nowMs: number, mayWait: boolean): void {
+    const history = this.#history();
+    if (history?.isHolding !== true) return;
+    const floor = mayWait ? 0 : history.store.compactionFloor;
+    const behind = [this.#catchingUp.watchers, ...this.#blocked.values()].flatMap((some) => [...some]);
+    const awaited = behind.filter(({ revision }) => revision > floor);
+    history.follow(awaited, this.#publishedRevision, nowMs);
+  }
+
+  #endCompacted(watcher: Watcher, knownFloor: number): void {
+    if (watcher.state === "ended") return;
+    const floor = Math.max(knownFloor, this.#options.store()?.compactionFloor ?? 0);
+    watcher.compacted(floor, new CompactedError(watcher.revision, floor).message);
+    this.#forget(watcher);
   }
 
   whyNot(): RequestRefusal | null {
@@ -204,8 +236,11 @@ export class Watches {
     }
   }
 
-  /** Opens a watch. Its id must be unused on the sink. No event is delivered before this method returns. */
-  begin(request: WatchParameters, sink: EventSink, form: EventForm): Watcher {
+  /**
+   * Opens a watch. Its id must be unused on the sink. No event is delivered before this method returns.
+   * @param isResumed the watch continues one that was just cancelled, and may thus use the history that was held for it.
+   */
+  begin(request: WatchParameters, sink: EventSink, form: EventForm, isResumed = false): Watcher {
     const { fromRevision } = request;
     const from = fromRevision === 0 ? this.#publishedRevision + 1 : fromRevision;
     const watcher = new Watcher({ ...request, fromRevision: from }, sink, form, this.unsentBytesMax);
@@ -220,7 +255,12 @@ export class Watches {
     sink.kept?.take(watcher.keptBytes);
     this.#progress.add(watcher, performance.now());
     this.#updateSubscription();
-    this.#assignState(watcher);
+    const floor =
+      isResumed || from > this.#publishedRevision ? 0 : (this.#options.store()?.compactionFloor ?? 0);
+    if (from < floor || (from === floor && !form.takesFloor)) {
+      watcher.state = "behind";
+      queueMicrotask(() => this.#endCompacted(watcher, floor));
+    } else this.#assignState(watcher);
     this.#catchingUp.start();
     return watcher;
   }
@@ -242,15 +282,15 @@ export class Watches {
   };
 
   readonly #onStoreChanges = (changes: readonly Change[]): void => {
-    const store = this.#options.store();
+    const history = this.#history();
     const first = changes[0];
     const last = changes.at(-1);
-    if (store === null || first === undefined || last === undefined) return;
+    if (history === null || first === undefined || last === undefined) return;
     try {
       this.#endDenied();
       if (first.revision > this.#publishedRevision + 1) this.#replayMissed(first.revision - 1);
       this.#publishedRevision = last.revision;
-      this.#deliverLive(changes, new ChangeEvents(store));
+      this.#deliverLive(changes, new ChangeEvents(history));
       this.#deliveredRevision = last.revision;
       this.#catchingUp.start();
     } catch (error) {

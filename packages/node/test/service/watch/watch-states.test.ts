@@ -75,6 +75,28 @@ describe("Watches (F6)", () => {
     expect(clients.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0)).to.be.within(500_000, 2_000_000);
   });
 
+  it("reads a large revision once, however often and wherever its watches have to wait (C5, F6)", async () => {
+    const { host, store } = setUp();
+    const clients = [0, 1].map(() => Object.assign(new ScriptedOutlet(), { reads: false }));
+    host.write(putsOf(6_000, Buffer.alloc(500)));
+    const ranges = [prefix("k"), prefix("k5"), key("k5999")];
+    for (const client of clients)
+      for (const [id, range] of ranges.entries()) host.open(id, range, { fromRevision: 1 }, client);
+    for (let turn = 0; host.watches.behind > 0; turn += 1) {
+      expect(turn).to.be.below(5_000);
+      for (const [at, client] of clients.entries()) if (turn % (5 + 12 * at) === 0) client.readAll();
+      host.watches.tick(0);
+      await nextTurn();
+    }
+    for (const client of clients)
+      for (const [id, name] of ["k", "k5", "k5999"].entries()) {
+        const expected = store.all.filter((change) => nameOf(change).startsWith(name));
+        expect(host.seenBy(id, client)).to.deep.equal(expected.map(describeChange));
+        checkFrames(client.of(id), expected);
+      }
+    expect(store.reads).to.equal(1);
+  });
+
   it("sends a live watch its own events after the reply's revision, without reading the store", () => {
     const { client, host, store } = setUp();
     host.write([put("a")]);
@@ -97,12 +119,18 @@ describe("Watches (F6)", () => {
 
   // A hundred watches of 60,000 changes exceed the 4 million matches of one pass, so the store must be read twice.
   itLong("does not match a huge transaction against all lagging watches in one pass (C7)", async () => {
-    const { client, host, store, watches } = setUp();
+    const host = new WatchHost((error) => failures.push(error), 1_000_000);
+    const { client, store, watches } = host;
     let unsentBytes = 0;
     Object.defineProperty(client, "unsentBytes", { get: () => unsentBytes });
-    store.apply([putsOf(60_000, small)]);
+    store.apply([putsOf(2_000, Buffer.alloc(500)), putsOf(60_000, small)]);
     watches.applied();
-    for (let id = 1; id <= 100; id += 1) host.open(id, prefix("k"), { fromRevision: 1 });
+    // Another client stops within the first revision. There is no room to keep the second too, so each pass reads it.
+    const stopped = Object.assign(new ScriptedOutlet(), { reads: false });
+    host.open(1, prefix("k"), { fromRevision: 1 }, stopped);
+    await until("the first revision is kept", () => stopped.unsentBytes > 0);
+    store.reads = 0;
+    for (let id = 1; id <= 100; id += 1) host.open(id, prefix("k"), { fromRevision: 2 });
     // The connection now looks full, so each watch is set aside as soon as its turn comes.
     unsentBytes = Infinity;
     for (let turn = 0; turn < 500 && store.reads < 2; turn += 1) await nextTurn();
