@@ -8,7 +8,7 @@
 # --bump-revision, --mark-compacted and --hold-expiry may follow it, as for `raftkv backup restore`.
 #
 # After the loss of a majority, --recover before those shows what `raftkv recover` would keep on this survivor, and
-# --recover --yes recovers. --without-backup and --log-from may follow. With --rejoin ID, another member returns.
+# --recover --yes recovers. --force, --without-backup and --log-from may follow. With --rejoin ID, another member returns.
 #
 # USER is root, or may use sudo without a password. A second run replaces the node's certificate, its key and the
 # credentials of its backup. It changes the installed settings only to add a backup. The script ends once the node
@@ -53,7 +53,7 @@ while [ $left -gt 0 ]; do
       left=$((left - 1))
       ;;
     --hold-expiry | --mark-compacted) options="$options $word" ;;
-    --recover | --yes | --without-backup) recovery="$recovery $word" ;;
+    --recover | --yes | --force | --without-backup) recovery="$recovery $word" ;;
     --rejoin | --log-from)
       [ $left -gt 0 ] || fail "$word needs a value"
       recovery="$recovery $word $(quoted "$1")"
@@ -239,15 +239,13 @@ if [ -n "$source" ]; then
   eval "as_node backup restore $source$options"' --config "$settings"'
 fi
 
+# The command exits with 75 for a running node only if nothing else speaks against it, so a refusal stops nothing.
 if [ -n "$recovery" ]; then
-  was_running=$(systemctl is-active "raftkv@$name" || true)
+  if systemctl is-active --quiet "raftkv@$name"; then
+    said=$(recover 2>&1) || { status=$?; [ $status = 75 ] || { printf '%s\n' "$said" >&2; exit $status; }; }
+  fi
   systemctl stop "raftkv@$name" 2>/dev/null || true
-  recover || {
-    status=$?
-    # A refusal has changed nothing, and the other survivors need this node's answer.
-    [ "$was_running" != active ] || systemctl start "raftkv@$name"
-    exit $status
-  }
+  recover
 fi
 
 property() {

@@ -23,6 +23,7 @@ import { updateSettingsFile } from "./snapshot/restore-node.js";
 interface RecoverArguments extends Readonly<Record<string, unknown>> {
   readonly yes: boolean;
   readonly start: boolean;
+  readonly force: boolean;
   readonly withoutBackup: boolean;
   readonly logFrom: string | undefined;
   readonly rejoin: string | undefined;
@@ -40,7 +41,7 @@ interface Job {
 function tell({ context, node }: Job, survey: NodePackage.Survey): void {
   const { end, findings, lastWrite, newest, obstacle, record } = survey;
   const lines = [
-    `${record.name} is a member of cluster ${record.clusterId}`,
+    `${record.name} is a member of the cluster whose id begins with ${record.clusterId?.slice(0, 8)}`,
     ...findings.map((line) => `  ${line}`),
   ];
   const time = lastWrite.timeMs === null ? "an unknown time" : shownMoment(new Date(lastWrite.timeMs));
@@ -75,17 +76,20 @@ function returnCommand(
 async function recover(job: Job): Promise<void> {
   const { argv, context, node, options } = job;
   const logFrom = argv.logFrom === undefined ? null : directoryArgument(context, "--log-from", argv.logFrom);
-  const sources = { options, environment: context.env, withoutBackup: argv.withoutBackup, logFrom };
+  const { force, withoutBackup } = argv;
+  const sources = { options, environment: context.env, force, withoutBackup, logFrom };
+  const look = async (): Promise<void> => {
+    const obstacle = await node.withSurvey(sources, (survey) => (tell(job, survey), survey.obstacle));
+    if (obstacle !== null) throw obstacle;
+  };
   if (!argv.yes) {
     if (node.recoveredIn(options.dataDir) !== null)
       throw usageError(
         `a recovery of ${options.name} has been made, and the node has not run since: add --yes to finish it`,
         "NOT_CONFIRMED",
       );
-    const obstacle = await node.withSurvey(sources, (survey) => (tell(job, survey), survey.obstacle));
-    throw (
-      obstacle ?? usageError("nothing was changed: stop the node, and add --yes to recover", "NOT_CONFIRMED")
-    );
+    await look();
+    throw usageError("nothing was changed: add --yes to recover", "NOT_CONFIRMED");
   }
   const bars = new Map<string, Progress>();
   const { aside, record } = await node
@@ -96,6 +100,11 @@ async function recover(job: Job): Promise<void> {
         if (!bars.has(doing)) bars.set(doing, bytesProgress(context, doing));
         bars.get(doing)?.at(bytes, total);
       },
+    })
+    .catch(async (error: NodeJS.ErrnoException) => {
+      // Stopping the node may cost the majority, so any other refusal comes first.
+      if (error.code === "WAL_LOCKED") await look();
+      throw error;
     })
     .finally(() => bars.forEach((bar) => bar.end()));
   const id = record.clusterId as string;
@@ -167,6 +176,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         )
         .option("start", flagOption("run the node afterwards, as node start does"))
         .option("without-backup", flagOption("go on although the backup cannot be read"))
+        .option("force", flagOption("go on although a member or another cluster may hold newer writes"))
         .option("log-from", textOption("also use the log in this copy of another survivor's data directory"))
         .epilogue(
           "Give the node's settings as for node start. The command compares the node's log with the other " +

@@ -2,7 +2,7 @@
 // backup. Every command of a step is taken from the output of the step before it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { closeWithTest, until } from "@raftkv/kit";
@@ -67,6 +67,10 @@ describe("raftkv recover (R37)", () => {
     expect((await run("recover", ...configOf("n2"))).text).to.include("CLUSTER_LIVES");
 
     await n2?.kill();
+    // Without its certificate, n2 cannot shake hands with the members that run.
+    const plain = join(cwd(), "raftkv-setup/nodes/n2/plain.yaml");
+    writeFileSync(plain, readFileSync(configOf("n2")[1] ?? "", "utf8").replaceAll(/^peer-.*$/gm, ""));
+    expect((await run("recover", "--config", plain, "--yes")).text).to.include("CLUSTER_LIVES");
     const { revision } = JSON.parse(await must("kv", "put", "orders/1", "paid", "--json")) as {
       revision: number;
     };

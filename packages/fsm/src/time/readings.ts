@@ -76,12 +76,16 @@ export function readingsOf(eras: readonly Era[], timeMs: number): Reading[] {
     // The true origins of the wrong eras lie between those of their sound neighbours.
     const wrong = eras.slice(first, next);
     const errorMs = at(next - 1).originMs - after.originMs;
-    for (const [offset, { originMs }] of wrong.entries())
-      earliest[first + offset] = Math.min(before?.originMs ?? originMs - errorMs, after.originMs);
+    const restMs = after.originMs - (before?.originMs ?? -Infinity);
+    // A fall that is small beside the rise before it has not undone that rise, which was therefore downtime.
+    const followsDowntime = errorMs > 0 && errorMs < restMs * RETURN_SHARE;
+    for (const [offset, { originMs }] of wrong.entries()) {
+      const lowestMs = followsDowntime ? originMs - errorMs : -Infinity;
+      earliest[first + offset] = Math.min(Math.max(before?.originMs ?? -Infinity, lowestMs), after.originMs);
+    }
     latest.fill(after.originMs, first, next);
 
     // The time may also have been read from the wrong clocks. If they have not returned, they may have been right.
-    const restMs = after.originMs - (before?.originMs ?? -Infinity);
     const hasReturned = restMs <= Math.max(CLOCK_NOISE_MS, Math.abs(errorMs) * RETURN_SHARE);
     const shown = wrong
       .flatMap(({ fromMs, originMs, toMs }) => [fromMs + originMs, toMs + originMs])

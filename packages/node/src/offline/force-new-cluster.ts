@@ -32,8 +32,8 @@ export interface Survivor {
   readonly committedIndex: number;
   /** The store's revision at `committedIndex`. */
   readonly revision: number;
-  /** The revision at `lastIndex`, with which the new cluster begins. */
-  readonly lastRevision: number;
+  /** The revision at `lastIndex`, with which the new cluster begins, or null if the disk has no room to find it. */
+  readonly lastRevision: number | null;
 }
 
 export interface ForcedCluster extends Survivor {
@@ -127,7 +127,7 @@ async function inspect(
   }
   const replay = await Replay.ofNode(storeOf(dataDir), recovered.base);
   const [appliedIndex, revision, { lastIndex }] = [replay.index, replay.store.revision, recovered];
-  let lastRevision: number;
+  let lastRevision: number | null = null;
   try {
     if (appliedIndex > lastIndex || recovered.base.index > appliedIndex) {
       throw new DataDirectoryError(
@@ -135,11 +135,7 @@ async function inspect(
         `the log holds indexes ${recovered.base.index + 1} to ${lastIndex}, the store's checkpoint is at ${appliedIndex} (S3, S4)`,
       );
     }
-    while (replay.index < lastIndex) {
-      const rest = { from: logIndex(replay.index + 1), to: logIndex(lastIndex + 1) };
-      await replay.apply(null, await log.read(FIRST_GROUP, rest, { maxBytes: READ_BYTES }));
-    }
-    lastRevision = replay.store.revision;
+    lastRevision = await revisionAt(lastIndex, replay, log).catch(() => null);
   } finally {
     await replay.close();
   }
@@ -155,6 +151,14 @@ async function inspect(
     revision,
     lastRevision,
   };
+}
+
+async function revisionAt(lastIndex: number, replay: Replay, log: LogWriter): Promise<number> {
+  while (replay.index < lastIndex) {
+    const rest = { from: logIndex(replay.index + 1), to: logIndex(lastIndex + 1) };
+    await replay.apply(null, await log.read(FIRST_GROUP, rest, { maxBytes: READ_BYTES }));
+  }
+  return replay.store.revision;
 }
 
 /**

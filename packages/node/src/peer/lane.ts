@@ -10,6 +10,8 @@ import {
   decodePeerWelcome,
   encodePeerHello,
   withHead,
+  isHangUp,
+  tlsFaultOf,
 } from "@raftkv/protocol";
 import type { AnyLane, PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
 import { lookupBy } from "@raftkv/protocol/internal/names";
@@ -74,6 +76,8 @@ function zeroMask(mask: Buffer): void {
  * carries clients' requests to the leader.
  */
 export class LaneConnection {
+  /** Whether an attempt has failed although something listens at the address. */
+  wasReached = false;
   readonly #options: LaneOptions;
   readonly #hostName: string | null;
   /** The host name's addresses in the current attempt. */
@@ -172,6 +176,7 @@ export class LaneConnection {
     socket.on("error", (error) => {
       // After a rejection, the error only reports that this side closed the socket.
       if (this.#wasRefused) return;
+      this.wasReached ||= isHangUp(error) || tlsFaultOf(error) !== null;
       const why = whyNotDialled(error, this.#options.certificates !== null);
       const trouble = this.#options.names.troubleWith(this.#hostName ?? "");
       this.#warn(trouble === null ? why : `${trouble}, and at its last known address: ${why}`);
@@ -299,6 +304,7 @@ export class LaneConnection {
   #refused(socket: WebSocket, message: string): void {
     this.#retryMs = RETRY_MS_MAX;
     this.#wasRefused = true;
+    this.wasReached = true;
     this.#warn(message);
     socket.terminate();
   }

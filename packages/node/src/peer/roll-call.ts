@@ -14,7 +14,7 @@ import { LaneConnection } from "./lane.js";
 
 const ROLL_CALL_MS = 5_000;
 
-/** A member's identity, or else its refusal. The code is null if no handshake took place. */
+/** A member's identity, or else its refusal. The code is null if nothing answers at its address. */
 export type Answer = PeerIdentity | { readonly code: string | null; readonly message: string };
 export type Answers = ReadonlyMap<string, Answer>;
 
@@ -60,7 +60,8 @@ export async function rollCall(
   clearTimeout(timer);
   for (const [at, { name }] of others.entries()) {
     const connection = connections[at] as LaneConnection;
-    if (!answers.has(name)) answers.set(name, { code: null, message: connection.lastError ?? "no reply" });
+    const code = connection.wasReached ? "NO_HANDSHAKE" : null;
+    if (!answers.has(name)) answers.set(name, { code, message: connection.lastError ?? "no reply" });
     connection.close();
   }
   return answers;

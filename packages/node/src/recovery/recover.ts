@@ -23,11 +23,20 @@ import { rollCall } from "../peer/roll-call.js";
 import type { Answers } from "../peer/roll-call.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
+import { RecoveryError } from "./obstacles.js";
 import { startsIn, walk } from "./remains.js";
 import type { Start } from "./remains.js";
-import { RecoveryError, positionText, withSurvey } from "./survey.js";
+import { positionText, withSurvey } from "./survey.js";
 import type { Sources, Survey } from "./survey.js";
 import { SurvivorLog } from "./survivor-log.js";
+
+/**
+ * An earlier recovery on another survivor may have left no trace here. Its cluster has used fewer revisions than this
+ * clock has counted since, so that no fencing token is given twice.
+ */
+const EPOCH_MS = 1_767_225_600_000;
+const REVISIONS_PER_MS = 100;
+const revisionsSinceEpoch = (): number => Math.max(0, Date.now() - EPOCH_MS) * REVISIONS_PER_MS;
 
 export interface RecoveryReports {
   readonly onSurvey: (survey: Survey) => void;
@@ -50,10 +59,11 @@ export function recoveredIn(dataDir: string): NodeRecord | null {
 export function recover(sources: Sources, reports: RecoveryReports): Promise<Recovered> {
   const { dataDir } = sources.options;
   return replacingData(sources.options, async () => {
-    const record =
-      recoveredIn(dataDir) ??
-      (await withSurvey(sources, (survey) => build(sources.options, survey, reports)));
-    const isStaged = existsSync(storeOf(stagedOf(dataDir)));
+    const built = recoveredIn(dataDir);
+    const record = built ?? (await withSurvey(sources, (survey) => build(sources.options, survey, reports)));
+    // A store that is staged beside a finished recovery is left over from an interrupted restore.
+    const isFinished = built !== null && existsSync(recordPath(dataDir));
+    const isStaged = !isFinished && existsSync(storeOf(stagedOf(dataDir)));
     const aside = isStaged ? setAside(dataDir) : null;
     if (isStaged) moveIn(dataDir);
     saveRecord(dataDir, record);
@@ -72,6 +82,9 @@ async function build(options: NodeOptions, survey: Survey, reports: RecoveryRepo
     try {
       beginStaging(dataDir);
       const record = await buildFrom(start, options, survey, reports);
+      // Building can take an hour, in which the old cluster may have come back.
+      const obstacle = await survey.lookAgain();
+      if (obstacle !== null) throw obstacle;
       saveRecord(restoringOf(dataDir), record);
       return record;
     } catch (error) {
@@ -113,7 +126,7 @@ async function buildFrom(
         `the data reaches only ${positionText(reached)}, and not ${positionText(end)}`,
       );
     const clusterId = record.clusterId as string;
-    const revision = revisionAfter(clusters, replay.store.revision);
+    const revision = revisionAfter(clusters, replay.store.revision) + revisionsSinceEpoch();
     const onCopied = progress("copying", (await estimatedBytesOf(replay.store)) ?? 0);
     const { index, source, term } = await stage(dataDir, replay.store, { clusterId, revision }, onCopied);
 
@@ -143,30 +156,35 @@ async function buildFrom(
  * Makes the node an empty one that joins only the recovered cluster. Returns where its data went, or null.
  * @throws {RecoveryError} NOT_RECOVERED if it has data, and no member of that cluster says that it expects this node.
  */
-export function rejoin(options: NodeOptions, clusterId: string): Promise<string | null> {
+export async function rejoin(options: NodeOptions, clusterId: string): Promise<string | null> {
   const { dataDir, name } = options;
+  const old = recordIn(dataDir);
+  const hasRejoined = old?.rejoins === clusterId && (old.clusterId ?? clusterId) === clusterId;
+  if (hasRejoined || (old?.clusterId === clusterId && old.restored?.recovers !== undefined)) return null;
+  if (old?.clusterId === clusterId)
+    throw new RecoveryError(
+      "NOT_RECOVERED",
+      `${name} already belongs to cluster ${clusterId}. If that is the lost one, give the id that \`raftkv recover --yes\` has printed`,
+    );
+  const listed = newRecord(name, membersAtStart(options), { start: "join" });
+  const known = (old?.members ?? []).filter(
+    (member) => !listed.members.some((one) => one.name === member.name),
+  );
+  const members = [
+    ...listed.members,
+    ...known.map((member) => ({ ...member, serverId: null, client: null })),
+  ];
+  const record = { ...listed, members, rejoins: clusterId };
   const isExpected = (answers: Answers): boolean =>
     [...answers.values()].some((answer) => !("code" in answer) && answer.clusterId === clusterId);
-  return replacingData(options, async () => {
-    const old = recordIn(dataDir);
-    if (old?.clusterId === clusterId || (old?.clusterId === null && old.rejoins === clusterId)) return null;
-    const listed = newRecord(name, membersAtStart(options), { start: "join" });
-    const known = (old?.members ?? []).filter(
-      (member) => !listed.members.some((one) => one.name === member.name),
+  // The question comes before the lock, so that a running node need not be stopped for a refusal.
+  const hasData = old !== null && old.clusterId !== null;
+  if (hasData && !isExpected(await rollCall(options, identityOf(record, options, LOG_FORMAT), isExpected)))
+    throw new RecoveryError(
+      "NOT_RECOVERED",
+      `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first`,
     );
-    const members = [
-      ...listed.members,
-      ...known.map((member) => ({ ...member, serverId: null, client: null })),
-    ];
-    const record = { ...listed, members, rejoins: clusterId };
-    if (old !== null && old.clusterId !== null) {
-      const answers = await rollCall(options, identityOf(record, options, LOG_FORMAT), isExpected);
-      if (!isExpected(answers))
-        throw new RecoveryError(
-          "NOT_RECOVERED",
-          `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first`,
-        );
-    }
+  return replacingData(options, async () => {
     const aside = setAside(dataDir);
     saveRecord(dataDir, record);
     endStaging(dataDir);

@@ -1,8 +1,6 @@
 // Finds out what a recovery on this survivor would keep, and whether it may go ahead. It changes nothing (R37).
 import { LOG_FORMAT, backupNoteIn } from "@raftkv/fsm";
-import type { PeerIdentity } from "@raftkv/protocol";
 import { peekCheckpoint } from "@raftkv/store";
-import { majority } from "raft-ts";
 import { Destination } from "../backup/destination.js";
 import { BackupError } from "../backup/errors.js";
 import { storeOf } from "../backup/founding/restore-in-place.js";
@@ -14,33 +12,25 @@ import { isWitness, openRecordOf } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 import { requireNamed } from "../offline/replace-data.js";
-import { clusterIn } from "../peer/formation/check-peer.js";
 import { identityOf } from "../peer/formation/member-lists.js";
 import { rollCall } from "../peer/roll-call.js";
-import type { Answer, Answers } from "../peer/roll-call.js";
+import type { Answer } from "../peer/roll-call.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { Environment } from "../settings/settings.js";
 import { LastWrite } from "./last-write.js";
+import { whyDoubtful, whyNotAllowed, whyWritten } from "./obstacles.js";
+import type { RecoveryError } from "./obstacles.js";
 import { startsIn, walk } from "./remains.js";
 import type { Remains, Start } from "./remains.js";
-import { SurvivorLog, isNewer } from "./survivor-log.js";
+import { SurvivorLog } from "./survivor-log.js";
 import type { Position } from "./survivor-log.js";
-
-/** A recovery would lose writes that still exist, or would make a second cluster beside a living one. */
-export class RecoveryError extends Error {
-  override readonly name = "RecoveryError";
-  readonly code: "CLUSTER_LIVES" | "NEWER_SURVIVOR" | "NOT_RECOVERED";
-
-  constructor(code: RecoveryError["code"], message: string) {
-    super(message);
-    this.code = code;
-  }
-}
 
 export interface Sources {
   readonly options: NodeOptions;
   readonly environment: Environment;
   readonly withoutBackup: boolean;
+  /** Whether the operator accepts the risks of `whyDoubtful`. */
+  readonly force: boolean;
   /** A copy of another survivor's data directory, whose log is used too. */
   readonly logFrom: string | null;
 }
@@ -57,6 +47,8 @@ export interface Survey {
   readonly end: Position;
   readonly lastWrite: Pick<LastWrite, "timeMs" | "isEarlier">;
   readonly obstacle: RecoveryError | null;
+  /** Returns an obstacle if somebody has written to the backup's location since the survey began. */
+  readonly lookAgain: () => Promise<RecoveryError | null>;
 }
 
 export const positionText = ({ index, term }: Position): string => `term ${term}, index ${index}`;
@@ -96,8 +88,6 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
 
   const list = async (): Promise<ClusterBackup[]> =>
     destination ? catalogOf(destination.location, "recent") : [];
-  const listedBefore = (await list()).find((cluster) => cluster.clusterId === clusterId);
-  const answers = await rollCall(options, identityOf(record, options, LOG_FORMAT));
   const clusters = await list();
   const backup = clusters.find((cluster) => cluster.clusterId === clusterId);
   if (destination !== null && backup === undefined)
@@ -118,18 +108,21 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
   const end = await walk(remains, start, (frames) => lastWrite.see(frames));
   const newest = logs.find((one) => one.holds(end))?.name ?? null;
 
+  const answers = await rollCall(options, identityOf(record, options, LOG_FORMAT));
   const others = record.members.filter((member) => member.name !== name);
-  const isGrowing = (backup?.highestIndex ?? 0) > (listedBefore?.highestIndex ?? Infinity);
   const findings = [
     ...logs.map((one) => `${one.name}: its log ends at ${positionText(one.end)}`),
     ...others.map(
       (member) =>
         `${member.name} at ${member.peer}: ${answerText(answers.get(member.name) as Answer, clusterId)}`,
     ),
-    ...backupFindings(destination, clusters, backup, end),
+    backupText(destination, backup, end),
   ];
-  const obstacle = whyAlive(record, log, answers, isGrowing) ?? whyNotNewest(record, logs, answers, end);
-  return { record, remains, clusters, findings, newest, end, lastWrite, obstacle };
+  const lookAgain = async (): Promise<RecoveryError | null> => whyWritten(clusters, await list());
+  const evidence = { record, logs, answers, clusters, end };
+  const obstacle =
+    (await lookAgain()) ?? whyNotAllowed(evidence) ?? (sources.force ? null : whyDoubtful(evidence));
+  return { record, remains, clusters, findings, newest, end, lastWrite, obstacle, lookAgain };
 }
 
 async function copiedLog(directory: string, clusterId: string): Promise<SurvivorLog> {
@@ -164,96 +157,17 @@ function answerText(answer: Answer, clusterId: string): string {
     : "runs, but does not say where its log ends";
 }
 
-function backupFindings(
+function backupText(
   destination: Destination | null,
-  clusters: readonly ClusterBackup[],
   backup: ClusterBackup | undefined,
   end: Position,
-): string[] {
-  if (destination === null || backup === undefined) return ["no backup is used"];
+): string {
+  if (destination === null || backup === undefined) return "no backup is used";
   const { highestIndex, toMs } = backup;
   const unreachable =
     highestIndex > end.index
       ? `. Its entries after index ${end.index} lie beyond a gap or damage, and are lost`
       : "";
-  return [
-    `the backup in ${destination.location.url}: it ends at index ${highestIndex}${unreachable}`,
-    ...clusters
-      .filter(({ fromMs }) => fromMs > toMs)
-      .map(
-        ({ clusterId }) =>
-          `cluster ${clusterId} has written there since. Its writes are not kept: \`raftkv backup restore\` takes those`,
-      ),
-  ];
-}
-
-/** Returns the members of the survivor's cluster that have answered. */
-function survivorsAmong(answers: Answers, { clusterId }: NodeRecord): PeerIdentity[] {
-  return [...answers.values()].filter(
-    (answer): answer is PeerIdentity => !("code" in answer) && answer.clusterId === clusterId,
-  );
-}
-
-function whyAlive(
-  record: NodeRecord,
-  { configuration: { outgoing, voters } }: SurvivorLog,
-  answers: Answers,
-  isBackupGrowing: boolean,
-): RecoveryError | null {
-  const lives = (message: string): RecoveryError => new RecoveryError("CLUSTER_LIVES", message);
-  for (const [name, answer] of answers) {
-    const otherCluster = "code" in answer ? clusterIn(answer.message) : null;
-    if (otherCluster !== null)
-      return lives(
-        `${name} runs in cluster ${otherCluster}. If that is the recovered one, give --rejoin ${otherCluster} here. Otherwise stop ${name}`,
-      );
-    if ("code" in answer && answer.code === "REMOVED")
-      return lives(
-        `the cluster has removed ${record.name}, and has gone on without it: recover on ${name}, if need be`,
-      );
-  }
-  // The survivor counts even while it is stopped, because starting it is then all that the cluster needs.
-  const mayStart = !record.removed && record.olderCopy === undefined;
-  const present = [...(mayStart ? [record] : []), ...survivorsAmong(answers, record)];
-  const isMajority = (ids: readonly string[]): boolean =>
-    present.filter(({ serverId }) => ids.includes(serverId)).length >= majority(ids.length);
-  if (isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing))) {
-    const names = present.map(({ name }) => name).join(", ");
-    return lives(
-      `the cluster still has a majority (${names}), and needs no recovery: run ${record.name}, and replace the lost members`,
-    );
-  }
-  return isBackupGrowing
-    ? lives("the cluster still writes to its backup, so its majority may only be cut off from here")
-    : null;
-}
-
-function whyNotNewest(
-  record: NodeRecord,
-  logs: readonly SurvivorLog[],
-  answers: Answers,
-  end: Position,
-): RecoveryError | null {
-  const newer = (message: string): RecoveryError => new RecoveryError("NEWER_SURVIVOR", message);
-  const survivors = survivorsAmong(answers, record);
-  const [newest] = survivors.toSorted((one, other) =>
-    isNewer(one.logEnd ?? end, other.logEnd ?? end) ? -1 : 1,
-  );
-  if (newest?.logEnd && isNewer(newest.logEnd, end)) {
-    const { members, name } = newest;
-    const remedy = members.some((member) => member.name === name && member.witness)
-      ? "it is a witness, so stop it, copy its data directory to this machine, and name the copy with --log-from"
-      : `run \`raftkv recover\` on ${name} instead`;
-    return newer(`${name} has a newer log: ${remedy}`);
-  }
-  for (const [name, answer] of answers) {
-    const isSilent = "code" in answer ? answer.code !== null : survivors.includes(answer) && !answer.logEnd;
-    const remedy = "Upgrade it if its version is before 0.7.0, or stop it to give up what it holds";
-    if (isSilent) return newer(`${name} runs, but does not say where its log ends. ${remedy}`);
-  }
-  const unused = logs.find((log) => isNewer(log.end, end));
-  if (unused === undefined || unused === logs[0]) return null;
-  return newer(
-    `${unused.name} has a newer log, which begins after this node's data ends: recover on that member`,
-  );
+  const ago = `${Math.round((Date.now() - toMs) / 1000)} s ago`;
+  return `the backup in ${destination.location.url}: it ends at index ${highestIndex}, and was last written ${ago}${unreachable}`;
 }

@@ -9,7 +9,7 @@ import { SHORT_LOG, SHORT_PERIODS, backedUp, expectSound } from "../support/simu
 
 const { backupTo: _, backupKeyFile: __, ...WITHOUT_BACKUP } = SHORT_PERIODS;
 const QUIET = { onSurvey: () => undefined, onProgress: () => undefined };
-const PLAIN = { environment: {}, withoutBackup: false, logFrom: null as string | null };
+const PLAIN = { environment: {}, force: false, withoutBackup: false, logFrom: null as string | null };
 
 type Acknowledged = Map<string, number>;
 
@@ -298,6 +298,21 @@ describe("raftkv recover (R37)", () => {
       await expectRecovered(cluster, "n2", acknowledged.keys(), acknowledged);
     }));
 
+  it("drops a recovered cluster that was lost too only if it is told to, and repeats none of its tokens", () =>
+    simulate({ nodes: 5, settings: SHORT_PERIODS }, async (cluster) => {
+      const acknowledged = await leaveBehind(cluster, "n2", "n3");
+      await recover(cluster, "n3");
+      await expectRecovered(cluster, "n3", acknowledged.keys(), acknowledged);
+      await backedUp(cluster);
+      const { revision } = await cluster.status("n3");
+      cluster.wipe("n3");
+      await pause(1_000);
+      expect((await failure(recover(cluster, "n2"))).message).to.include("has written to the backup since");
+      await recover(cluster, "n2", { withoutBackup: true });
+      await expectRecovered(cluster, "n2", ["early"], acknowledged);
+      expect((await cluster.status("n2")).revision).to.be.above((revision ?? Infinity) + 100_000);
+    }));
+
   it("makes no second cluster beside a recovered one, and sets no data aside for a wrong id", () =>
     simulate({ nodes: 5, settings: WITHOUT_BACKUP }, async (cluster) => {
       const acknowledged = await leaveBehind(cluster, "n2", "n3");
@@ -306,7 +321,8 @@ describe("raftkv recover (R37)", () => {
       expect((await failure(recover(cluster, "n2"))).message).to.include(`--rejoin ${record.clusterId}`);
       const rejoin = (id: string) =>
         cluster.onMachine("n2", (options) => cluster.product.rejoin(options, id));
-      expect(await failure(rejoin("0".repeat(32)))).to.include({ code: "NOT_RECOVERED" });
+      for (const id of ["0".repeat(32), record.restored?.recovers ?? ""])
+        expect(await failure(rejoin(id))).to.include({ code: "NOT_RECOVERED" });
       expect(await rejoin(record.clusterId ?? "")).to.include("before-restore-");
       expect(await rejoin(record.clusterId ?? "")).to.equal(null);
       cluster.launch("n2");

@@ -23,7 +23,7 @@ function forceDescription({
   return [
     `${name}, from a cluster of ${members.join(", ")}`,
     ...(removed ? [`${name} was removed from that cluster, which continued without it`] : []),
-    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}, revision ${lastRevision}`,
+    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}, revision ${lastRevision ?? "unknown"}`,
     `entries are known to be committed up to index ${committedIndex}, revision ${revision}`,
     `kept:  the whole log, including the ${behind} later ${behind === 1 ? "entry" : "entries"}, which may never have been acknowledged`,
     "lost:  any writes that the other members acknowledged beyond this log. This node cannot tell whether there are any.",

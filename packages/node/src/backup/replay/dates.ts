@@ -6,7 +6,6 @@
 import { CLOCK_NOISE_MS, decode, readingsOf } from "@raftkv/fsm";
 import type { Era, Reading } from "@raftkv/fsm";
 import type { Frame } from "raft-ts";
-import type { BackupError } from "../errors.js";
 import type { Mark } from "../format/names.js";
 import type { Batch } from "./entries.js";
 import type { Replay } from "./replay.js";
@@ -49,6 +48,8 @@ export function stampOf(frame: Frame): number {
 
 /** The dates around a replay's position, which is the last entry that it had applied when they were read. */
 export class Dates {
+  /** The error that has ended the reading early, or null. */
+  failure: Error | null = null;
   readonly #eras: (Run & Pick<Era, "originMs"> & { toMs: number })[];
   /** The last era that had begun at the position, or -1. */
   readonly #lastKnown: number;
@@ -57,6 +58,8 @@ export class Dates {
   #undated: Run | null = null;
   #next: Parameters<typeof isPast>[1] | null = null;
   #lastUploadIndex = 0;
+  /** The time of the last object that was read. */
+  #readToMs = 0;
 
   private constructor({ machine: { calendar, logTimeMs, past }, index }: Replay) {
     this.#logTimeMs = logTimeMs;
@@ -76,10 +79,18 @@ export class Dates {
     through: Omit<Mark, "revision">,
   ): Promise<Dates> {
     const dates = new Dates(replay);
-    await dates.#read(batches, replay.store.applied.term, through).catch((error: BackupError) => {
-      // Two histories that part after the wanted point do not concern it. The replay notices an earlier parting.
-      if (error.code !== "BACKUP_DIVERGED") throw error;
-    });
+    await dates
+      .#read(batches, replay.store.applied.term, through)
+      .catch((error: Error & { code?: string }) => {
+        // An object after the wanted time, such as one with a newer key, must not prevent the restore.
+        if (
+          error.code === undefined ||
+          !/^BACKUP_|^NEWER_FORMAT$/.test(error.code) ||
+          dates.#readToMs < through.timeMs
+        )
+          throw error;
+        dates.failure = error;
+      });
     return dates;
   }
 
@@ -103,6 +114,7 @@ export class Dates {
       // An object with a revision is the last of its upload.
       if (object.revision === 0) continue;
       this.#lastUploadIndex = object.index;
+      this.#readToMs = object.timeMs;
       this.#undated?.uploads.push(object);
       const isPassed =
         object.index >= through.index && logTimeMs + (this.#eras.at(-1)?.originMs ?? 0) > through.timeMs;
@@ -126,6 +138,7 @@ export class Dates {
     const found = eras.findIndex(({ toMs }, era) => toMs + reading(era) > timeMs);
     const at = found === -1 ? eras.length : found;
     const run = eras[at] ?? this.#undated;
+    if (run === null && this.failure !== null) throw this.failure;
     if (run === null) return NO_STOP;
     // An upload's time comes from the same clocks as the origins beside it, so it counts only if those were right.
     const isRight = (era: number): boolean => eras[era] === undefined || reading(era) === eras[era].originMs;

@@ -56,7 +56,7 @@ export async function replayTo(
       damage.push(error);
     });
     if (replay === undefined) continue;
-    const context = { folder, backup, replay, snapshot, damage, onBytes };
+    const context = { folder, backup, replay, snapshot, damage, onBytes, onWarning: work.onWarning };
     let reached: Reached | null = null;
     try {
       reached = await (point instanceof Date ? toTime(context, point.getTime()) : toRevision(context, point));
@@ -102,6 +102,7 @@ interface ReplayContext {
   readonly snapshot: Stored;
   readonly damage: BackupError[];
   readonly onBytes: (bytes: number) => void;
+  readonly onWarning: Work["onWarning"];
 }
 
 /** Yields the entries that the replay has not applied yet. */
@@ -138,14 +139,14 @@ async function toRevision(context: ReplayContext, revision: number | null): Prom
 /** Dates the replay's state by its last entry, because the next change may precede the upload (B8). */
 async function dated(context: ReplayContext, uploadMs: number): Promise<Reached> {
   const { backup, replay } = context;
-  const dates = await Dates.read(replay, unapplied(context), {
-    index: endOfSetBacks(backup.logs),
-    timeMs: 0,
-  });
+  // A time that is only reported is not worth reading beyond the next snapshot.
+  const through = endOfSetBacks(backup.logs);
+  const isNear = !backup.snapshots.slice(0, -1).some(({ index }) => index > replay.index && index < through);
+  const dates = await Dates.read(replay, unapplied(context), { index: isNear ? through : 0, timeMs: 0 });
   // No time before a period's first snapshot can be restored.
   const period = backup.periods.findLast(({ from }) => from.index <= replay.index);
   const timeMs = Math.max(dates.timeMs ?? uploadMs, period?.from.timeMs ?? 0);
-  return { replay, timeMs, isTimeExact: dates.endsAt(timeMs) };
+  return { replay, timeMs, isTimeExact: isNear && dates.failure === null && dates.endsAt(timeMs) };
 }
 
 /** Applies the entries that were written by a time. Returns null if the snapshot may be from after that time. */
@@ -157,6 +158,10 @@ async function toTime(context: ReplayContext, untilMs: number): Promise<Reached 
   });
   const stops = dates.stopsAt(untilMs);
   if (stops === null) return null;
+  if (dates.failure !== null)
+    context.onWarning(
+      `${dates.failure.message}; that is after the wanted time, but a clock error may go unnoticed`,
+    );
   const revisions: number[] = [];
   const position = { timeMs: snapshot.timeMs, isAtStop: false };
   for (const stop of stops) {

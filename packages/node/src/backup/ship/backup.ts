@@ -83,8 +83,8 @@ export class Backup {
   #listedDamage = "";
   /** The snapshot up to which this member has pruned. */
   #prunedIndex = 0;
-  /** The time minus the monotonic clock at the last pruning, or else at this member's start. */
-  #clockOffsetMs = Date.now() - performance.now();
+  /** The time minus the monotonic clock at the last pruning. The first pruning only notes it. */
+  #clockOffsetMs = -Infinity;
   /** Whether log compaction is waiting for the backup. A follower then lists the location more often. */
   #isHoldingLog = false;
   /** The highest index at which this member has seen the backup end. */

@@ -145,6 +145,17 @@ describe("replayTo", () => {
       expect(warnings).to.deep.equal(["snapshot 7 cannot be read; other objects have made up for it"]);
     });
 
+    it("needs no object after the point, and warns if a restore to a time cannot read one", async () => {
+      const { failures, restore, revisionAt, warnings } = await setUp({
+        logs: [log(2, 4), log(4, 6), log(6, 8)],
+      });
+      failures.set("log 6-8", "BACKUP_KEY");
+      expect(await restore(revisionAt(4))).to.include({ index: 4 });
+      expect(await restore(timeAt(450))).to.include({ index: 4 });
+      expect(warnings).to.have.length(1);
+      expect(await codeOf(restore(timeAt(750)))).to.equal("BACKUP_KEY");
+    });
+
     it("blames the damaged log object at which the replay ends", async () => {
       const { failures, restore } = await setUp({ snapshots: [2, 7], logs: [log(2, 4), log(4, 8)] });
       failures.set("snapshot 7", "BACKUP_DAMAGED").set("log 4-8", "BACKUP_DAMAGED");

@@ -116,6 +116,23 @@ function steps({ boot, builds, layers }: Ground): Step[] {
     ["n3 gets a new, empty disk", () => loseDisk("/srv/disks/second")],
     ["the backup follows a share that is mounted anew", () => moveShare().then(newShareGetsWrites)],
     [
+      "restore after the loss of all machines",
+      async () => {
+        const key = await desk.run("cat raftkv-setup/backup.key");
+        await newMachines("current");
+        await desk.write("/root/backup.key", key);
+        const [setup, first, ...rest] = block("docs/backup.md", "install.sh --restore").split("\n");
+        // `setup` cannot try the key on a machine without the share, so a stale one can reach a node.
+        const attempt = `printf %064d 0 >raftkv-setup/nodes/n1/backup.key
+          if ${first} 2>said; then exit 1; fi; grep BACKUP_KEY said; cp backup.key raftkv-setup/nodes/n1`;
+        await desk.run(["unset RAFTKV_CLIENT_DIR", setup, attempt, first, ...rest].join("\n"));
+        await desk.eventually("all members serve", isWhole("raftkv"));
+        await desk.run(
+          `${GREETS}; ${holds("raftkv", `share-${share}`, "moved")}; raftkv user list | grep billing`,
+        );
+      },
+    ],
+    [
       "recover from a lost majority, with one new machine and one that has its old data",
       async () => {
         await servers[2].run("systemctl stop raftkv@n3");
@@ -131,23 +148,6 @@ function steps({ boot, builds, layers }: Ground): Step[] {
         await desk.eventually("all members vote", "test $(raftkv member list | grep -c ' voter') = 3");
         await desk.run(`${GREETS}; raftkv user list | grep billing; raftkv kv put recovered yes`);
         await desk.eventually("the new cluster has a backup", isBackedUp("recovered"));
-      },
-    ],
-    [
-      "restore after the loss of all machines",
-      async () => {
-        const key = await desk.run("cat raftkv-setup/backup.key");
-        await newMachines("current");
-        await desk.write("/root/backup.key", key);
-        const [setup, first, ...rest] = block("docs/backup.md", "install.sh --restore").split("\n");
-        // `setup` cannot try the key on a machine without the share, so a stale one can reach a node.
-        const attempt = `printf %064d 0 >raftkv-setup/nodes/n1/backup.key
-          if ${first} 2>said; then exit 1; fi; grep BACKUP_KEY said; cp backup.key raftkv-setup/nodes/n1`;
-        await desk.run(["unset RAFTKV_CLIENT_DIR", setup, attempt, first, ...rest].join("\n"));
-        await desk.eventually("all members serve", isWhole("raftkv"));
-        await desk.run(
-          `${GREETS}; ${holds("raftkv", `share-${share}`, "moved")}; raftkv user list | grep billing`,
-        );
       },
     ],
     [
