@@ -18,6 +18,8 @@ export const LEFT_OUT = [
   "tests/checks/src/group-commit",
   "tests/checks/src/memory",
   // These scenarios are costly, and the brief form has cheaper tests of the same features.
+  "packages/cli/test/backup/recover",
+  "packages/cli/test/backup/store-disk",
   "packages/cli/test/embed/traced",
   "packages/node/test/group/frozen-disks",
   "packages/node/test/group/snapshot/every-step",

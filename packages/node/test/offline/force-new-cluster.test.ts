@@ -1,12 +1,12 @@
 // `forceNewCluster` turns the data directory of a lost cluster's last member into a new cluster of one.
 import { chmodSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { LOG_FORMAT } from "@raftkv/fsm";
+import { LOG_FORMAT, NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
 import { codeOf, failure, temporaryDirectory } from "@raftkv/kit";
 import { exitCodeOf, parseNodeOptions } from "@raftkv/node";
 import type { Store } from "@raftkv/store";
 import { expect } from "chai";
-import { LogWriter, logIndex, serverId, term } from "raft-ts";
+import { LogWriter, encodeFrame, logIndex, serverId, term } from "raft-ts";
 import { openRecord, openRecordOf, saveRecord } from "../../dist/data-dir/identity.js";
 import type { NodeRecord } from "../../dist/data-dir/identity.js";
 import { FIRST_GROUP } from "../../dist/group/open-group.js";
@@ -120,6 +120,24 @@ describe("forceNewCluster, on a survivor whose store is at index 3", () => {
     expect(recovered?.lastIndex).to.equal(APPLIED_INDEX + 2);
     expect(configuration?.voters).to.deep.equal([record.serverId]);
     expect(configuration?.directory?.removed).to.deep.equal(OLD_VOTERS);
+  });
+
+  it("reports the revision at the log's end, to which not every entry adds", async () => {
+    const { dataDir } = await setUp();
+    const [key, value] = [Buffer.from("key"), Buffer.from("value")];
+    const put = { kind: "put", key, value, lease: 0, wantPrevious: false } as const;
+    const entries = [put, { kind: "clock" } as const, put].map((command, at) => {
+      const body = Buffer.alloc(encodedSize(command, NO_SESSION));
+      encodeInto(command, NO_SESSION, 0, body, 0);
+      const index = logIndex(APPLIED_INDEX + 1 + at);
+      return encodeFrame({ group: FIRST_GROUP, term: term(1), index, kind: "command" }, body);
+    });
+    const log = await openLog(dataDir);
+    log.append({ group: FIRST_GROUP, hardState: null, base: null, entries });
+    await log.close();
+    await forceNewCluster(dataDir, () => false);
+    const { lastRevision, revision = 0 } = (await forceNewCluster(dataDir, () => true)) ?? {};
+    expect(lastRevision).to.equal(revision + 2);
   });
 
   it("changes nothing if the operator cancels", async () => {

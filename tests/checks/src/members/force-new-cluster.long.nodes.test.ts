@@ -56,7 +56,13 @@ describe("forceNewCluster, for a cluster that lost its majority for good (R21, R
       return false;
     };
     expect(await forceNewCluster(dataDir, decline)).to.equal(null);
-    expect(seen).to.deep.include({ name: "n3", clusterId, members: ["n1", "n2", "n3"], revision });
+    expect(seen).to.deep.include({
+      name: "n3",
+      clusterId,
+      members: ["n1", "n2", "n3"],
+      revision,
+      lastRevision: revision,
+    });
     const forced = await forceNewCluster(dataDir, confirm);
     expect(forced?.newClusterId)
       .to.match(/^[0-9a-f]{32}$/)

@@ -23,9 +23,9 @@ function forceDescription({
   return [
     `${name}, from a cluster of ${members.join(", ")}`,
     ...(removed ? [`${name} was removed from that cluster, which continued without it`] : []),
-    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}, revision ${lastRevision ?? "unknown"}`,
+    `the log on this disk ends at index ${lastIndex}, term ${lastTerm}`,
     `entries are known to be committed up to index ${committedIndex}, revision ${revision}`,
-    `kept:  the whole log, including the ${behind} later ${behind === 1 ? "entry" : "entries"}, which may never have been acknowledged`,
+    `kept:  the whole log, up to revision ${lastRevision ?? "unknown"}, including the ${behind} later ${behind === 1 ? "entry" : "entries"}, which may never have been acknowledged`,
     "lost:  any writes that the other members acknowledged beyond this log. This node cannot tell whether there are any.",
     "       If several nodes survived, choose the one with the highest last term, and then the highest last index",
     "locks: the revisions of lost writes are given out again, so a fencing token can repeat. Stop all holders of locks first",
