@@ -213,7 +213,7 @@ export class MutationBatch {
       "a raised revision is a safe integer above the current one",
     );
     emptyRevisions.add(position.revision + 1, revision);
-    position.revision = revision;
+    position.revision = emptyRevisions.raisedTo = revision;
   }
 
   #meterPut({ keySource, keyFrom, keyTo, valueFrom, valueTo }: PlacedPut, isNew: boolean): void {

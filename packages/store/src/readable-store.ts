@@ -206,11 +206,14 @@ export abstract class ReadableStore {
 
   /** @internal Holds the history from the present compaction floor on. */
   holdHistory(): HeldHistory {
-    const { pins } = this.parts;
+    const { emptyRevisions, pins } = this.parts;
+    // A raise compacts in order to end the watches that came with another cluster's revisions, so it is never delayed.
+    const floorOfRaise = (): number => Math.min(emptyRevisions.raisedTo, this.compactionFloor);
     const held = {
       floor: this.compactionFloor,
       release: pins.pin(this.compactionFloor),
-      changes: (from: number, limit: ChangesLimit) => this.#changes(from, limit, held.floor),
+      changes: (from: number, limit: ChangesLimit) =>
+        this.#changes(from, limit, Math.max(held.floor, floorOfRaise())),
       get: (key: Uint8Array, { revision }: { readonly revision: number }): KeyValue | null =>
         this.#readOne(readKey, key, this.#resolveRevision(revision, held.floor)),
       raise(floor: number): void {

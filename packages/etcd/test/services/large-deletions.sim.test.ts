@@ -106,3 +106,18 @@ describe("a native watch at a large deletion (F6)", () => {
       expect(keys).to.deep.equal(DELETED);
     }));
 });
+
+describe("a watch that came with another cluster's revision (F6)", () => {
+  it("ends as compacted when the revision is raised past it", () =>
+    simulate(ONE_NODE, async (cluster) => {
+      const client = await cluster.connect();
+      const { revision } = await client.put("a/before", "");
+      const streams = [openStream(cluster), openStream(cluster)] as const;
+      await streams[0].create({ ...prefix("a/"), start_revision: 500 });
+      await streams[1].create({ ...prefix("a/"), start_revision: revision + 1 });
+      await client.raiseRevision(1_000);
+      await client.put("a/after", "");
+      for (const { next } of streams)
+        expect(await next()).to.include({ canceled: true, compact_revision: 1_000 });
+    }));
+});

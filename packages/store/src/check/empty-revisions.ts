@@ -8,6 +8,8 @@ export type RevisionSpan = readonly [first: number, last: number];
 export class EmptyRevisions {
   /** The spans are in ascending order and are never adjacent. */
   readonly #spans: RevisionSpan[];
+  /** The revision to which the store was last raised since it opened, or 0. */
+  raisedTo = 0;
 
   constructor(spans: readonly RevisionSpan[] = []) {
     this.#spans = [...spans];
