@@ -26,6 +26,8 @@ export class WatchHistory {
   readonly #silenceMs: number;
   readonly #bytesMax: number;
   readonly #kept = new Map<number, Required<Chunk>>();
+  /** The kept revisions that have been listed since another one last found no room. */
+  readonly #inUse = new Set<number>();
   /** Each client's unsent bytes, and since when they have been the same. */
   #unsent = new WeakMap<EventSink, { readonly bytes: number; readonly sinceMs: number }>();
   /** The oldest compaction that is being delayed. */
@@ -48,23 +50,41 @@ export class WatchHistory {
 
   async changes(from: number, limit: Parameters<HeldHistory["changes"]>[1]): Promise<Chunk> {
     const kept = this.#kept.get(from);
-    if (kept !== undefined && from >= this.#held.floor + (limit.fromFloor === true ? 0 : 1)) return kept;
+    if (kept !== undefined && from >= this.#held.floor + (limit.fromFloor === true ? 0 : 1)) {
+      this.#inUse.add(from);
+      return kept;
+    }
     const list = await this.#held.changes(from, limit);
     // A list ends with the first revision that is large.
     const last = list.changes.at(-1);
     if (last === undefined || last.sub < LARGE_CHANGES) return list;
     const changes = list.changes.slice(-1 - last.sub);
     const keptBytes = changes.reduce((sum, one) => sum + one.key.length + one.value.length + CHANGE_BYTES, 0);
-    const allBytes = [...this.#kept.values()].reduce((sum, other) => sum + other.keptBytes, keptBytes);
-    if (this.#kept.size === 0 || allBytes <= this.#bytesMax)
+    if (!this.#hasRoomFor(keptBytes)) {
+      // A client that hardly reads must not keep the room, or each later revision would be read again and again.
+      for (const revision of this.#kept.keys()) if (!this.#inUse.has(revision)) this.#kept.delete(revision);
+      this.#inUse.clear();
+    }
+    if (this.#hasRoomFor(keptBytes)) {
       this.#kept.set(last.revision, { changes, nextRevision: last.revision + 1, keptBytes });
+      this.#inUse.add(last.revision);
+    }
     return list;
+  }
+
+  #hasRoomFor(bytes: number): boolean {
+    const allBytes = [...this.#kept.values()].reduce((sum, { keptBytes }) => sum + keptBytes, bytes);
+    return this.#kept.size === 0 || allBytes <= this.#bytesMax;
   }
 
   /** Gives up what is needed neither by those of `behind` whose clients read, nor by the changes after `published`. */
   follow(behind: readonly Watcher[], published: number, nowMs: number): void {
     const needed = new Set(behind.filter((one) => this.#isRead(one, nowMs)).map(({ revision }) => revision));
-    for (const revision of this.#kept.keys()) if (!needed.has(revision)) this.#kept.delete(revision);
+    for (const revision of this.#kept.keys()) {
+      if (needed.has(revision)) continue;
+      this.#kept.delete(revision);
+      this.#inUse.delete(revision);
+    }
     let floor = Math.min(this.store.compactionFloor, published);
     if (this.#delayed.floor <= this.#held.floor) this.#delayed = { floor, sinceMs: nowMs };
     // A watcher needs the revision before its own for the previous values.

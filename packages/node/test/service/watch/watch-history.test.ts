@@ -2,9 +2,12 @@ import { closeWithTest, until } from "@raftkv/kit";
 import { Store } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { expect } from "chai";
+import { WatchHistory } from "../../../dist/service/watch/watch-history.js";
 import { Watches } from "../../../dist/service/watch/watches.js";
 import { testDirectory } from "../../support/test-directory.js";
 import { formWith, watchWith } from "../../support/watch-values.js";
+import { ScriptedStore } from "../../support/watched-store.js";
+import type { Write } from "../../support/watched-store.js";
 
 const SILENCE_MS = 30_000;
 const HOUR_MS = 3_600_000;
@@ -68,4 +71,24 @@ describe("the history that is held for a watch (F6)", () => {
       }
       expect(await readAt(forMs)).to.deep.equal(expected);
     });
+});
+
+describe("two large revisions in a memory that has room for one (F6)", () => {
+  /** Lists the revisions in the given order, and returns how often the store was read. */
+  async function readsFor(revisions: readonly number[]): Promise<number> {
+    const store = new ScriptedStore();
+    const writes = Array.from({ length: 1_100 }, (_, at): Write => [`k${at}`, Buffer.of(1)]);
+    store.apply([writes, writes]);
+    const history = new WatchHistory(store, { bytesMax: 1, silenceMs: SILENCE_MS });
+    for (const from of revisions) await history.changes(from, { maxChanges: 1, maxBytes: 1 });
+    return store.reads;
+  }
+
+  it("keeps the second once the client of the first makes no headway", async () => {
+    expect(await readsFor([1, 1, 2, 2, 2, 2, 2, 2])).to.equal(3);
+  });
+
+  it("keeps the first for as long as it is in use", async () => {
+    expect(await readsFor([1, 2, 1, 2, 1, 2, 1, 2])).to.equal(5);
+  });
 });
