@@ -84,4 +84,31 @@ describe("etcd's clients as holders (F18)", () => {
       await client.call(KV.Put, { key: bytes("last") });
       expect((await client.call(KV.Range, { key: bytes("late") })).count).to.equal(0);
     }));
+
+  it("have no password checked for a login that has passed its deadline or was canceled", () =>
+    simulate({ nodes: 2 }, async (cluster) => {
+      await withTeams(cluster);
+      const { Auth } = etcdOf(cluster);
+      const client = simulatedClient(cluster, "n1");
+      const logIn = (password: string, options: Parameters<typeof client.call>[2] = {}) =>
+        failureOf(client.call(Auth.Authenticate, { name: "shop", password: bytes(password) }, options));
+      const wasWrong = () => cluster.world.lines.some(({ text }) => text.includes("password is wrong"));
+      await cluster.converged();
+      const heal = cluster.cut("n1", "n2");
+      // This login waits for the current users at the head of the queue, so the others wait behind it.
+      const first = logIn("p");
+      await pause(20);
+      const cancel = new AbortController();
+      const canceled = logIn("wrong", { signal: cancel.signal });
+      expect(await logIn("wrong", { metadata: { "grpc-timeout": "20m" } })).to.match(/^4: /);
+      cancel.abort();
+      await canceled;
+      await pause(20);
+      heal();
+      expect([await first, await logIn("p")]).to.deep.equal([SUCCESS, SUCCESS]);
+      await pause(5_000);
+      expect(wasWrong()).to.equal(false);
+      await logIn("wrong");
+      expect(wasWrong()).to.equal(true);
+    }));
 });
