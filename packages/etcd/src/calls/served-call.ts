@@ -1,4 +1,4 @@
-import { setTimeout } from "@raftkv/protocol/timers";
+import { performance, setTimeout } from "@raftkv/protocol/timers";
 import { REQUEST_TOO_LARGE, ownError } from "../wire/errors.js";
 import type { Method } from "../wire/method.js";
 import type { Call, RequestListener } from "./call.js";
@@ -77,8 +77,9 @@ export abstract class ServedCall implements Call<unknown> {
     this.#close(null);
   }
 
+  /** A queue that drops a late request refuses it as if it were full, so the call names the true cause. */
   fail(status: Status): void {
-    this.#close(status);
+    this.#close(performance.now() >= this.deadlineMs ? DEADLINE_EXCEEDED : status);
   }
 
   pause(): void {

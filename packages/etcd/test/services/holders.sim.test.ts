@@ -86,7 +86,7 @@ describe("etcd's clients as holders (F18)", () => {
     }));
 
   it("have no password checked for a login that has passed its deadline or was canceled", () =>
-    simulate({ nodes: 2 }, async (cluster) => {
+    simulate({ nodes: 2, settings: { electionTimeoutMs: 3_000 } }, async (cluster) => {
       await withTeams(cluster);
       const { Auth } = etcdOf(cluster);
       const client = simulatedClient(cluster, "n1");
@@ -100,7 +100,11 @@ describe("etcd's clients as holders (F18)", () => {
       await pause(20);
       const cancel = new AbortController();
       const canceled = logIn("wrong", { signal: cancel.signal });
-      expect(await logIn("wrong", { metadata: { "grpc-timeout": "20m" } })).to.match(/^4: /);
+      // The deadlines are spread out, so that the queue's sweep notices some of them before the connection does.
+      const late = Array.from({ length: 26 }, (_, at) =>
+        logIn("wrong", { metadata: { "grpc-timeout": `${10 * (at + 1)}m` } }),
+      );
+      for (const answer of await Promise.all(late)) expect(answer).to.match(/^4: /);
       cancel.abort();
       await canceled;
       await pause(20);
