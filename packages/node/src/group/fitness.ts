@@ -57,7 +57,9 @@ export class Fitness {
   #nextLookMs = 0;
   /** The commit indexes of the last look and of the one before. The last may be too recent for a distant member. */
   #commitIndexes = { last: Infinity, earlier: Infinity };
-  #isAtItsBest = false;
+  /** The voters as of the last judgement. */
+  #voters: readonly ServerId[] = [];
+  #self: ServerId | null = null;
 
   constructor(options: FitnessOptions) {
     this.#options = options;
@@ -71,19 +73,27 @@ export class Fitness {
   }
 
   tick(nowMs: number, group: Pick<Group, "appliedIndex" | "status">): void {
-    // A member says at once that it has become fitter, because a rolling restart stops the leader next.
-    if (this.#own.isStopping || (this.#isAtItsBest && nowMs < this.#nextLookMs)) return;
+    if (this.#own.isStopping) return;
+    // A member says at once that it has become fitter, because a rolling restart stops the leader next. A fit one is
+    // not judged between looks, because it need not have applied what was committed a moment ago.
+    if (this.#own.isFit && nowMs < this.#nextLookMs) {
+      const { reachedVoters = 0 } = this.#own;
+      if (reachedVoters < this.#voters.length && this.#reachedVoters() > reachedVoters)
+        this.#report({ reachedVoters: this.#reachedVoters() });
+      return;
+    }
     const { appliedIndex, status } = group;
-    const { backupEnd, hasHungDisk, nameOf, peers, syncMs } = this.#options;
+    const { backupEnd, hasHungDisk, syncMs } = this.#options;
     const { base, commitIndex, configuration, id: self, isStoreDamaged, leader } = status;
     const { voters } = configuration;
-    const reachedVoters = voters.filter((id) => id === self || peers.linkTo(nameOf(id)) === "both").length;
+    this.#voters = voters;
+    this.#self = self;
+    const reachedVoters = this.#reachedVoters();
     const hasCaughtUp = leader !== null && appliedIndex >= Math.min(commitIndex, this.#commitIndexes.last);
     const isFit =
       hasCaughtUp && !hasHungDisk() && !isStoreDamaged && reachedVoters >= majority(voters.length);
     const shipsFromIndex = backupEnd() === null ? NaN : base.index;
     this.#report({ isFit, reachedVoters, shipsFromIndex, syncMs: syncMs() });
-    this.#isAtItsBest = isFit && reachedVoters === voters.length;
     if (nowMs < this.#nextLookMs) return;
     this.#nextLookMs = nowMs + LOOK_MS;
     this.#commitIndexes = { last: commitIndex, earlier: this.#commitIndexes.last };
@@ -140,6 +150,11 @@ export class Fitness {
     if (reachedVoters < ownVoters) return FLAW.fewerVoters;
     if (shipsFromIndex > Math.max(ownIndex, backupEnd() ?? 0)) return FLAW.backupGap;
     return syncMs >= Math.max(ownMs * FAR_SLOWER.factor, ownMs + FAR_SLOWER.ms) ? FLAW.slowDisk : FLAW.none;
+  }
+
+  #reachedVoters(): number {
+    const { nameOf, peers } = this.#options;
+    return this.#voters.filter((id) => id === this.#self || peers.linkTo(nameOf(id)) === "both").length;
   }
 
   #report(changes: Partial<Standing>): void {

@@ -42,6 +42,21 @@ async function arrange(cluster: SimulatedCluster, flaw: (typeof FLAWS)[string]) 
 }
 
 describe("the choice of a leader's successor (R36)", () => {
+  it("takes a preferred member that applies a steady load a moment late, while another voter is down", () =>
+    simulate({ settings: { fsmSyncMode: "sync" } }, async (cluster) => {
+      for (const name of cluster.names) cluster.machine(name).disk.syncMs = name === "n1" ? 100 : 80;
+      // The members' latest syncs must all be of the new speed, or n1 would count as far slower.
+      await writeFor(cluster, await cluster.connect(), 3_000, 0);
+      const { client } = await arrange(cluster, () => () => undefined);
+      cluster.kill("n3");
+      const callers = [0, 30, 60, 90, 120, 150].map(async (lateMs) => {
+        await pause(lateMs);
+        await writeFor(cluster, client, 6_000, lateMs);
+      });
+      await Promise.all(callers);
+      expect((await cluster.leader()).name).to.equal("n1");
+    }));
+
   for (const [what, flaw] of Object.entries(FLAWS)) {
     it(`passes over a preferred member for as long as it ${what}`, () =>
       simulate({ settings: SETTINGS }, async (cluster) => {
