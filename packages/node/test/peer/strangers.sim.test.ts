@@ -53,6 +53,14 @@ describe("an empty node with a member's name and IP address, without TLS (R30, C
         expect((await cluster.status("n3")).clusterId).to.equal((await cluster.status("n1")).clusterId);
       }));
 
+  it("replaces the member if it has its host name, and calls only a follower", () =>
+    simulate({ hasNames: true, settings: AUTO }, async (cluster) => {
+      await (await cluster.connect()).members.transferLeadership({ to: "n2" });
+      startStranger(cluster, cluster.peer("n3"), `n1=${cluster.machine("n1").address}:7501`);
+      await allVote(cluster);
+      expect((await cluster.status("n3")).clusterId).to.equal((await cluster.status("n1")).clusterId);
+    }));
+
   for (const [advertisePeer, forms] of [
     ["staging.test:7501", true],
     ["n3.test:7501", false],

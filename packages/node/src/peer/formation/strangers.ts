@@ -1,6 +1,7 @@
 // Without TLS, only their addresses tell a member's empty successor from another cluster's node that happens to have
 // the member's name and has been given its IP address (R30, C25).
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import { hostNameIn } from "../member-names.js";
 import { lists } from "./member-lists.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 
@@ -9,6 +10,8 @@ export function isSetUpFor({ members, membersIndex }: PeerIdentity, empty: PeerI
   const listed = [empty.advertisePeer, ...empty.members.map(({ peer }) => peer)];
   const shared = members.filter(({ peer }) => listed.includes(peer));
   if (shared.some(({ name }) => name !== empty.name)) return true;
+  // An IP address passes to a stranger by chance, but a host name is in its settings only if somebody has put it there.
+  if (shared.some(({ peer }) => hostNameIn(peer) !== null)) return true;
   // A founder's settings may name nobody else, or only members that have left or moved since.
   return shared.length > 0 && (empty.members.length === 1 || membersIndex > 0);
 }
