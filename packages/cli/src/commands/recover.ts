@@ -130,16 +130,22 @@ async function rejoin({ argv, context, node, options }: Job, typedId: string): P
     throw usageError(
       "--log-from and --without-backup apply to the survivor, and cannot be used with --rejoin",
     );
-  const aside = await node.rejoin(options, id);
+  const { aside, isAhead } = await node.rejoin(options, id);
   const kept = aside === null ? "" : `. Its earlier data is kept in ${visible(aside)}`;
   say(context, `once it runs, ${options.name} is a member of cluster ${id}${kept}`);
+  if (isAhead)
+    context.err.write(
+      `warning: that data goes beyond what the recovery has kept, and may hold acknowledged writes: see "Writes that turn up later" in docs/troubleshoot.md\n`,
+    );
 }
 
 async function runRecover(context: Context, argv: RecoverArguments): Promise<ExitCode> {
   const raw = rawOptions(argv);
+  const config = raw.config ?? context.env["RAFTKV_CONFIG"] ?? null;
+  if ((config ?? raw.name ?? context.env["RAFTKV_NAME"]) === undefined)
+    throw usageError("give the node's settings as for node start, such as --config /etc/raftkv/n2.yaml");
   await withNodeErrors(async () => {
     const options = parseNodeOptions(raw, context.env);
-    const config = raw.config ?? context.env["RAFTKV_CONFIG"] ?? null;
     const job = { context, argv, options, config, node: await import("@raftkv/node/internal") };
     await (argv.rejoin === undefined ? recover(job) : rejoin(job, argv.rejoin)).catch(
       (error: Error & { code?: string }) => {

@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LOG_FORMAT } from "@raftkv/fsm";
+import type { PeerIdentity } from "@raftkv/protocol";
 import { isDamage } from "../backup/errors.js";
 import type { Folder } from "../backup/format/folder.js";
 import { moveIn, stage, storeOf } from "../backup/founding/restore-in-place.js";
@@ -28,7 +29,7 @@ import { startsIn, walk } from "./remains.js";
 import type { Start } from "./remains.js";
 import { positionText, withSurvey } from "./survey.js";
 import type { Sources, Survey } from "./survey.js";
-import { SurvivorLog } from "./survivor-log.js";
+import { SurvivorLog, isNewer } from "./survivor-log.js";
 
 /**
  * An earlier recovery on another survivor may have left no trace here. Its cluster has used fewer revisions than this
@@ -128,7 +129,7 @@ async function buildFrom(
     const clusterId = record.clusterId as string;
     const revision = revisionAfter(clusters, replay.store.revision) + revisionsSinceEpoch();
     const onCopied = progress("copying", (await estimatedBytesOf(replay.store)) ?? 0);
-    const { index, source, term } = await stage(dataDir, replay.store, { clusterId, revision }, onCopied);
+    const { index, term } = await stage(dataDir, replay.store, { clusterId, revision }, onCopied);
 
     // The other members are listed as if they had just been added, so that each only has to start.
     const { directory, outgoing, voters } = log.configuration;
@@ -137,8 +138,9 @@ async function buildFrom(
       [...voters, ...outgoing].some((id) => id === serverId) ||
       (directory?.members.find((entry) => entry.name === name)?.willVote ?? true);
     const standbys = record.members.filter((member) => !mayVote(member)).map(({ name }) => name);
+    // No founder has to match the `source`, so it tells the returning members how far their logs were kept.
     const alone = newRecord(record.name, [{ name: record.name, witness: false, ...options.advertisePeer }], {
-      restored: { index, term, source, standbys, recovers: clusterId },
+      restored: { index, term, source: `${term}/${index}`, standbys, recovers: clusterId },
     });
     const members = [
       ...alone.members.map((own) => ({ ...own, client: formatHostPort(options.advertiseClient) })),
@@ -153,14 +155,19 @@ async function buildFrom(
 }
 
 /**
- * Makes the node an empty one that joins only the recovered cluster. Returns where its data went, or null.
+ * Makes the node an empty one that joins only the recovered cluster. `isAhead` means that its log went
+ * beyond what the recovery has kept.
  * @throws {RecoveryError} NOT_RECOVERED if it has data, and no member of that cluster says that it expects this node.
  */
-export async function rejoin(options: NodeOptions, clusterId: string): Promise<string | null> {
+export async function rejoin(
+  options: NodeOptions,
+  clusterId: string,
+): Promise<{ readonly aside: string | null; readonly isAhead: boolean }> {
   const { dataDir, name } = options;
   const old = recordIn(dataDir);
   const hasRejoined = old?.rejoins === clusterId && (old.clusterId ?? clusterId) === clusterId;
-  if (hasRejoined || (old?.clusterId === clusterId && old.restored?.recovers !== undefined)) return null;
+  if (hasRejoined || (old?.clusterId === clusterId && old.restored?.recovers !== undefined))
+    return { aside: null, isAhead: false };
   if (old?.clusterId === clusterId)
     throw new RecoveryError(
       "NOT_RECOVERED",
@@ -175,19 +182,31 @@ export async function rejoin(options: NodeOptions, clusterId: string): Promise<s
     ...known.map((member) => ({ ...member, serverId: null, client: null })),
   ];
   const record = { ...listed, members, rejoins: clusterId };
-  const isExpected = (answers: Answers): boolean =>
-    [...answers.values()].some((answer) => !("code" in answer) && answer.clusterId === clusterId);
+  const membersIn = (answers: Answers): PeerIdentity[] =>
+    [...answers.values()].flatMap((answer) =>
+      "code" in answer || answer.clusterId !== clusterId ? [] : answer,
+    );
+  const hasSurvivor = (answers: Answers): boolean =>
+    membersIn(answers).some(({ restored }) => restored !== null);
   // The question comes before the lock, so that a running node need not be stopped for a refusal.
   const hasData = old !== null && old.clusterId !== null;
-  if (hasData && !isExpected(await rollCall(options, identityOf(record, options, LOG_FORMAT), isExpected)))
+  const expecting = hasData
+    ? membersIn(await rollCall(options, identityOf(record, options, LOG_FORMAT), hasSurvivor))
+    : [];
+  if (hasData && expecting.length === 0)
     throw new RecoveryError(
       "NOT_RECOVERED",
       `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first`,
     );
   return replacingData(options, async () => {
+    const [term = Infinity, index = Infinity] = expecting.flatMap(
+      ({ restored }) => restored?.split("/").map(Number) ?? [],
+    );
+    // A log that cannot be read holds nothing that the operator could still take.
+    const log = await SurvivorLog.read(name, dataDir).catch(() => null);
     const aside = setAside(dataDir);
     saveRecord(dataDir, record);
     endStaging(dataDir);
-    return aside;
+    return { aside, isAhead: log !== null && isNewer(log.end, { term, index }) };
   });
 }

@@ -1,4 +1,5 @@
 // Finds out what a recovery on this survivor would keep, and whether it may go ahead. It changes nothing (R37).
+import { existsSync } from "node:fs";
 import { LOG_FORMAT, backupNoteIn } from "@raftkv/fsm";
 import { peekCheckpoint } from "@raftkv/store";
 import { Destination } from "../backup/destination.js";
@@ -8,7 +9,7 @@ import { parseRecord } from "../backup/promise/record.js";
 import { catalogOf } from "../backup/replay/catalog.js";
 import type { ClusterBackup } from "../backup/replay/catalog.js";
 import { DataDirectoryError } from "../base/errors.js";
-import { isWitness, openRecordOf } from "../data-dir/identity.js";
+import { isWitness, openRecordOf, recordPath } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 import { requireNamed } from "../offline/replace-data.js";
@@ -72,6 +73,11 @@ export async function withSurvey<T>(sources: Sources, use: (survey: Survey) => P
 async function surveyOf(sources: Sources, destination: Destination | null): Promise<Survey> {
   const { logFrom, options } = sources;
   const { dataDir, name } = options;
+  if (!existsSync(recordPath(dataDir)))
+    throw new DataDirectoryError(
+      "NO_DATA",
+      `${dataDir} holds no node: recover on a survivor, and then give --rejoin here`,
+    );
   const record = openRecordOf(dataDir);
   requireNamed(options, record);
   const { clusterId } = record;

@@ -313,6 +313,17 @@ describe("raftkv recover (R37)", () => {
       expect((await cluster.status("n2")).revision).to.be.above((revision ?? Infinity) + 100_000);
     }));
 
+  it("tells a member that turns up later that its log has more than was kept", () =>
+    simulate({ settings: WITHOUT_BACKUP }, async (cluster) => {
+      const acknowledged = await leaveBehind(cluster, "n1", "n2", "n3");
+      const { clusterId } = (await recover(cluster, "n2")).record;
+      await expectRecovered(cluster, "n2", ["early"], acknowledged);
+      const result = await cluster.onMachine("n3", (options) =>
+        cluster.product.rejoin(options, clusterId ?? ""),
+      );
+      expect(result.isAhead).to.equal(true);
+    }));
+
   it("makes no second cluster beside a recovered one, and sets no data aside for a wrong id", () =>
     simulate({ nodes: 5, settings: WITHOUT_BACKUP }, async (cluster) => {
       const acknowledged = await leaveBehind(cluster, "n2", "n3");
@@ -323,8 +334,10 @@ describe("raftkv recover (R37)", () => {
         cluster.onMachine("n2", (options) => cluster.product.rejoin(options, id));
       for (const id of ["0".repeat(32), record.restored?.recovers ?? ""])
         expect(await failure(rejoin(id))).to.include({ code: "NOT_RECOVERED" });
-      expect(await rejoin(record.clusterId ?? "")).to.include("before-restore-");
-      expect(await rejoin(record.clusterId ?? "")).to.equal(null);
+      const { aside, isAhead } = await rejoin(record.clusterId ?? "");
+      expect(aside).to.include("before-restore-");
+      expect(isAhead).to.equal(false);
+      expect(await rejoin(record.clusterId ?? "")).to.include({ aside: null });
       cluster.launch("n2");
       await until("n2 votes", async () => (await cluster.page("n2", "/voting")).status === 200, SLOWLY);
     }));

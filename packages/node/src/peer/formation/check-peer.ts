@@ -50,7 +50,10 @@ export function otherCluster(formation: OwnState, peer: PeerIdentity): PeerRefus
     );
   }
   if (wantedClusterId === null || peer.clusterId === wantedClusterId) return null;
-  const cause = record.rejoins === wantedClusterId ? "its damaged data is from there" : "--cluster-id";
+  const cause =
+    record.rejoins === wantedClusterId
+      ? "its damaged data is from there, or `raftkv recover --rejoin` has named it"
+      : "--cluster-id";
   const peerSituation =
     peer.clusterId === null
       ? "has no cluster: start the members that have data. If none has any, restore a backup, and start without --cluster-id"
