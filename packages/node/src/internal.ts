@@ -24,3 +24,4 @@ export type { SocketClient } from "./service/connection.js";
 export { recover, recoveredIn, rejoin } from "./recovery/recover.js";
 export { positionText, withSurvey } from "./recovery/survey.js";
 export type { Survey } from "./recovery/survey.js";
+export { withNodeState } from "./recovery/read-node.js";

@@ -1,6 +1,6 @@
 // Opens the continuous backup that a LOCATION argument names. A location has one folder for each cluster that has
 // backed up there, named by the cluster's id. A restore creates a new cluster, so there may be several to choose from.
-import { createReadStream, mkdtempSync, readdirSync, statSync } from "node:fs";
+import { createReadStream, existsSync, mkdtempSync, readdirSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -14,6 +14,7 @@ import { removingAfterwards } from "../base/ending-signals.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
+import { withNodeErrors } from "../base/node-errors.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import { unescapeText } from "./arguments.js";
 import { KEY_VARIABLE, findKeyFile } from "./backup-key.js";
@@ -271,13 +272,26 @@ async function fetchInto(path: string, opened: OpenBackup, argv: BackupArguments
   }
 }
 
-/** Like `withSnapshotOf`, but runs `body` with the snapshot opened as a temporary store. */
-export function withStoreOf<T>(
+/** Like `withSnapshotOf`, but runs `body` with the snapshot opened as a store. It also reads a stopped node's data. */
+export async function withStoreOf<T>(
   context: Context,
   argv: BackupArguments & { readonly location: string },
   point: Point,
   body: (replay: NodePackage.Replay) => Promise<T>,
 ): Promise<T> {
+  const dataDir = resolve(context.cwd, unescapeText(argv.location));
+  if (point === null && existsSync(join(dataDir, "node.json"))) {
+    const { withNodeState } = await import("@raftkv/node/internal");
+    context.err.write(
+      "taking the end of this node's log, whose last writes may never have been acknowledged\n",
+    );
+    // Only the errors of opening are the node's. Those of `body`, such as a closed pipe, keep their meaning.
+    const read = await withNodeErrors(() =>
+      withNodeState(dataDir, (replay) => Promise.allSettled([body(replay)])),
+    );
+    if (read[0].status === "rejected") throw read[0].reason;
+    return read[0].value;
+  }
   return withSnapshotOf(context, argv, point, (path) =>
     withScratch(async (directory) => {
       const replay = await replayFile(context, path, directory);

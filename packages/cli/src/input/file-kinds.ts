@@ -139,7 +139,7 @@ export function roughKindOf(head: Buffer): FileKind | null {
 const DIRECTORIES: readonly (readonly [entry: string, says: string])[] = [
   [
     "node.json",
-    "a node's data directory: start the node on it with `raftkv node start --data-dir`, and then use `raftkv snapshot save` or `raftkv export`",
+    "a node's data directory: `raftkv export --snapshot` reads its last state while the node is stopped",
   ],
   [
     "cluster.json",

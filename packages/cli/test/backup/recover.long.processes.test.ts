@@ -95,9 +95,9 @@ describe("raftkv recover (R37)", () => {
 
     expect(await must("auth", "status")).to.match(/\bon\b|enabled/);
     expect(JSON.parse(await must("kv", "put", "next", "1", "--json")).revision).to.be.above(1e11);
-    for (const name of ["n2", "n3"])
-      expect(readdirSync(join(cwd(), `raftkv-setup/nodes/${name}/data`)).join()).to.include(
-        "before-restore-",
-      );
+    const data = join(cwd(), "raftkv-setup/nodes/n3/data");
+    const aside = readdirSync(data).find((name) => name.startsWith("before-restore-")) ?? "";
+    expect(await must("export", "--snapshot", join(data, aside), "orders/", "--prefix")).to.include("paid");
+    expect((await run("export", "--snapshot", data)).text).to.include("WAL_LOCKED");
   });
 });

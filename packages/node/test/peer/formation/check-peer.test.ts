@@ -45,9 +45,7 @@ describe("otherCluster (R31, R33, B10)", () => {
     expect(otherCluster(byFlag, peer({ clusterId: "theirs" }))?.message).to.contain(
       "(--cluster-id), and n2 belongs to theirs",
     );
-    expect(otherCluster(byDamage, peer())?.message).to.contain(
-      "(its damaged data is from there), and n2 has no cluster",
-    );
+    expect(otherCluster(byDamage, peer())?.message).to.contain("has named it), and n2 has no cluster");
   });
 });
 
