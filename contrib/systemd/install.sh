@@ -241,11 +241,14 @@ fi
 
 # The command exits with 75 for a running node only if nothing else speaks against it, so a refusal stops nothing.
 if [ -n "$recovery" ]; then
+  restart=:
   if systemctl is-active --quiet "raftkv@$name"; then
+    restart="systemctl start raftkv@$name"
     said=$(recover 2>&1) || { status=$?; [ $status = 75 ] || { printf '%s\n' "$said" >&2; exit $status; }; }
   fi
   systemctl stop "raftkv@$name" 2>/dev/null || true
-  recover
+  # After a failure, the other survivors need this node's answer again.
+  recover || { status=$?; $restart; exit $status; }
 fi
 
 property() {

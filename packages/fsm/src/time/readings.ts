@@ -6,6 +6,8 @@ import { CLOCK_TOLERANCE_MS } from "./calendar.js";
 export const CLOCK_NOISE_MS = 2 * CLOCK_TOLERANCE_MS;
 /** An origin has returned to an earlier one if the rest of the jump is below this share, as after an election. */
 const RETURN_SHARE = 0.1;
+/** A clock that has only drifted is set back by no more than this. */
+const CORRECTION_MS_MAX = 60_000;
 
 /** Consecutive entries whose dates are their log times plus one origin. */
 export interface Era {
@@ -77,10 +79,11 @@ export function readingsOf(eras: readonly Era[], timeMs: number): Reading[] {
     const wrong = eras.slice(first, next);
     const errorMs = at(next - 1).originMs - after.originMs;
     const restMs = after.originMs - (before?.originMs ?? -Infinity);
-    // A fall that is small beside the rise before it has not undone that rise, which was therefore downtime.
-    const followsDowntime = errorMs > 0 && errorMs < restMs * RETURN_SHARE;
+    // A small correction has not undone a much larger rise before it, which was therefore downtime.
+    const followsDowntime = !at(first).isInTerm && errorMs > 0 && errorMs < restMs * RETURN_SHARE;
     for (const [offset, { originMs }] of wrong.entries()) {
-      const lowestMs = followsDowntime ? originMs - errorMs : -Infinity;
+      const isNearlyRight = followsDowntime && Math.abs(originMs - after.originMs) <= CORRECTION_MS_MAX;
+      const lowestMs = before === undefined || isNearlyRight ? originMs - errorMs : -Infinity;
       earliest[first + offset] = Math.min(Math.max(before?.originMs ?? -Infinity, lowestMs), after.originMs);
     }
     latest.fill(after.originMs, first, next);

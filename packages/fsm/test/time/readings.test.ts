@@ -49,6 +49,10 @@ describe("the readings of a time (F20)", () => {
     expect(cutsAt([0, 8 * HOUR + 3, 8 * HOUR], 8 * HOUR + 150)).to.deep.equal([147, 150]);
   });
 
+  it("include the true time if downtime has made up for most of a jump", () => {
+    expect(cutsAt([0, HOUR + 300, HOUR], 150)).to.include(150);
+  });
+
   it("include the moment at which a wrong clock has shown the time", () => {
     expect(cutsAt([0, HOUR, 0], HOUR + 150)).to.deep.equal([150, 300]);
     expect(cutsAt([0, -HOUR, 0], 150 - HOUR)).to.deep.equal([0, 150]);

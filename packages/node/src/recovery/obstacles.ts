@@ -88,30 +88,30 @@ export function whyNotAllowed({ answers, end, logs, record }: Evidence): Recover
   return newer(`${name} has a newer log: ${remedy}`);
 }
 
-/** Returns an obstacle that only the operator can judge, and may override. */
+/** Returns all that only the operator can judge, as one obstacle, so that --force overrides nothing unseen. */
 export function whyDoubtful({ answers, clusters, end, logs, record }: Evidence): RecoveryError | null {
-  const orForce = (message: string): string => `${message}, or add --force to give up its writes`;
+  const doubts: RecoveryError[] = [];
   for (const [name, answer] of answers) {
     if ("code" in answer && answer.code !== null)
-      return lives(orForce(`${name} may be running, but refuses this node (${answer.message}). Mend that`));
+      doubts.push(lives(`${name} may be running, but refuses this node (${answer.message})`));
     if (!("code" in answer) && answer.clusterId === record.clusterId && answer.logEnd === undefined)
-      return newer(
-        orForce(`${name} does not say where its log ends. Upgrade it if its version is before 0.7.0`),
+      doubts.push(
+        newer(`${name} does not say where its log ends: upgrade it if its version is before 0.7.0`),
       );
   }
   const last = clusters.at(-1);
   if (last !== undefined && last.clusterId !== record.clusterId)
-    return newer(
-      orForce(
-        `cluster ${last.clusterId} has written to the backup since. Join it with --rejoin, take its data with \`raftkv backup restore\``,
+    doubts.push(
+      newer(
+        `cluster ${last.clusterId} has written to the backup since: join it with --rejoin, or take its data with \`raftkv backup restore\``,
       ),
     );
-  const unused = logs.find((log) => log.base.index > end.index);
-  return unused === undefined
-    ? null
-    : newer(
-        orForce(
-          `the log of ${unused.name} is newer, but no usable store reaches its beginning. Recover on another member`,
-        ),
-      );
+  for (const { name } of logs.filter((log) => log.base.index > end.index))
+    doubts.push(
+      newer(
+        `the log of ${name} is newer, but no usable store reaches its beginning: recover on another member`,
+      ),
+    );
+  const text = `${doubts.map(({ message }) => message).join("; ")}. --force goes on, and gives up those writes`;
+  return doubts[0] === undefined ? null : new RecoveryError(doubts[0].code, text);
 }

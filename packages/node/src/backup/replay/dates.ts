@@ -48,6 +48,8 @@ export function stampOf(frame: Frame): number {
 
 /** The dates around a replay's position, which is the last entry that it had applied when they were read. */
 export class Dates {
+  /** The last upload that was read, or the position. */
+  lastRead: Omit<Mark, "revision">;
   /** The error that has ended the reading early, or null. */
   failure: Error | null = null;
   readonly #eras: (Run & Pick<Era, "originMs"> & { toMs: number })[];
@@ -57,12 +59,10 @@ export class Dates {
   readonly #isDated: boolean;
   #undated: Run | null = null;
   #next: Parameters<typeof isPast>[1] | null = null;
-  #lastUploadIndex = 0;
-  /** The time of the last object that was read. */
-  #readToMs = 0;
 
   private constructor({ machine: { calendar, logTimeMs, past }, index }: Replay) {
     this.#logTimeMs = logTimeMs;
+    this.lastRead = { index, timeMs: 0 };
     this.#isDated = calendar.isCurrent && calendar.originMs !== 0;
     const earlier = { first: 0, fromMs: -Infinity, toMs: -Infinity, uploads: [], isInTerm: false };
     this.#eras = past.origins.map((originMs) => ({ ...earlier, originMs }));
@@ -86,7 +86,7 @@ export class Dates {
         if (
           error.code === undefined ||
           !/^BACKUP_|^NEWER_FORMAT$/.test(error.code) ||
-          dates.#readToMs < through.timeMs
+          dates.lastRead.timeMs < through.timeMs
         )
           throw error;
         dates.failure = error;
@@ -113,8 +113,7 @@ export class Dates {
       }
       // An object with a revision is the last of its upload.
       if (object.revision === 0) continue;
-      this.#lastUploadIndex = object.index;
-      this.#readToMs = object.timeMs;
+      this.lastRead = object;
       this.#undated?.uploads.push(object);
       const isPassed =
         object.index >= through.index && logTimeMs + (this.#eras.at(-1)?.originMs ?? 0) > through.timeMs;
@@ -148,7 +147,7 @@ export class Dates {
       (uploads.findLast((upload) => upload.timeMs <= timeMs)?.index ?? 0) + 1,
     );
     if (found !== -1) return { index, logTimeMs: timeMs - reading(at), isCertain: true };
-    return { index, logTimeMs: -1, isCertain: index <= this.#lastUploadIndex };
+    return { index, logTimeMs: -1, isCertain: index <= this.lastRead.index };
   }
 
   /** The date of the position, or null if no origin follows it. */

@@ -158,6 +158,8 @@ async function toTime(context: ReplayContext, untilMs: number): Promise<Reached 
   });
   const stops = dates.stopsAt(untilMs);
   if (stops === null) return null;
+  if (dates.failure instanceof BackupError && dates.failure.code === "BACKUP_UNAVAILABLE")
+    throw dates.failure;
   if (dates.failure !== null)
     context.onWarning(
       `${dates.failure.message}; that is after the wanted time, but a clock error may go unnoticed`,
@@ -172,10 +174,14 @@ async function toTime(context: ReplayContext, untilMs: number): Promise<Reached 
     revisions.push(replay.store.revision);
   }
   if (new Set(revisions).size > 1) throw new BackupError("BACKUP_AMBIGUOUS", ambiguityText(revisions));
-  // The clocks may have been set back where the log is missing, and have shown the time again after that.
-  const { index } = reach(snapshot, backup.logs);
-  if (backup.logs.some((log) => log.index > index && log.timeMs < untilMs - CLOCK_NOISE_MS))
-    throw gapError(backup);
+  // The names may show that the clocks were set back in a part of the log that could not be read.
+  const { index, timeMs } = dates.lastRead;
+  const backToMs = Math.max(untilMs, timeMs) - CLOCK_NOISE_MS;
+  if (backup.logs.some((log) => log.index > Math.max(index, replay.index) && log.timeMs < backToMs))
+    throw new BackupError(
+      "BACKUP_AMBIGUOUS",
+      `the cluster's clocks have jumped after a gap or damage in the log: name a revision; ${periodsText([backup])}`,
+    );
   return position.isAtStop ? { replay, timeMs: untilMs, isTimeExact: true } : dated(context, position.timeMs);
 }
 

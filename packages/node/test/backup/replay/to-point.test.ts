@@ -156,6 +156,18 @@ describe("replayTo", () => {
       expect(await codeOf(restore(timeAt(750)))).to.equal("BACKUP_KEY");
     });
 
+    it("refuses a time if the names show clocks that were set back beyond an unreadable object (F20)", async () => {
+      const calendar = (aheadMs: number): Entry => ({ kind: "calendar", originMs: ORIGIN_MS + aheadMs });
+      const entries: Entry[] = [...OPENING, PUT, "new term", calendar(99_000), PUT, calendar(0), PUT];
+      const logs = [log(2, 6, { atMs: 99_650 }), log(6, 7), log(7, 8)];
+      const { failures, restore } = await setUp({ entries, logs });
+      expect(await restore(timeAt(650))).to.include({ index: 6 });
+      for (const code of ["BACKUP_DAMAGED", "BACKUP_KEY"] as const) {
+        failures.set("log 6-7", code).set("log 7-8", code);
+        expect(await codeOf(restore(timeAt(650)))).to.equal("BACKUP_AMBIGUOUS");
+      }
+    });
+
     it("blames the damaged log object at which the replay ends", async () => {
       const { failures, restore } = await setUp({ snapshots: [2, 7], logs: [log(2, 4), log(4, 8)] });
       failures.set("snapshot 7", "BACKUP_DAMAGED").set("log 4-8", "BACKUP_DAMAGED");
