@@ -20,8 +20,15 @@ function statusOf(url: URL, signal: AbortSignal): Promise<number> {
   });
 }
 
-/** Returns a health function for `--check`, which says on standard error whenever its result changes. */
-export function checkOf(text: string, context: Context): (signal: AbortSignal) => Promise<boolean> {
+/**
+ * Returns a health function for `--check`, which says on standard error whenever its result changes.
+ * @param consequence follows the word "fails" in that message.
+ */
+export function checkOf(
+  text: string,
+  context: Context,
+  consequence = ", so the key is withheld",
+): (signal: AbortSignal) => Promise<boolean> {
   // People leave the scheme out, as curl lets them.
   const url = URL.parse(text.includes("://") ? text.trim() : `http://${text.trim()}`);
   if (url === null || !["http:", "https:"].includes(url.protocol) || text.trim().startsWith("/"))
@@ -37,7 +44,7 @@ export function checkOf(text: string, context: Context): (signal: AbortSignal) =
         signal.aborted ? "it does not answer" : (error.code ?? error.message),
     );
     if (fault !== lastFault) {
-      const news = fault === null ? "passes" : `fails, so the key is withheld: ${fault}`;
+      const news = fault === null ? "passes" : `fails${consequence}: ${fault}`;
       context.err.write(`the check of ${shown} ${news}\n`);
     }
     lastFault = fault;
