@@ -1,5 +1,5 @@
-import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import type { Immediate, Timer } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/protocol/timers";
+import { HANDSHAKE_TURNS, giveUpAfter } from "./base/give-up.js";
 import { whenAborted } from "./base/when-aborted.js";
 import { Channel } from "./channel.js";
 import { Client } from "./client.js";
@@ -17,15 +17,20 @@ import { unavailable } from "./requests/outcome.js";
  * check the password, the first request fails with LOGIN_FAILED instead.
  */
 export function connect(options: GivenConnectOptions): Promise<Client> {
-  return connectOnly(options, () => null);
+  return connectOnly(options, () => null, true);
 }
 
-/** Connects like `connect`, but uses a node of an unknown cluster only if `whyForeign` returns null for its welcome. */
+/**
+ * Connects like `connect`, but uses a node of an unknown cluster only if `whyForeign` returns null for its welcome.
+ * A command's password function does its own waiting, so by default the refusal of its password is final.
+ */
 export async function connectOnly(
   options: GivenConnectOptions,
   whyForeign: Settings["whyForeign"],
+  waitsForPassword = false,
 ): Promise<Client> {
   const settings = { ...toSettings(options), whyForeign };
+  if (!waitsForPassword) settings.credentials &&= { ...settings.credentials, mayChange: false };
   const { signal } = options;
   signal?.throwIfAborted();
   // The channel calls this whenever a node may have become available. It does nothing outside the wait below.
@@ -35,18 +40,16 @@ export async function connectOnly(
   const client = new Client(channel);
   // The wait has two phases:
   // 1. Until the first node completes its handshake, which sets `finder.limits`. The timeout is a failure here.
-  // 2. Until all other endpoints have reported their cluster or failed. `othersTimer` and the timeout cut this phase
+  // 2. Until all other endpoints have reported their cluster or failed. A timer and the timeout cut this phase
   //    short, and count as success.
   // A refusal or the signal fails it in either phase.
   try {
     await new Promise<void>((resolve, reject) => {
       const startedAt = performance.now();
-      let othersTimer: Timer | undefined;
-      let finalRead: Immediate | undefined;
+      let cancelOthersTimer: (() => void) | undefined;
       const cleanUp = (): void => {
-        clearTimeout(timeoutTimer);
-        clearTimeout(othersTimer);
-        clearImmediate(finalRead);
+        cancelTimeout();
+        cancelOthersTimer?.();
         forgetSignal?.();
         onChange = () => {};
       };
@@ -55,19 +58,13 @@ export async function connectOnly(
         finder.otherClusters.connected();
         resolve();
       };
-      // This runs when the wait for the other endpoints is over. If this process was stalled, their replies may have
-      // arrived in time but still be unread, so `succeed` is delayed by one event-loop turn.
-      const succeedAfterReading = (): void => {
-        finalRead = setImmediate(succeed);
-      };
       const fail = (error: unknown): void => {
         cleanUp();
         reject(error);
       };
-      const timeoutTimer = setTimeout(() => {
-        if (finder.limits === null) fail(unavailable(finder, settings.timeoutMs));
-        else succeed();
-      }, settings.timeoutMs);
+      const onTimeout = (): void =>
+        finder.limits === null ? fail(unavailable(finder, settings.timeoutMs)) : succeed();
+      const cancelTimeout = giveUpAfter(settings.timeoutMs, onTimeout, HANDSHAKE_TURNS);
       const forgetSignal = signal ? whenAborted(signal, () => fail(signal.reason)) : null;
       onChange = () => {
         const hasNode = finder.limits !== null;
@@ -79,7 +76,7 @@ export async function connectOnly(
         if (finder.hasHeardAll) return succeed();
         // Wait for the other endpoints at least as long as the first one took, in case the machine or network is slow.
         const waitMs = Math.max(settings.headStartMs, performance.now() - startedAt);
-        othersTimer ??= setTimeout(succeedAfterReading, waitMs);
+        cancelOthersTimer ??= giveUpAfter(waitMs, succeed);
       };
       // Only a client that has not named its cluster needs to hear from every endpoint.
       if (settings.clusterId === null) finder.askAll();

@@ -2,8 +2,7 @@
 // limit. Locks and registrations have no deadline or a shorter one, so they are told here.
 import type { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-
-const WARN_EVERY_MS = 60_000;
+import { WARN_EVERY_MS } from "./outage-warning.js";
 
 const warnedAtMs = new WeakMap<object, number>();
 const metUnder = new WeakMap<AbortSignal, RaftKvError | null>();

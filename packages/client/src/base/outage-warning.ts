@@ -3,7 +3,7 @@ import { performance } from "@raftkv/protocol/timers";
 
 /** Outages shorter than this, such as a leader election, cause no warning. */
 export const QUIET_MS = 5_000;
-const WARN_EVERY_MS = 60_000;
+export const WARN_EVERY_MS = 60_000;
 
 type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an election" | "a registration";
 

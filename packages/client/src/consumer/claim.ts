@@ -5,6 +5,7 @@ import { RENEWALS } from "../base/renewals.js";
 import type { Lease } from "../model/lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
+import { willPass } from "../base/passing.js";
 
 /**
  * The TTL of the lease. A standby copy of the consumer takes over this long after the active copy dies. A short TTL is
@@ -58,7 +59,7 @@ export class Claim {
       await this.#client.leaseStatus(worker, this.#options);
       return true;
     } catch (error) {
-      if (error instanceof RaftKvError && !error.retryable) return false;
+      if (error instanceof RaftKvError && !willPass(error)) return false;
       throw error;
     }
   }

@@ -11,6 +11,8 @@ import { Claim } from "./claim.js";
 import { PositionKey } from "./position-key.js";
 import { positionAfter, isSame, parsePosition, stillAt, textOf } from "./position.js";
 import type { Position } from "./position.js";
+import { willPass } from "../base/passing.js";
+import { wantedWaitMs } from "../base/backoff.js";
 
 /** A lowered limit doubles after this many commits. Growth is slow because an oversized batch must be redone. */
 const COMMITS_UNTIL_GROWTH = 100;
@@ -80,9 +82,11 @@ export class Consumer {
           if (error instanceof RecordFailure) throw error.cause;
           // A consumer that follows the stream retries after an outage. If the outcome of a commit was unknown, the
           // retry rereads the position, which shows whether the commit was applied.
-          if (!plan.follow || !isTransient(error)) throw error;
-          this.#outageWarning.failed(error as RaftKvError);
-          await delay(RETRY_MS, {});
+          if (!plan.follow || !willPass(error)) throw error;
+          this.#outageWarning.failed(error);
+          // An abort or the client's close only cuts the pause short, and the next try reports it.
+          const signal = plan.signal ?? context.closed;
+          await delay(wantedWaitMs(error) ?? RETRY_MS, { signal }).catch(() => {});
         }
       }
     } finally {
@@ -190,7 +194,7 @@ export class Consumer {
       await handler(record, tx);
     } catch (error) {
       // If a request made through `tx` fails because of an outage, the consumer retries instead of stopping.
-      throw tx.hasFailedWith(error) && isTransient(error) ? error : new RecordFailure(error, record);
+      throw tx.hasFailedWith(error) && willPass(error) ? error : new RecordFailure(error, record);
     } finally {
       this.#claim.idle();
     }
@@ -200,7 +204,8 @@ export class Consumer {
   #handleFailedCommit(batch: readonly StreamRecord[], error: unknown): void {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
-    if (!(error instanceof RaftKvError) || (!isLost && isTransient(error))) throw error;
+    const isPassing: boolean = !isLost && willPass(error);
+    if (!(error instanceof RaftKvError) || isPassing) throw error;
     // A commit that is rejected or keeps conflicting (`isLost`) does not reveal which record is at fault. The batch is
     // therefore made smaller until that record is committed alone.
     if (batch.length > 1) this.#batchLimit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
@@ -213,10 +218,6 @@ export class Consumer {
 function startOf({ fromTimestampMs, next }: Position): Start {
   if (fromTimestampMs === null) return { by: "seq", at: next };
   return fromTimestampMs === 0 ? FIRST : { by: "timestampMs", at: fromTimestampMs };
-}
-
-function isTransient(error: unknown): boolean {
-  return error instanceof RaftKvError && (error.retryable || !error.outcomeKnown);
 }
 
 /** Returns whether closing the client may have caused the error. Closing also fails the handler's own calls. */

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, queueMicrotask, setTimeout } from "@raftkv/protocol/timers";
+import { queueMicrotask } from "@raftkv/protocol/timers";
 import { invalid } from "../base/invalid.js";
 import { TxnCall } from "../calls/txn-call.js";
 import { Chain, brokenError } from "../requests/chain.js";
@@ -14,6 +14,7 @@ import type { Requests } from "../requests/requests.js";
 import type { TxnResult } from "../model/txn.js";
 import { inCallersContext } from "../base/callers-context.js";
 import { whenAborted } from "../base/when-aborted.js";
+import { giveUpAfter } from "../base/give-up.js";
 
 /**
  * Receives the outcome of a batch; exactly one of `result` and `error` is null. If the callback returns a promise, the
@@ -229,9 +230,9 @@ export class Appender {
   #waitForRoom(batch: Batch, waitList: Waiter[], waitMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const forgetSignal = signal ? whenAborted(signal, () => giveUp(signal.reason)) : null;
-      const timer = waitMs === NO_TIMEOUT ? null : setTimeout(() => giveUp(noRoomError(waitMs)), waitMs);
+      const cancelTimer = waitMs === NO_TIMEOUT ? null : giveUpAfter(waitMs, () => giveUp(noRoomError(waitMs)));
       const stopWaiting = (): void => {
-        if (timer !== null) clearTimeout(timer);
+        cancelTimer?.();
         forgetSignal?.();
       };
       const waiter: Waiter = {

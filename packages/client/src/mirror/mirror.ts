@@ -1,5 +1,4 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
 import type { KeyValueClient } from "../kv/key-value-client.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 import { checkKeysAndOptions, ownRange, refuseSingleKey, toKeyRange } from "../model/key-range.js";
@@ -15,7 +14,9 @@ import {
 } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import { warnOfOption } from "../options/refusal.js";
-import { backoffMs } from "../base/backoff.js";
+import { pause, willPass } from "../base/passing.js";
+import { OutageWarning } from "../base/outage-warning.js";
+import { INNER } from "../watch/open-watch.js";
 import { closedError } from "../requests/outcome.js";
 import { waitWithin } from "../requests/wait-within.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -52,7 +53,6 @@ const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>(
   { recent: ["consistency"] },
 );
 const MAX_BYTES = 64 * 1024 * 1024;
-const BACKOFF_MS = { first: 10, last: 1_000 };
 
 /**
  * A copy of a range in memory, which always equals that range at `revision`. The mirror reads the range once and then
@@ -212,6 +212,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
       const watch = this.#client.watch(this.#range, {
         fromRevision: this.#revision + 1,
         signal,
+        ...INNER,
         onDisconnected: () => (this.#isConnected = false),
         onConnected: () => (this.#isConnected = true),
       });
@@ -227,15 +228,17 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
 
   async #loadThroughOutages(): Promise<void> {
     const { signal } = this;
+    const outageWarning = new OutageWarning(this.#client, "a watch");
     for (let tries = 0; ; tries += 1) {
       try {
         await this.#load({ signal });
         this.#isConnected = true;
         return;
       } catch (error) {
-        if (!(error instanceof RaftKvError && error.retryable)) throw error;
+        if (!willPass(error)) throw error;
+        outageWarning.failed(error);
         this.#isConnected = false;
-        await delay(backoffMs(tries, BACKOFF_MS), { signal });
+        await pause(tries, signal, error);
       }
     }
   }

@@ -82,6 +82,9 @@ export class Lease {
   #expiresAtMs: number;
   /** False once the lease is stopped, revoked or lost. */
   #isRenewing = true;
+  #isReleased = false;
+  /** The reason why the latest renewal has failed. */
+  #failure: RaftKvError | null = null;
   #renewalTimer: Timer | null = null;
   #lossTimer: Timer | null = null;
 
@@ -119,6 +122,27 @@ export class Lease {
     return this.revoke().catch(() => {});
   }
 
+  /** @internal Revokes the lease under the lock or election `held`, and tells its holder if it was lost before (C23). */
+  async release(held: string, options: RequestOptions): Promise<void> {
+    const isFirst = !this.#isReleased;
+    this.#isReleased = true;
+    const wasSafe = this.remainingMs > 0;
+    // Work that blocks the event loop keeps the timer from reporting the loss.
+    if (this.#isRenewing && !this[RENEWALS].mayHaveSaved(this.#expiresAtMs, 0)) this.#checkForLoss(true);
+    try {
+      await this.revoke(options);
+    } catch (error) {
+      const isGone = (error as RaftKvError | null)?.code === "LEASE_NOT_FOUND";
+      // A lease that has expired during a slow release has lasted for all of the work.
+      if (isFirst && (!wasSafe || (isGone && performance.now() < this.#expiresAtMs))) this.#lost.abort(error);
+      if (!isGone) throw error;
+    } finally {
+      const reason = this.signal.reason as RaftKvError | undefined;
+      if (isFirst && reason !== undefined && reason.code !== "CLOSED")
+        process.emitWarning(`${held} was lost before its release: ${reason.message}`, { code: "RAFTKV_LOCK_LOST" });
+    }
+  }
+
   /** Stops renewing the lease, so that it expires after its TTL. Nothing is sent to the cluster. */
   stop(): void {
     this.#isRenewing = false;
@@ -129,13 +153,15 @@ export class Lease {
   /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
   renewed(sentAt: number, ttlMs: number): void {
     this[RENEWALS].ended(true);
+    this.#failure = null;
     if (!this.#isRenewing) return;
     this.#expiresAtMs = Math.max(this.#expiresAtMs, sentAt + ttlMs);
     this.#rearm(0);
   }
 
   /** @internal Schedules a retry after a failed renewal. */
-  notRenewed(): void {
+  notRenewed(failure: RaftKvError | null = null): void {
+    this.#failure = failure;
     this[RENEWALS].ended(false);
     // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
     if (this.#isRenewing) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#msUntilLost / 4)));
@@ -185,7 +211,7 @@ export class Lease {
     if (!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs))
       return void setImmediate(() => this.#checkForLoss(this.#expiresAtMs === expiresAtMs));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
-    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, { lease: this.id }));
+    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, { lease: this.id, cause: this.#failure ?? undefined }));
   }
 
   #clearTimers(): void {

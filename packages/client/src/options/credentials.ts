@@ -9,6 +9,8 @@ export type Password = Bytes | (() => Bytes | Promise<Bytes>);
 /** The password is kept in a closure, so that neither `inspect` nor `JSON.stringify` reveals it. */
 export interface Credentials {
   readonly user: string;
+  /** Whether a refused password may be followed by another. */
+  readonly mayChange?: boolean;
   /** @throws {RaftKvError} LOGIN_FAILED if the caller's function threw or returned no valid password. */
   password(): Promise<Uint8Array>;
 }
@@ -19,7 +21,7 @@ export function toCredentials(user: string | undefined, password: Password | und
     const message = "user and password must be given together; a certificate login needs neither";
     throw invalid(message);
   }
-  if (typeof password === "function") return { user: toName("user", user), password: () => ask(password) };
+  if (typeof password === "function") return { user: toName("user", user), mayChange: true, password: () => ask(password) };
   const bytes = toPassword(password);
   return { user: toName("user", user), password: () => Promise.resolve(bytes) };
 }

@@ -2,9 +2,8 @@ import { randomBytes } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestOptions } from "../options/options.js";
-import { pause } from "../recipes/leased-keys.js";
+import { pause, willPass } from "../base/passing.js";
 import { waitWithin } from "../requests/wait-within.js";
-import { isOutage } from "./failures.js";
 import { entryName } from "./layout.js";
 
 /** A reading is one sample of the cluster's time. It counts as fresh for this long. */
@@ -135,7 +134,7 @@ export async function refreshWithin(clock: ClusterClock, options: RequestOptions
         return await clock.refresh();
       } catch (error) {
         // The shared request has the client's timeout, and this caller may have allowed more time.
-        if (options.timeoutMs === undefined || !isOutage(error)) throw error;
+        if (options.timeoutMs === undefined || !willPass(error) || !error.retryable) throw error;
         await pause(tries, null);
         if (!isWaiting) return;
       }

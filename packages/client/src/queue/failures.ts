@@ -70,9 +70,3 @@ function causesOf(error: unknown): string[] {
 function shortened(text: string, characters: number): string {
   return text.length > characters ? `${text.slice(0, characters)}…` : text;
 }
-
-/** Returns whether a request's failure is temporary: it is retryable, or its outcome is unknown. */
-export function isOutage(error: unknown): boolean {
-  const { outcomeKnown, retryable } = Object(error) as Partial<RaftKvError>;
-  return retryable === true || outcomeKnown === false;
-}

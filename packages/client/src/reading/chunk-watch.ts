@@ -33,7 +33,7 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
       { naming, fromRevision, queuedBytesMax: plan.queuedBytesMax },
     );
     this.#forgetSignal = whenAborted(signal, () => watches.end(this.#feed, signal.reason));
-    watches.add(this.#feed, { outages: plan.outages, registered: () => {}, ended: () => {} });
+    watches.add(this.#feed, { outages: plan.outages, isInner: true, registered: () => {}, ended: () => {} });
     this.#feed.take(this);
   }
 

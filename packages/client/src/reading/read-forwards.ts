@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { pause, willPass } from "../base/passing.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { Transaction } from "../watch/event-batch.js";
 import { seqOf } from "./chunk-source.js";
@@ -63,9 +63,9 @@ export class ForwardReader {
         if (!follow) this.#endSeq = Math.min(this.#endSeq, view.stream.next);
         yield* this.#readView(view);
       } catch (error) {
-        const isTransient = error instanceof RaftKvError && (error.retryable || error.code === "COMPACTED");
-        if (!follow || !isTransient) throw error;
+        if (!follow || !willPass(error, "stale")) throw error;
         source.outageWarning.failed(error);
+        if (!error.retryable) await pause(0, source.signal, error);
       }
       if (!this.#isAtEnd) await source.pause();
     }

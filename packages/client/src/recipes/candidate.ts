@@ -7,15 +7,7 @@ import type { Lease } from "../model/lease.js";
 import { compare, get, put } from "../model/operations.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import {
-  LEAVE_MS,
-  TTL_SECONDS,
-  endLease,
-  isLeaseGone,
-  isTransient,
-  liveLease,
-  pause,
-} from "./leased-keys.js";
+import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, liveLease } from "./leased-keys.js";
 import { LocalWaiters } from "./local-waiters.js";
 import { isInLine } from "./waiting-line.js";
 import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
@@ -24,6 +16,9 @@ import { OutageWarning } from "../base/outage-warning.js";
 import { RENEWALS } from "../base/renewals.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { AT_LEADER } from "../calls/range-call.js";
+import { pause, willPass } from "../base/passing.js";
+import { giveUpAfter } from "../base/give-up.js";
+import { INNER } from "../watch/open-watch.js";
 
 /** Options for a read at the leader that skips the round in which a majority confirms its leadership. */
 const UNCONFIRMED = { consistency: "serializable", [AT_LEADER]: true } as const;
@@ -40,6 +35,8 @@ export interface Candidacy {
   readonly timeoutMessage: string;
   /** Words the warning about a long wait. It is null for an election, whose candidates normally wait for long. */
   readonly longWaitMessage: ((holder: string) => string) | null;
+  /** Whether the caller has been in this line before. A full quota refuses only a newcomer. */
+  readonly wasInLine?: boolean;
 }
 
 /** Waits to reach the head of a queue. Each candidate watches only its predecessor, so a release wakes one waiter. */
@@ -74,18 +71,19 @@ class Candidate {
     const signal = this.#cancellation;
     const waiters = LocalWaiters.enter(this.#client, this.#candidacy.queue.prefix);
     try {
-      for (let tries = 0; ; tries += 1) {
+      for (let tries = 0, { wasInLine = false } = this.#candidacy; ; tries += 1) {
         try {
           const { ahead, entry, waitSignal } = await waiters.joining.run(() => this.#join(), { signal });
+          wasInLine = true;
           await this.#waitForTurn(entry, ahead, waitSignal, waiters);
           return entry;
         } catch (error) {
-          if (signal.aborted || !isTransient(error)) throw error;
+          if (signal.aborted || !willPass(error, "stale", wasInLine ? "quota" : "stale")) throw error;
           this.lastFailure = error;
           this.#outageWarning.failed(error);
           if (isLeaseGone(error)) this.#lease?.stop();
+          await pause(tries, signal, error);
         }
-        await pause(tries, signal);
       }
     } finally {
       clearTimeout(this.#longWaitTimer);
@@ -149,7 +147,7 @@ class Candidate {
   ): Promise<void> {
     for (let ahead = first; ahead.before !== null; ahead = await this.#lookAhead(entry, ahead.end, signal)) {
       if (this.#longWaitTimer === undefined) this.#armWarning(waiters);
-      const watch = this.#client.watch(ahead.before, { fromRevision: ahead.revision + 1, signal });
+      const watch = this.#client.watch(ahead.before, { fromRevision: ahead.revision + 1, signal, ...INNER });
       for await (const { kv, revision } of watch) {
         // A put without the lease turns an entry into data, which nobody will delete.
         if (kv !== null && this.#candidacy.queue.isEntry(kv)) continue;
@@ -217,22 +215,22 @@ function checkWithRenewals(client: RecipeClient, entry: LineEntry): void {
   };
 }
 
-/** Revokes an entry's lease. If that takes long, it goes on in the background. */
-export async function leaveLine(lease: Lease, outageWarning: OutageWarning): Promise<void> {
-  await Promise.race([revoke(lease, outageWarning), delay(LEAVE_MS, { ref: false })]);
+/** Revokes an entry's lease. If that takes long, it goes on in the background. @param held see `Lease.release`. */
+export async function leaveLine(lease: Lease, outageWarning: OutageWarning, held?: string): Promise<void> {
+  await Promise.race([revoke(lease, outageWarning, held), delay(LEAVE_MS, { ref: false })]);
 }
 
 /** Retries until the lease is revoked or the client closes. If that never succeeds, the lease simply expires. */
-async function revoke(lease: Lease, outageWarning: OutageWarning): Promise<void> {
+async function revoke(lease: Lease, outageWarning: OutageWarning, held?: string): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
-      await endLease(lease, {});
+      await (held === undefined ? endLease(lease, {}) : lease.release(held, {}));
       return;
     } catch (error) {
-      if (!isTransient(error)) return;
+      if (!willPass(error)) return;
       outageWarning.failed(error);
+      await pause(tries, null, error);
     }
-    await pause(tries, null);
   }
 }
 
@@ -269,7 +267,7 @@ async function withCandidate<T extends LineEntry | null>(
   const cancellation = new AbortController();
   const onAbort = (): void => cancellation.abort(signal?.reason);
   const timeout = new RaftKvError("TIMEOUT", `${timeoutMs} ms have passed`);
-  const deadline = timeoutMs === 0 ? null : setTimeout(() => cancellation.abort(timeout), timeoutMs);
+  const cancelDeadline = timeoutMs === 0 ? null : giveUpAfter(timeoutMs, () => cancellation.abort(timeout));
   const forgetSignal = signal === null ? null : whenAborted(signal, onAbort);
   if (signal?.aborted === true) onAbort();
   const candidate = new Candidate(client, candidacy, cancellation.signal);
@@ -292,7 +290,7 @@ async function withCandidate<T extends LineEntry | null>(
     const message = `${candidacy.timeoutMessage} within ${timeoutMs} ms${why}`;
     throw new RaftKvError("TIMEOUT", message, { cause: lastFailure ?? error });
   } finally {
-    clearTimeout(deadline);
+    cancelDeadline?.();
     forgetSignal?.();
   }
 }

@@ -24,9 +24,11 @@ import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
-import { endLease, isTransient, pause } from "./leased-keys.js";
+import { pause, willPass } from "../base/passing.js";
+import { INNER } from "../watch/open-watch.js";
 import { WaitingLine, isInLine, requestOptionsOf } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
+import { errorText } from "../queue/failures.js";
 
 export interface ElectionOptions extends MarginOption {
   /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
@@ -108,7 +110,7 @@ export class Election {
    * Campaigns, runs `task` while this candidate leads, and campaigns again after a loss, once the task has ended. The
    * task's signal aborts when the leadership ends, for whatever cause. A task that returns early keeps the leadership.
    * The run resolves when it is stopped by `options.signal`, by `resign` or by closing the client.
-   * @throws the task's error, after resigning, unless its signal had aborted. Otherwise the errors of `campaign`.
+   * @throws the task's error, after resigning, or the errors of `campaign`. After the task's abort, it only warns.
    */
   async run(
     value: Bytes,
@@ -126,8 +128,8 @@ export class Election {
     const forgets = stoppers.map((signal) => whenAborted(signal, () => running.abort(signal.reason)));
     this.#running = running;
     try {
-      while (!running.signal.aborted) {
-        const entry = await this.#campaign(value, { signal: running.signal }).catch((error: unknown) => {
+      for (let wasInLine = false; !running.signal.aborted; wasInLine = true) {
+        const entry = await this.#campaign(value, { signal: running.signal }, wasInLine).catch((error: unknown) => {
           if (running.signal.aborted) return null;
           throw error;
         });
@@ -161,12 +163,17 @@ export class Election {
       await ended;
     } catch (error) {
       if (!signal.aborted) throw error;
+      // A task may end by throwing the abort's reason, or the AbortError of a function that got the signal.
+      if (error !== signal.reason && (error as Error | null)?.name !== "AbortError")
+        process.emitWarning(`the task of ${this.#label} has failed after its abort: ${errorText(error)}`, {
+          code: "RAFTKV_TASK_FAILED",
+        });
     } finally {
       ending.abort();
       clearTimeout(timer);
       for (const forget of forgets) forget();
       // A lost lease may have outlasted the outage, and its entry would keep everybody waiting.
-      await leaveLine(lease, new OutageWarning(this.#client, "a lock or an election"));
+      await leaveLine(lease, new OutageWarning(this.#client, "a lock or an election"), this.#label);
     }
   }
 
@@ -176,7 +183,7 @@ export class Election {
     throw invalid(message);
   }
 
-  async #campaign(value: Bytes, options: RequestOptions): Promise<LineEntry> {
+  async #campaign(value: Bytes, options: RequestOptions, wasInLine = false): Promise<LineEntry> {
     const candidacy = {
       queue: this.#queue,
       value: toBytes("value", value),
@@ -184,6 +191,7 @@ export class Election {
       marginPercent: this.#marginPercent,
       timeoutMessage: `${this.#label} was not won`,
       longWaitMessage: null,
+      wasInLine,
     };
     this.#isCampaigning = true;
     try {
@@ -217,7 +225,7 @@ export class Election {
   async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("resign", options);
     this.#running?.abort();
-    if (this.#entry !== null) await endLease(this.#entry.lease, options);
+    await this.#entry?.lease.release(this.#label, options);
   }
 
   /** Resigns. If that fails, the next candidate takes over when the lease expires. */
@@ -253,11 +261,12 @@ export class Election {
           yield leader;
         }
       } catch (error) {
-        if (signal.aborted || !(isTransient(error) || this.#isClosed())) throw error;
-        if (isTransient(error)) outageWarning.failed(error);
+        if (!signal.aborted && this.#isClosed()) return;
+        if (signal.aborted || !willPass(error, "stale")) throw error;
+        outageWarning.failed(error);
+        await pause(tries, signal, error);
       }
       if (this.#isClosed()) return;
-      await pause(tries, signal);
     }
   }
 
@@ -272,7 +281,8 @@ export class Election {
     const queue = new Map(entries.map((entry) => [entry.key, entry] as const));
     const [first] = entries;
     if (first !== undefined) yield first;
-    const watch = this.#client.watch({ prefix: this.#queue.prefix }, { fromRevision: revision + 1, signal });
+    const options = { fromRevision: revision + 1, signal, ...INNER };
+    const watch = this.#client.watch({ prefix: this.#queue.prefix }, options);
     for await (const events of watch.transactions()) {
       for (const { key, kv } of events) {
         if (kv !== null && this.#queue.isEntry(kv)) queue.set(key, kv);

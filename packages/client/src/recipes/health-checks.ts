@@ -12,17 +12,17 @@ const ERRORS_BEFORE_WARNING = 5;
 export type Health = (signal: AbortSignal) => unknown;
 
 /** A check passes unless it throws, is late, or returns a failed `Response` or a falsy value other than undefined. */
-async function passes(health: Health, timeoutMs: number, stop: AbortSignal): Promise<boolean> {
+async function passes(health: Health, timeoutMs: number, stop: AbortSignal): Promise<boolean | "late"> {
   const over = new AbortController();
   const forgetStop = whenAborted(stop, () => over.abort());
   const answer = async (): Promise<boolean> => {
     const result = await health(over.signal);
     return result === undefined || (Boolean(result) && Reflect.get(Object(result), "ok") !== false);
   };
-  const timeout = async (): Promise<boolean> => {
+  const timeout = async (): Promise<"late"> => {
     for (let step = 0; step < TIMEOUT_STEPS; step += 1)
       await delay(timeoutMs / TIMEOUT_STEPS, { signal: over.signal });
-    return false;
+    return "late";
   };
   try {
     return await Promise.race([answer(), timeout()]);
@@ -36,8 +36,8 @@ interface Checks {
   readonly intervalMs: number;
   readonly stop: AbortSignal;
   readonly onResult: (isHealthy: boolean) => void;
-  /** Is called once when several checks in a row have thrown, which may be a bug in the check itself. */
-  readonly onErrors: (lastError: unknown) => void;
+  /** Is called once when several checks in a row have thrown or were late, which may be a bug in the check itself. */
+  readonly onErrors: (why: string) => void;
 }
 
 /** Runs `health` now and then every `intervalMs`, until `stop` aborts. */
@@ -46,14 +46,11 @@ export async function checkHealth(
   { intervalMs, onErrors, onResult, stop }: Checks,
 ): Promise<void> {
   for (let errors = 0; !stop.aborted;) {
-    let isHealthy = false;
-    try {
-      isHealthy = await passes(health, intervalMs, stop);
-      errors = 0;
-    } catch (error) {
-      errors += 1;
-      if (errors === ERRORS_BEFORE_WARNING && !stop.aborted) onErrors(error);
-    }
+    const result = await passes(health, intervalMs, stop).catch((error: unknown) => ({ error }));
+    const isHealthy = result === true;
+    errors = typeof result === "boolean" ? 0 : errors + 1;
+    if (errors === ERRORS_BEFORE_WARNING && !stop.aborted)
+      onErrors(typeof result === "object" ? `throws ${String(result.error)}` : `takes more than ${Math.round(intervalMs)} ms`);
     onResult(isHealthy);
     const pauseMs = isHealthy ? intervalMs : Math.min(intervalMs, FAILING_INTERVAL_MS);
     await delay(pauseMs, { signal: stop }).catch(() => {});

@@ -1,8 +1,5 @@
-// Locks, elections and registrations all keep a key on a lease, and retry through outages in the same way.
+// Locks, elections and registrations all keep a key on a lease.
 import { RaftKvError } from "@raftkv/protocol";
-import type { ErrorCode } from "@raftkv/protocol";
-import { delay } from "@raftkv/protocol/timers";
-import { backoffMs } from "../base/backoff.js";
 import type { Lease, LeaseOptions } from "../model/lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "./recipe-client.js";
@@ -10,10 +7,6 @@ import type { RecipeClient } from "./recipe-client.js";
 export const TTL_SECONDS = 10;
 /** How long a caller that gives up waits for its lease to be revoked. */
 export const LEAVE_MS = 500;
-const BACKOFF_MS = { first: 10, last: 500 };
-
-/** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
-const FIXED_BY_RETRY: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
 
 /**
  * Returns a live lease: `previous` if the cluster still has it, and otherwise a new one. A lease that the client has
@@ -48,16 +41,4 @@ export async function endLease(lease: Lease, options: RequestOptions): Promise<v
 
 export function isLeaseGone(error: unknown): boolean {
   return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND";
-}
-
-/** Returns whether to retry. Every request about a leased key is safe to repeat, even after an unknown outcome. */
-export function isTransient(error: unknown): error is RaftKvError {
-  if (!(error instanceof RaftKvError)) return false;
-  return error.retryable || !error.outcomeKnown || FIXED_BY_RETRY.has(error.code);
-}
-
-/** Sleeps before a retry, and throws if the signal aborts. The timer keeps the process alive only with a signal. */
-export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
-  const options = signal === null ? { ref: false } : { signal };
-  await delay(backoffMs(tries, BACKOFF_MS), options).catch(() => signal?.throwIfAborted());
 }

@@ -7,7 +7,6 @@ import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
-import { endLease } from "./leased-keys.js";
 import { WaitingLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
@@ -54,7 +53,7 @@ export class Lock {
     this.#entry = entry;
   }
 
-  /** Aborts when the lock is lost, because its lease was lost or its key is gone. A release does not abort it. */
+  /** Aborts when the lock is lost, because its lease was lost or its key is gone. A timely release does not abort it. */
   get signal(): AbortSignal {
     return this.#entry.lease.signal;
   }
@@ -65,12 +64,12 @@ export class Lock {
   }
 
   /**
-   * Releases the lock to the next waiter. It does nothing if the lock was lost.
+   * Releases the lock to the next waiter. If it finds the lock lost, it aborts `signal` and warns.
    * @throws {RaftKvError} the errors of `put`. The lock is then released when its lease expires.
    */
   async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("release", options);
-    await endLease(this.#entry.lease, options);
+    await this.#entry.lease.release(`lock ${JSON.stringify(this.name)}`, options);
   }
 
   /** A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires. */

@@ -21,17 +21,11 @@ import { closedError } from "../requests/outcome.js";
 import { waitWithin } from "../requests/wait-within.js";
 import { checkHealth } from "./health-checks.js";
 import type { Health } from "./health-checks.js";
-import {
-  LEAVE_MS,
-  TTL_SECONDS,
-  endLease,
-  isLeaseGone,
-  isTransient,
-  liveLease,
-  pause,
-} from "./leased-keys.js";
+import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, liveLease } from "./leased-keys.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { keyAfter } from "./waiting-line.js";
+import { pause, willPass } from "../base/passing.js";
+import { INNER } from "../watch/open-watch.js";
 
 export interface RegisterOptions extends RequestOptions {
   /** How long the key outlasts a process that has died or frozen. Defaults to 10 seconds. */
@@ -122,11 +116,8 @@ export class Registration {
     const isPresent = registration.#nextPass();
     registration.#loop = registration.#keepPresent().finally(forgetClient);
     const onResult = (isHealthy: boolean): void => registration.#noteHealth(isHealthy);
-    const onErrors = (error: unknown): void =>
-      registration.#warn(
-        "RAFTKV_UNHEALTHY",
-        `is withheld, because its health function throws ${String(error)}`,
-      );
+    const onErrors = (why: string): void =>
+      registration.#warn("RAFTKV_UNHEALTHY", `is withheld, because its health function ${why}`);
     if (options.health) void checkHealth(options.health, { intervalMs, stop, onErrors, onResult });
     try {
       await waitWithin(isPresent, options, (ms) => {
@@ -212,7 +203,8 @@ export class Registration {
       } catch (error) {
         if (stop.aborted) break;
         this.#noteFailure(error as RaftKvError, value, callerCount);
-        await pause(tries++, stop).catch(() => {});
+        // The pause fails only at the abort, which ends the loop.
+        await pause(tries++, stop, error as RaftKvError).catch(() => {});
       }
     }
     for (const { reject } of this.#callers.splice(0)) reject(closedError());
@@ -282,7 +274,7 @@ export class Registration {
     try {
       if (revision === null) return await new Promise((resolve) => whenAborted(signal, resolve));
       // The loop reports outages itself, when the lease is lost.
-      const options = { fromRevision: revision + 1, signal, onDisconnected: () => {} };
+      const options = { fromRevision: revision + 1, signal, onDisconnected: () => {}, ...INNER };
       for await (const _ of this.#registrar.client.watch(this.#key, options)) break;
     } catch (error) {
       if (!signal.aborted) throw error;
@@ -303,7 +295,7 @@ export class Registration {
       this.#lease = null;
       this.#takesBelow = this.#owner === "another" ? 0 : Infinity;
       this.#registrar = successor;
-    } else if (error.code === "TOO_LARGE" || (!isTransient(error) && callerCount > 0)) {
+    } else if (error.code === "TOO_LARGE" || (!willPass(error, "stale") && callerCount > 0)) {
       if (this.#value === value) this.#value = this.#acceptedValue;
       for (const { reject } of this.#callers.splice(0, callerCount)) reject(error);
     }

@@ -21,6 +21,7 @@ import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "../base/when-aborted.js";
 import type { Routes } from "./send-queue.js";
 import type { OutageFacts } from "./outcome.js";
+import { lastingSignals } from "../base/passing.js";
 
 type Finder = Routes & OutageFacts & Pick<LeaderFinder, "limits" | "refused">;
 
@@ -34,6 +35,11 @@ const UNPACED_OPS: ReadonlySet<Op> = new Set([
   Op.sessionKeepAlive,
   Op.watch,
 ]);
+
+/** The client repeats these operations by itself. */
+const REPEATED_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionKeepAlive, Op.watch]);
+/** Nodes of 0.6.0 name no delay with a quota. Only a write can meet one that does not pass. */
+const OLD_QUOTA_RETRY_MS = 1_000;
 
 /** A request that is waiting for its retry. */
 class Delay extends Timed {
@@ -153,7 +159,7 @@ export class Dispatcher implements SessionTransport {
       if (reply.op === Op.login && reply.enabled && reply.user === null && this.#logins !== null) {
         removeInFlight(connection, request);
         request.refusals += 1;
-        void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
+        this.#logInFor(request, connection);
         continue;
       }
       const result = request.call.resultOf(reply, connection);
@@ -258,13 +264,16 @@ export class Dispatcher implements SessionTransport {
     if (reply.code === "OVERLOADED" && typeof reply.limit === "number")
       noteMetLimit(this, refusalError(reply, connection.address), request.signal, call.op === Op.sessionOpen);
     if (reply.code === "UNAUTHENTICATED" && this.#logins !== null) {
-      void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
+      this.#logInFor(request, connection);
       return;
     }
     switch (decision.kind) {
-      case "give up":
-        this.#fail(request, refusalError(reply, connection.address));
+      case "give up": {
+        const isPassing = reply.code === "QUOTA_EXCEEDED" && !call.isWrite;
+        const retryAfterMs = reply.retryAfterMs ?? (isPassing ? OLD_QUOTA_RETRY_MS : null);
+        this.#fail(request, refusalError({ ...reply, retryAfterMs }, connection.address));
         break;
+      }
       case "unknown":
         this.#fail(request, unknownOutcome("no answer came", refusalError(reply, connection.address)));
         break;
@@ -295,6 +304,13 @@ export class Dispatcher implements SessionTransport {
     // A retry that is under way at the deadline would turn a plain refusal into an unknown outcome (C1).
     if (reply.code === "NO_SPACE" && request.isNearDeadline(performance.now() + delayMs)) return;
     this.#delays.add(new Delay(request), delayMs);
+  }
+
+  /** A single request always has the node check the password, which may have become right since it was refused. */
+  #logInFor(request: PendingRequest, connection: Connection): void {
+    const { call, signal } = request;
+    const insists = !REPEATED_OPS.has(call.op) && (signal === null || !lastingSignals.has(signal));
+    void this.#logins?.logIn(connection, { insists }).then((failure) => this.#afterLogin(request, failure));
   }
 
   /**

@@ -157,7 +157,7 @@ export class LeaseKeeper {
     for (const lease of leases) lease[RENEWALS].sent(sentAt);
     this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),
-      () => leases.forEach((lease) => lease.notRenewed()),
+      (error: RaftKvError) => leases.forEach((lease) => lease.notRenewed(error)),
     );
   }
 

@@ -1,11 +1,12 @@
 import { Op, ProtocolError, RaftKvError, loginRequest } from "@raftkv/protocol";
 import type { LoginProof, LoginReply } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/protocol/timers";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import { isRefusal, refusalError } from "./pending-request.js";
 import type { Connection } from "../transport/connection.js";
 import type { Credentials } from "../options/credentials.js";
+import { HANDSHAKE_TURNS, giveUpAfter } from "../base/give-up.js";
+import { willPass } from "../base/passing.js";
 
 const RETRY_MS = { first: 50, last: 1_000 };
 /**
@@ -21,6 +22,17 @@ const RENEW_MS = { soonest: 50, latest: 3_600_000 };
  * the client closes such a connection rather than act as the wrong user (A5).
  */
 const VERSION_OF_DISOWNING = 5;
+
+/**
+ * A wrong password costs the node a hash, and delays the logins of all users (A7). A refused one is therefore held back
+ * for `factor` times as long as its check took, and twice as long after each further refusal.
+ */
+const HOLD = { factor: 10, msMin: 500, msMax: 60_000 };
+/** A long-lived call asks the password function again after this time, which grows with the refusals. */
+const ASK_AGAIN_MS = { first: 250, last: 5_000 };
+
+/** A function that cancels a timer. */
+type Timer = () => void;
 
 export type LoginConnection = Pick<Connection, "address" | "fail" | "hasCertificate" | "logIn"> & {
   readonly welcome: { readonly version: number } | null;
@@ -53,6 +65,8 @@ export class Logins {
   /** The latest password login while it is in progress. Other connections may wait for its ticket. */
   #passwordLogin: Promise<unknown> | null = null;
   #renewalTimer: Timer | null = null;
+  /** The password that the cluster has refused last, and the time before which only a single request sends it again. */
+  #refused: { password: Buffer; error: RaftKvError; times: number; untilMs: number } | null = null;
   #closed = false;
 
   constructor(credentials: Credentials, timeoutMs: number, owner: LoginsOwner) {
@@ -74,17 +88,17 @@ export class Logins {
    * null otherwise. Null does not prove that the login succeeded, because the node may have been unable to check the
    * password. A later request is then rejected for lack of a login, and this method is called again.
    */
-  logIn(connection: LoginConnection, isRenewal = false): Promise<RaftKvError | null> {
+  logIn(connection: LoginConnection, { isRenewal = false, insists = false } = {}): Promise<RaftKvError | null> {
     const runningLogin = this.#inProgress.get(connection);
     if (runningLogin !== undefined) return runningLogin;
     const deadlineTimer = this.#startTimer(this.#timeoutMs, () => {
       const message = `the login did not finish within ${this.#timeoutMs} ms`;
       connection.fail(new RaftKvError("UNAVAILABLE", message));
       this.#inProgress.delete(connection);
-    });
-    const login = this.#prove(connection, isRenewal)
+    }, HANDSHAKE_TURNS);
+    const login = this.#prove(connection, isRenewal, insists)
       .then(
-        () => (this.failure = null),
+        () => (this.failure = this.#refused = null),
         (error: RaftKvError) => this.#loginFailed(connection, error),
       )
       .finally(() => {
@@ -105,7 +119,11 @@ export class Logins {
     if (!error.retryable) this.failure = error;
     if (this.#keepsCertificateUser(connection) && (await this.#mayBeAnotherUser(connection)))
       connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
-    return error.retryable ? null : error;
+    if (error.retryable) return null;
+    const { cause, code, limit, message } = error;
+    const mayPass = code === "QUOTA_EXCEEDED" || (code === "LOGIN_FAILED" && this.#credentials.mayChange === true);
+    const retryAfterMs = error.retryAfterMs ?? backoffMs(this.#refused?.times ?? 2, ASK_AGAIN_MS);
+    return mayPass ? new RaftKvError(code, message, { cause, limit, retryAfterMs }) : error;
   }
 
   /** Returns whether the node would run requests as the certificate's user after a failed login. */
@@ -121,7 +139,7 @@ export class Logins {
   }
 
   /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */
-  async #prove(connection: LoginConnection, isRenewal: boolean): Promise<void> {
+  async #prove(connection: LoginConnection, isRenewal: boolean, insists: boolean): Promise<void> {
     if (isRenewal && (await this.#isAccepted(connection, { kind: "connection" }))) return;
     if (this.#ticket === null && this.#passwordLogin !== null)
       await this.#pause(TICKET_WAIT_MS, this.#passwordLogin);
@@ -129,7 +147,7 @@ export class Logins {
     // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
     if (ticket !== null && (await this.#isAccepted(connection, { kind: "ticket", ticket }))) return;
     const passwordLogin = this.#credentials.password().then(
-      (password) => this.#sendPassword(connection, password),
+      (password) => this.#tryPassword(connection, Buffer.from(password), insists),
       (error: unknown) => this.#failWithoutPassword(connection, error),
     );
     this.#passwordLogin = passwordLogin;
@@ -138,6 +156,19 @@ export class Logins {
     } finally {
       if (this.#passwordLogin === passwordLogin) this.#passwordLogin = null;
     }
+  }
+
+  async #tryPassword(connection: LoginConnection, password: Buffer, insists: boolean): Promise<LoginReply> {
+    const last = this.#refused?.password.equals(password) === true ? this.#refused : null;
+    const sentAt = performance.now();
+    if (last !== null && !insists && sentAt < last.untilMs) return this.#failWithoutPassword(connection, last.error);
+    return this.#sendPassword(connection, password).catch((error: RaftKvError) => {
+      const [times, nowMs] = [(last?.times ?? 0) + 1, performance.now()];
+      const first = Math.max(HOLD.msMin, HOLD.factor * (nowMs - sentAt));
+      const untilMs = nowMs + backoffMs(times, { first, last: HOLD.msMax });
+      if (error.code === "LOGIN_FAILED") this.#refused = { password, error, times, untilMs };
+      throw error;
+    });
   }
 
   #sendPassword(connection: LoginConnection, password: Uint8Array): Promise<LoginReply> {
@@ -164,7 +195,7 @@ export class Logins {
       if (!enabled && proof.kind === "ticket" && !this.#keepsCertificateUser(connection)) return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
-      if ((error as RaftKvError).retryable) throw error;
+      if (willPass(error)) throw error;
       return false;
     }
   }
@@ -202,7 +233,7 @@ export class Logins {
       // Schedule a retry in case this renewal fails. Receiving a new ticket cancels the retry.
       this.#renewIn(retryMs, retryMs);
       const connection = this.#owner.anyConnection();
-      if (connection !== null) void this.logIn(connection, true);
+      if (connection !== null) void this.logIn(connection, { isRenewal: true });
     });
   }
 
@@ -218,19 +249,20 @@ export class Logins {
   }
 
   /** Starts a timer that `close` cancels (C4). */
-  #startTimer(delayMs: number, then: () => void): Timer | null {
+  #startTimer(delayMs: number, then: () => void, turns = 1): Timer | null {
     if (this.#closed) return null;
-    const timer = setTimeout(() => {
+    const fire = (): void => {
       this.#timers.delete(timer);
       then();
-    }, delayMs);
+    };
+    const timer = giveUpAfter(delayMs, fire, turns);
     this.#timers.add(timer);
     return timer;
   }
 
   #cancelTimer(timer: Timer | null): void {
     if (timer === null) return;
-    clearTimeout(timer);
+    timer();
     this.#timers.delete(timer);
   }
 }

@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { willPass } from "../base/passing.js";
 import type { RequestOptions } from "../options/options.js";
 import { waitWithin } from "./wait-within.js";
 
@@ -29,12 +29,7 @@ export class Slots {
       return await call();
     } catch (error) {
       // An outage starts all waiting calls, or each would sit through the timeouts of all the calls before it.
-      if (
-        signal?.aborted !== true &&
-        error instanceof RaftKvError &&
-        (error.retryable || !error.outcomeKnown)
-      )
-        limit = Infinity;
+      if (signal?.aborted !== true && willPass(error)) limit = Infinity;
       throw error;
     } finally {
       // A call that was aborted while it waited has never had a slot.

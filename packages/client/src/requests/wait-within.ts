@@ -1,6 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { giveUpAfter } from "../base/give-up.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -17,16 +16,16 @@ export async function waitWithin<T>(
   const waitMs = toMilliseconds("timeoutMs", options.timeoutMs, 0);
   const signal = toSignal(options.signal);
   signal?.throwIfAborted();
-  let timer: Timer | null = null;
+  let cancelTimer = (): void => {};
   let forgetSignal = (): void => {};
   const ended = new Promise<never>((_, reject) => {
-    if (waitMs > 0) timer = setTimeout(() => reject(new RaftKvError("TIMEOUT", message(waitMs))), waitMs);
+    if (waitMs > 0) cancelTimer = giveUpAfter(waitMs, () => reject(new RaftKvError("TIMEOUT", message(waitMs))));
     if (signal !== null) forgetSignal = whenAborted(signal, () => reject(signal.reason as Error));
   });
   try {
     return await Promise.race([waited, ended]);
   } finally {
-    if (timer !== null) clearTimeout(timer);
+    cancelTimer();
     forgetSignal();
   }
 }

@@ -19,8 +19,7 @@ import {
 } from "@raftkv/protocol";
 import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
 import type { NameBook } from "@raftkv/protocol/internal/names";
-import { clearTimeout, keepSocketsGoing, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { keepSocketsGoing, performance } from "@raftkv/protocol/timers";
 import type { RawData } from "ws";
 import type {
   DialTarget,
@@ -34,6 +33,7 @@ import { FrameBuilder } from "./frame-builder.js";
 import type { Settings } from "../options/options.js";
 import { SilenceDetector } from "./silence-detector.js";
 import { WebSocket, closeSocket, openSocket } from "./web-socket.js";
+import { HANDSHAKE_TURNS, giveUpAfter } from "../base/give-up.js";
 
 /**
  * A connection to one node. It handles the handshake, framing and liveness checks.
@@ -80,7 +80,7 @@ export class Connection {
   #congested = false;
   readonly #frame = new FrameBuilder();
   #lastError: Error | null = null;
-  #handshakeTimer: Timer | null;
+  #stopHandshakeTimer = (): void => {};
   #silence: SilenceDetector | null = null;
   /** The node's latest leader and member updates, held back until the first login completes. */
   #deferredFrames: Map<string, NodeFrame> | null = null;
@@ -106,15 +106,12 @@ export class Connection {
       this.#hostName = host;
       names.lookup(host, options, (...found) => {
         // The handshake gets its whole time after the lookup (C25).
-        this.#handshakeTimer?.refresh();
+        if (!this.#ended) this.#startHandshakeTimer();
         done(...found);
       });
     });
     // An attempt that ends during its lookup loses nothing, because the next one takes over that lookup.
-    this.#handshakeTimer = setTimeout(() => {
-      const missing = this.missingLookup ?? "no welcome";
-      this.fail(new RaftKvError("UNAVAILABLE", `${missing} within ${settings.connectTimeoutMs} ms`));
-    }, settings.connectTimeoutMs);
+    this.#startHandshakeTimer();
     this.#listen(clusterId);
   }
 
@@ -272,9 +269,12 @@ export class Connection {
     this.#pendingLogin?.resolve(null);
   }
 
-  #stopHandshakeTimer(): void {
-    if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
-    this.#handshakeTimer = null;
+  #startHandshakeTimer(): void {
+    const { connectTimeoutMs: ms } = this.#settings;
+    const giveUp = (): void =>
+      this.fail(new RaftKvError("UNAVAILABLE", `${this.missingLookup ?? "no welcome"} within ${ms} ms`));
+    this.#stopHandshakeTimer();
+    this.#stopHandshakeTimer = giveUpAfter(ms, giveUp, HANDSHAKE_TURNS);
   }
 
   #sendFrame(frame: readonly WireRequest[], session: FrameSession | null, expectedBytes = 0): void {

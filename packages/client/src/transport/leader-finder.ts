@@ -7,8 +7,7 @@ import type {
   MemberAddress,
   Welcome,
 } from "@raftkv/protocol";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
-import type { Timer } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/protocol/timers";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import { ConnectionPool } from "./connection-pool.js";
 import type { ConnectionPoolOwner, Dial } from "./connection-pool.js";
@@ -16,6 +15,7 @@ import type { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
 import type { Settings } from "../options/options.js";
 import { OtherClusters } from "./other-clusters.js";
+import { giveUpAfter } from "../base/give-up.js";
 
 /**
  * A follower may serve range reads to relieve the leader (see `lessBusy`). If the follower sends no reply for this
@@ -45,7 +45,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   /** The highest term for which a leader was reported. Hints from older terms are stale. */
   #leaderTerm = 0;
   #limits: Limits | null = null;
-  #helperTimer: Timer | null = null;
+  #stopHelperTimer: (() => void) | null = null;
 
   constructor(settings: Settings, owner: LeaderFinderOwner, dial: Dial) {
     this.#owner = owner;
@@ -93,17 +93,17 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   /** Moves the helper's reads back to the leader if the helper stops replying, since it may be frozen or far behind. */
   #watchHelper(helper: Connection): void {
-    if (this.#helperTimer !== null) return;
+    if (this.#stopHelperTimer !== null) return;
     const { answers: earlierAnswers } = helper;
-    this.#helperTimer = setTimeout(() => {
-      this.#helperTimer = null;
+    this.#stopHelperTimer = giveUpAfter(HELPER_MS, () => {
+      this.#stopHelperTimer = null;
       if (helper.inFlight.size === 0 || !helper.isOpen) return;
       if (helper.answers !== earlierAnswers) this.#watchHelper(helper);
       else {
         helper.isSlow = true;
         this.#owner.superseded(helper);
       }
-    }, HELPER_MS);
+    });
   }
 
   /** Returns the connection for a route, or null if no suitable node is available. */
@@ -223,7 +223,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   close(): Promise<void> {
-    if (this.#helperTimer !== null) clearTimeout(this.#helperTimer);
+    this.#stopHelperTimer?.();
     return this.#pool.close();
   }
 

@@ -46,7 +46,7 @@ export class SilenceDetector {
     const late = now - this.#checkedAt - this.#everyMs;
     this.#checkedAt = now;
     // This process was stalled and has not read its socket, so the silence is not the peer's fault.
-    if (late > this.#everyMs) this.heard(now);
+    this.heard(late > this.#everyMs ? now : Math.min(now, this.#heardAt + late));
     this.#checkStream(now);
     const silentMs = now - this.#heardAt;
     if (silentMs >= this.#timeoutMs) this.#peer.gone(silentMs);

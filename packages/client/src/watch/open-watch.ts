@@ -23,6 +23,10 @@ const WATCH_OPTIONS = new OptionNames<WatchOptions>(
   { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
 );
 
+const IS_INNER = Symbol("is inner");
+/** This option marks a watch as a part of another long-lived call. See `WatchOwner.isInner`. */
+export const INNER = { [IS_INNER]: true };
+
 export const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
 
 export function openWatch<K extends Bytes>(
@@ -45,6 +49,7 @@ export function openWatch<K extends Bytes>(
     fromRevision: toCount("fromRevision", options.fromRevision, 0),
     queuedBytesMax: toSize("maxQueuedBytes", options.maxQueuedBytes, DEFAULT_QUEUED_BYTES),
     signal: toSignal(options.signal),
+    isInner: IS_INNER in Object(options),
     outages: {
       onDisconnected: toCallback("onDisconnected", options.onDisconnected),
       onConnected: toCallback("onConnected", options.onConnected),

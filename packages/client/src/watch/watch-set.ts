@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import type { RaftKvError } from "@raftkv/protocol";
 import type { Refusal, WatchEvents } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
@@ -14,6 +14,7 @@ import { OutageWarning } from "../base/outage-warning.js";
 import type { WatchFeed } from "./watch-feed.js";
 import { listenForOutages } from "./watch-outage.js";
 import type { OutageListener } from "./watch-outage.js";
+import { willPass } from "../base/passing.js";
 
 const BACKOFF_MS = { first: 10, last: 1_000 };
 
@@ -31,6 +32,10 @@ interface Registration {
   isPaused: boolean;
   /** The number of consecutive failed registrations. */
   failures: number;
+  /** Whether a node has ever registered the watch. */
+  hasStarted: boolean;
+  /** The quota or the login that the watch is waiting for, or null. */
+  refusal: RaftKvError | null;
   readonly outageWarning: OutageWarning;
   timer: Timer | null;
   readonly owner: WatchOwner;
@@ -39,6 +44,8 @@ interface Registration {
 
 export interface WatchOwner {
   readonly outages: OutageListener;
+  /** A watch inside another call waits out a refusal even at its start, and warns although it has a listener. */
+  readonly isInner?: boolean;
   /** Called each time a node registers the watch. */
   registered(revision: number): void;
   /** Called once. The error is null if the program closed the watch or the client. */
@@ -80,6 +87,8 @@ export class WatchSet implements WatchRegistry {
       connection: null,
       isPaused: false,
       failures: 0,
+      hasStarted: false,
+      refusal: null,
       outageWarning: new OutageWarning(this, "a watch"),
       timer: null,
       owner,
@@ -87,7 +96,7 @@ export class WatchSet implements WatchRegistry {
         owner.outages,
         () => isServed(watch),
         this.#timeoutMs,
-        this.#unavailable,
+        () => watch.refusal ?? this.#unavailable(),
       ),
     };
     this.#registrations.set(feed, watch);
@@ -141,6 +150,8 @@ export class WatchSet implements WatchRegistry {
     }
     watch.connection = connection;
     watch.failures = 0;
+    watch.hasStarted = true;
+    watch.refusal = null;
     watch.outageWarning.passed();
     feed.registered(registered.revision);
     watch.owner.registered(registered.revision);
@@ -200,14 +211,13 @@ export class WatchSet implements WatchRegistry {
   /** Retries the registration after a backoff, or ends the watch if the error is permanent. */
   #refused(watch: Registration, error: unknown): void {
     if (!this.#registrations.has(watch.feed)) return;
-    const raftKvError = error instanceof RaftKvError ? error : null;
-    // FUTURE_REVISION is retried, because a lagging node may not have reached the revision yet.
-    if (raftKvError === null || !(raftKvError.retryable || raftKvError.code === "FUTURE_REVISION")) {
-      this.end(watch.feed, error);
-      return;
-    }
-    if (watch.owner.outages.onDisconnected === null) watch.outageWarning.failed(raftKvError);
-    const delayMs = wantedWaitMs(raftKvError) ?? backoffMs(watch.failures, BACKOFF_MS);
+    const { isInner = false, outages } = watch.owner;
+    // A watch cannot move on to another revision, but a lagging node may yet reach the one that it needs.
+    if (!willPass(error, "stale") || error.code === "COMPACTED") return this.end(watch.feed, error);
+    watch.refusal = error.retryable || error.retryAfterMs === null ? null : error;
+    if (watch.refusal !== null && !watch.hasStarted && !isInner) return this.end(watch.feed, error);
+    if (outages.onDisconnected === null || (isInner && watch.refusal !== null)) watch.outageWarning.failed(error);
+    const delayMs = wantedWaitMs(error) ?? backoffMs(watch.failures, BACKOFF_MS);
     watch.failures += 1;
     watch.timer = setTimeout(() => {
       watch.timer = null;

@@ -62,9 +62,10 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
       readonly queuedBytesMax: number;
       readonly signal: AbortSignal | null;
       readonly outages: OutageListener;
+      readonly isInner?: boolean;
     },
   ) {
-    const { outages, signal } = options;
+    const { isInner = false, outages, signal } = options;
     this.#set = set;
     this.#feed = new WatchFeed(query, options);
     const onAbort = (): void => this.#set.end(this.#feed, signal?.reason);
@@ -72,6 +73,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     this.started = new Promise((resolve, reject) => {
       set.add(this.#feed, {
         outages,
+        isInner,
         registered: resolve,
         ended: (error) => {
           this.#forgetSignal();

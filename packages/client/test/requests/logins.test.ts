@@ -59,7 +59,7 @@ describe("Logins", () => {
       await logins.logIn(connectionAnswering([ACCEPTED]));
       const connection = connectionAnswering(replies);
       const isRenewal = true;
-      expect(await logins.logIn(connection, isRenewal)).to.equal(null);
+      expect(await logins.logIn(connection, { isRenewal })).to.equal(null);
       return connection.proofs;
     }
     const noTicket = { ...ACCEPTED, ticket: null };

@@ -1,4 +1,4 @@
-import type { Stream, StreamReading, StreamRecord } from "@raftkv/client";
+import type { RaftKvError, Stream, StreamReading, StreamRecord } from "@raftkv/client";
 import { unavailable } from "../errors.js";
 import { isEndMark } from "./layout.js";
 
@@ -36,7 +36,9 @@ export class Follower {
   constructor(stream: Stream, from: number, onEnd: () => void) {
     this.#nextSeq = from;
     this.#onEnd = onEnd;
-    this.#reading = stream.read({ from: { seq: from }, follow: true });
+    // The read would wait out a quota or a login, and its readers would take the silence for the stream's end.
+    const onDisconnected = (error: RaftKvError): void => void (error.retryable || this.#end(error));
+    this.#reading = stream.read({ from: { seq: from }, follow: true, onDisconnected });
     this.#lingerTimer = setInterval(() => this.#closeIfUnused(), LINGER_MS).unref();
     this.#follow().catch((error: unknown) => this.#end(error));
   }

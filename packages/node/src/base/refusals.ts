@@ -12,6 +12,11 @@ const OVERLOADED_RETRY_MS = 100;
 /** The retry delay after NO_SPACE. It gives the cluster time to elect a leader that has free space. */
 const NO_SPACE_RETRY_MS = 100;
 
+/** A client's long-lived calls wait out a refusal at a rate, or at a quota of connections or watches. */
+export function overPassingQuota(message: string, limit: number): RequestRefusal {
+  return { code: "QUOTA_EXCEEDED", message, limit, retryAfterMs: 1_000 };
+}
+
 export function notLeader(leader: LeaderHint | null): RequestRefusal {
   return leader === null
     ? unavailable("no leader is known")

@@ -3,9 +3,8 @@ import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { compare } from "../../model/operations.js";
 import type { Operation, OperationResult } from "../../model/operations.js";
-import { pause } from "../../recipes/leased-keys.js";
+import { pause, willPass } from "../../base/passing.js";
 import type { QueueContext } from "../context.js";
-import { isOutage } from "../failures.js";
 
 /** One operation of a worker, such as claiming jobs or completing one. It must be safe to send twice. */
 export interface Step {
@@ -73,11 +72,11 @@ export class Batcher {
     for (const { members } of batches) void this.#send(members, 0);
   }
 
-  async #send(members: readonly PendingStep[], tries: number): Promise<void> {
+  async #send(members: readonly PendingStep[], tries: number, after?: RaftKvError): Promise<void> {
     const { abandon, signal } = this.#owner;
     try {
       // The short pause ignores the signal, because Node.js warns when many batches listen to it.
-      if (tries > 0) await pause(tries, null);
+      if (tries > 0) await pause(tries, null, after);
       const operations = members.map(({ step }) => step.operation);
       const transaction = this.#context.client
         .txn()
@@ -98,9 +97,9 @@ export class Batcher {
     const { report, signal } = this.#owner;
     if (signal.aborted) {
       for (const { reject } of members) reject(signal.reason);
-    } else if (isOutage(error)) {
+    } else if (willPass(error)) {
       report(error);
-      this.#retry(members, tries, error as RaftKvError);
+      this.#retry(members, tries, error);
     } else if (members.length === 1) {
       members[0]?.reject(error);
     } else {
@@ -121,7 +120,7 @@ export class Batcher {
       else if (outage.code === "NO_SPACE" && stores(operation.op)) needingSpace.push(member);
       else others.push(member);
     }
-    for (const part of [others, needingSpace]) if (part.length > 0) void this.#send(part, tries + 1);
+    for (const part of [others, needingSpace]) if (part.length > 0) void this.#send(part, tries + 1, outage);
   }
 }
 

@@ -3,7 +3,7 @@
 // An epoch is a worker under one lease. ../claims.ts has the rules.
 import { performance } from "@raftkv/protocol/timers";
 import { del, put } from "../../model/operations.js";
-import { isOutage } from "../failures.js";
+import { willPass } from "../../base/passing.js";
 import type { Batcher } from "./batcher.js";
 import type { Claim } from "../claims.js";
 import type { JobRun } from "./job-run.js";
@@ -113,7 +113,7 @@ export class ClaimedJobs {
       await this.#batcher.commit({ operation, isNeedless });
     } catch (error) {
       // The batcher gives up in an outage only if `isNeedless` holds, so the claim was then never applied.
-      if (!isOutage(error)) throw error;
+      if (!willPass(error)) throw error;
       for (const claimedEntry of this.#byName.values())
         if (claimedEntry.claim === claim) this.#drop(claimedEntry);
     }

@@ -6,9 +6,9 @@ import type { JobOperation, Operation } from "../../model/operations.js";
 import { encodeJson } from "../../model/schema.js";
 import { toOperation, txn } from "../../model/txn.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";
-import { pause } from "../../recipes/leased-keys.js";
+import { pause, willPass } from "../../base/passing.js";
 import { found } from "../context.js";
-import { errorText, isOutage, stackOf } from "../failures.js";
+import { errorText, stackOf } from "../failures.js";
 import { NO_DATA, damagedJob, decodeJob, encodeJob } from "../layout.js";
 import type { Entry, StoredJob } from "../layout.js";
 import { nameInLine } from "../lines.js";
@@ -227,8 +227,8 @@ export class HeldJob {
       try {
         return await request();
       } catch (error) {
-        if (!isOutage(error)) throw error;
-        await pause(tries, null);
+        if (!willPass(error)) throw error;
+        await pause(tries, null, error);
         this.#epoch.signal.throwIfAborted();
       }
     }

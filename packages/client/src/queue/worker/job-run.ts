@@ -17,6 +17,7 @@ import type { Controls } from "./handler-job.js";
 import { HeldJob } from "./held-job.js";
 import type { Ending } from "./held-job.js";
 import { Progress } from "./progress.js";
+import { willPass } from "../../base/passing.js";
 
 /** A handler whose reads conflict is run again within the same attempt, for this long after the first conflict. */
 const CONFLICTS_MS = 60_000;
@@ -62,6 +63,8 @@ export class JobRun implements Controls {
   #progress: Progress | null = null;
   /** The message for the diagnostics channels, or null if they had no subscriber when the run began. */
   #diagnostics: JobAttemptMessage | null = null;
+  /** The transaction of the handler's latest run. */
+  #tx: Attempt | null = null;
   #outcome: JobOutcome = "interrupted";
 
   constructor(epoch: RunContext, entry: Entry) {
@@ -151,7 +154,10 @@ export class JobRun implements Controls {
       this.#leaveHandler();
       this.#epoch.renewals.keepUp();
       if (this.#diagnostics !== null) this.#diagnostics.error = error;
-      const countsAsFailure = this.#cutShortBy?.isFailure ?? true;
+      // A read through `tx` that meets a passing error is no fault of the job.
+      const isPassing = !this.#isVoid && this.#tx?.hasFailedWith(error) === true && willPass(error);
+      if (isPassing) this.#epoch.report(error, null);
+      const countsAsFailure = this.#cutShortBy?.isFailure ?? !isPassing;
       if (!this.#isVoid) await (countsAsFailure ? this.#fail(error) : this.giveBack());
     }
     void this.#progress?.close();
@@ -193,6 +199,7 @@ export class JobRun implements Controls {
     const call = (tx: Attempt): unknown => {
       this.#stop?.signal.throwIfAborted();
       this.#postponedMs = null;
+      this.#tx = tx;
       // The data is parsed for each run, because a handler may change it.
       const job = new HandlerJob(this.#job, decodeJson(data, schema, "the job's data"), this);
       renewals.keepUp();

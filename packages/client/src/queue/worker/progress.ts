@@ -37,6 +37,7 @@ export class Progress {
     this.#unsent = null;
     this.#closing.abort();
     await this.#sending;
+    // A key that cannot be deleted goes with the worker's lease.
     await this.#epoch.batcher.commit({ operation: del(this.#key) }).catch(() => {});
   }
 

@@ -6,10 +6,11 @@ import type { GetOptions } from "../../options/options.js";
 import { jobWrites } from "../adding.js";
 import { Calendar, textOf } from "../calendar.js";
 import { pages, prefixed } from "../context.js";
-import { errorText, isOutage } from "../failures.js";
+import { errorText } from "../failures.js";
 import { decodeJob } from "../layout.js";
 import { decodeSchedule, encodeSchedule, missedOf } from "../schedules.js";
 import type { RunContext } from "./config.js";
+import { willPass } from "../../base/passing.js";
 
 /** A schedule whose job the cluster refuses, or whose time zone this machine lacks, is tried again after this time. */
 const RETRY_MS = 60_000;
@@ -108,7 +109,7 @@ export class ScheduleRunner {
         new RaftKvError(code, `the schedule ${name} cannot add its job: ${errorText(cause)}`, { cause }),
         null,
       );
-      this.#actAt(tracker, nowMs + (isOutage(cause) ? POLL.msMin : RETRY_MS));
+      this.#actAt(tracker, nowMs + (willPass(cause) ? POLL.msMin : RETRY_MS));
     }
   }
 

@@ -9,7 +9,7 @@ import type { WatchEvent } from "../../watch/event-batch.js";
 import { pauseIgnored } from "../changes.js";
 import { Claims, readVersions } from "../claims.js";
 import type { Claim } from "../claims.js";
-import { isOutage } from "../failures.js";
+import { lastingSignals, willPass } from "../../base/passing.js";
 import type { Entry } from "../layout.js";
 import { Backlog } from "./backlog.js";
 import { Batcher, leaseEnded } from "./batcher.js";
@@ -98,6 +98,7 @@ export class WorkerEpoch {
   constructor(config: WorkerConfig, name: string, lease: Lease, running: Running) {
     const { context, report } = config;
     const { signal } = this.#stop;
+    lastingSignals.add(signal);
     const abandon = (reason: unknown): void => this.#abandon(reason);
     const key = context.layout.claimer + name;
     const batcher = new Batcher(context, { key, signal, report: (error) => report(error, null), abandon });
@@ -316,7 +317,7 @@ export class WorkerEpoch {
       // After a compaction nothing is lost, because the next view is read from the start.
       if ((error as Partial<RaftKvError>).code === "COMPACTED") return;
       // A worker that may not watch cannot learn that its jobs have ended, and must not wait for that.
-      if (this.#isDraining && !isOutage(error)) this.#abandon(error);
+      if (this.#isDraining && !willPass(error)) this.#abandon(error);
       throw error;
     } finally {
       this.#view = null;

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { inspect } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
 import { invalid } from "../../base/invalid.js";
 import { toCallback, toTtlMs } from "../../options/options.js";
 import { tolerateUnknownFields } from "../../options/refusal.js";
@@ -18,6 +18,8 @@ import type { JobHandler, WorkerCloseOptions, WorkerErrorListener, WorkerOptions
 import type { WorkerConfig } from "./config.js";
 import type { JobRun } from "./job-run.js";
 import { RETRY_MS, WorkerEpoch } from "./worker-epoch.js";
+import { lastingSignals, willPass } from "../../base/passing.js";
+import { WARN_EVERY_MS } from "../../base/outage-warning.js";
 
 const TTL_SECONDS = 10;
 const CONCURRENCY_MAX = 1_000;
@@ -101,6 +103,7 @@ export class Worker {
   async #work(ttlSeconds: number): Promise<void> {
     const { closed } = this.#config.context.stm;
     const { signal } = this.#closing;
+    lastingSignals.add(signal);
     const stopListening = whenAborted(closed, () => this.#closing.abort());
     for (let failures = 0; !signal.aborted && !closed.aborted;) {
       try {
@@ -129,6 +132,7 @@ export class Worker {
       if (rate !== null)
         await client.put(layout.quota + name, `${rate.max}/${rate.perMs}`, { lease, signal });
     } catch (error) {
+      // The lease expires if it cannot be revoked.
       await endLease(lease, {}).catch(() => {});
       throw error;
     }
@@ -173,7 +177,12 @@ function warnIfIdle({ name, stm }: QueueContext, handler: JobHandler): void {
 }
 
 function warningListener(queue: string): WorkerErrorListener {
+  const warnedAtMs = new Map<string, number>();
   return (error, job) => {
+    if (job === null && willPass(error)) {
+      if (performance.now() - (warnedAtMs.get(error.code) ?? -Infinity) < WARN_EVERY_MS) return;
+      warnedAtMs.set(error.code, performance.now());
+    }
     const subject =
       job === null ? "a worker had an error" : `attempt ${job.attempt} of the job ${job.id} failed`;
     const message = `in the queue ${queue}, ${subject}${job?.isDead === true ? ", and the job is dead" : ""}`;

@@ -39,10 +39,11 @@ const HEADERS: Readonly<Record<number, OutgoingHttpHeaders>> = {
 export class Refusal extends Error {
   readonly reply: Reply;
 
-  constructor({ code, message }: { readonly code: string; readonly message: string }) {
+  constructor({ code, message, retryAfterMs }: { code: string; message: string; retryAfterMs?: number | null }) {
     super(message);
     const status = STATUSES[code] ?? 503;
-    this.reply = jsonReply(status, { code, error: message }, HEADERS[status]);
+    const wait = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {};
+    this.reply = jsonReply(status, { code, error: message }, { ...wait, ...HEADERS[status] });
   }
 }
 

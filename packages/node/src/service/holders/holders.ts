@@ -6,6 +6,7 @@ import { quotaMessage } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
 import type { Login } from "../../auth/login.js";
+import { overPassingQuota } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ClientAddress } from "../../net/client-address.js";
 import { KeptBytes } from "../../pace/kept-bytes.js";
@@ -87,7 +88,7 @@ export class Holders {
     const limit = this.machine?.sharing.quotaOf(user)?.[kind] ?? Infinity;
     const used = this[kind].of(holder);
     if (used < limit) return null;
-    return { code: "QUOTA_EXCEEDED", message: quotaMessage(this.#nameOf(user), kind, limit, used), limit };
+    return overPassingQuota(quotaMessage(this.#nameOf(user), kind, limit, used), limit);
   }
 
   /**

@@ -4,6 +4,7 @@ import { namesLease, quotaMessage } from "@raftkv/protocol/internal";
 import type { QuotaFigures } from "@raftkv/protocol/internal";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
+import { overPassingQuota } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { KeptBytes } from "../../pace/kept-bytes.js";
 import type { PendingCall } from "../service.js";
@@ -135,7 +136,7 @@ export class UserRate {
       quota?.requestsPerSecond === undefined || (this.#bytesLeft <= 0 && this.#requestsLeft >= 1);
     const kind = isOfBytes ? "bytesPerSecond" : "requestsPerSecond";
     const limit = quota?.[kind] ?? 0;
-    return { code: "QUOTA_EXCEEDED", message: quotaMessage(this.#user, kind, limit, limit), limit };
+    return overPassingQuota(quotaMessage(this.#user, kind, limit, limit), limit);
   }
 }
 
