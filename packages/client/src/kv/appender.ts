@@ -230,7 +230,8 @@ export class Appender {
   #waitForRoom(batch: Batch, waitList: Waiter[], waitMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const forgetSignal = signal ? whenAborted(signal, () => giveUp(signal.reason)) : null;
-      const cancelTimer = waitMs === NO_TIMEOUT ? null : giveUpAfter(waitMs, () => giveUp(noRoomError(waitMs)));
+      const cancelTimer =
+        waitMs === NO_TIMEOUT ? null : giveUpAfter(waitMs, () => giveUp(noRoomError(waitMs)));
       const stopWaiting = (): void => {
         cancelTimer?.();
         forgetSignal?.();

@@ -139,7 +139,9 @@ export class Lease {
     } finally {
       const reason = this.signal.reason as RaftKvError | undefined;
       if (isFirst && reason !== undefined && reason.code !== "CLOSED")
-        process.emitWarning(`${held} was lost before its release: ${reason.message}`, { code: "RAFTKV_LOCK_LOST" });
+        process.emitWarning(`${held} was lost before its release: ${reason.message}`, {
+          code: "RAFTKV_LOCK_LOST",
+        });
     }
   }
 
@@ -211,7 +213,12 @@ export class Lease {
     if (!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs))
       return void setImmediate(() => this.#checkForLoss(this.#expiresAtMs === expiresAtMs));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
-    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, { lease: this.id, cause: this.#failure ?? undefined }));
+    this.lose(
+      new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, {
+        lease: this.id,
+        cause: this.#failure ?? undefined,
+      }),
+    );
   }
 
   #clearTimers(): void {

@@ -21,7 +21,8 @@ export function toCredentials(user: string | undefined, password: Password | und
     const message = "user and password must be given together; a certificate login needs neither";
     throw invalid(message);
   }
-  if (typeof password === "function") return { user: toName("user", user), mayChange: true, password: () => ask(password) };
+  if (typeof password === "function")
+    return { user: toName("user", user), mayChange: true, password: () => ask(password) };
   const bytes = toPassword(password);
   return { user: toName("user", user), password: () => Promise.resolve(bytes) };
 }

@@ -65,7 +65,7 @@ export class ForwardReader {
       } catch (error) {
         if (!follow || !willPass(error, "stale")) throw error;
         source.outageWarning.failed(error);
-        if (!error.retryable) await pause(0, source.signal, error);
+        if (error.retryAfterMs !== null) await pause(0, source.signal, error);
       }
       if (!this.#isAtEnd) await source.pause();
     }

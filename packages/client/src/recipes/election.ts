@@ -129,10 +129,12 @@ export class Election {
     this.#running = running;
     try {
       for (let wasInLine = false; !running.signal.aborted; wasInLine = true) {
-        const entry = await this.#campaign(value, { signal: running.signal }, wasInLine).catch((error: unknown) => {
-          if (running.signal.aborted) return null;
-          throw error;
-        });
+        const entry = await this.#campaign(value, { signal: running.signal }, wasInLine).catch(
+          (error: unknown) => {
+            if (running.signal.aborted) return null;
+            throw error;
+          },
+        );
         if (entry !== null) await this.#lead(entry, task, running.signal);
       }
     } finally {

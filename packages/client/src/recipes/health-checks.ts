@@ -50,7 +50,11 @@ export async function checkHealth(
     const isHealthy = result === true;
     errors = typeof result === "boolean" ? 0 : errors + 1;
     if (errors === ERRORS_BEFORE_WARNING && !stop.aborted)
-      onErrors(typeof result === "object" ? `throws ${String(result.error)}` : `takes more than ${Math.round(intervalMs)} ms`);
+      onErrors(
+        typeof result === "object"
+          ? `throws ${String(result.error)}`
+          : `takes more than ${Math.round(intervalMs)} ms`,
+      );
     onResult(isHealthy);
     const pauseMs = isHealthy ? intervalMs : Math.min(intervalMs, FAILING_INTERVAL_MS);
     await delay(pauseMs, { signal: stop }).catch(() => {});

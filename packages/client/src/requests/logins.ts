@@ -88,14 +88,21 @@ export class Logins {
    * null otherwise. Null does not prove that the login succeeded, because the node may have been unable to check the
    * password. A later request is then rejected for lack of a login, and this method is called again.
    */
-  logIn(connection: LoginConnection, { isRenewal = false, insists = false } = {}): Promise<RaftKvError | null> {
+  logIn(
+    connection: LoginConnection,
+    { isRenewal = false, insists = false } = {},
+  ): Promise<RaftKvError | null> {
     const runningLogin = this.#inProgress.get(connection);
     if (runningLogin !== undefined) return runningLogin;
-    const deadlineTimer = this.#startTimer(this.#timeoutMs, () => {
-      const message = `the login did not finish within ${this.#timeoutMs} ms`;
-      connection.fail(new RaftKvError("UNAVAILABLE", message));
-      this.#inProgress.delete(connection);
-    }, HANDSHAKE_TURNS);
+    const deadlineTimer = this.#startTimer(
+      this.#timeoutMs,
+      () => {
+        const message = `the login did not finish within ${this.#timeoutMs} ms`;
+        connection.fail(new RaftKvError("UNAVAILABLE", message));
+        this.#inProgress.delete(connection);
+      },
+      HANDSHAKE_TURNS,
+    );
     const login = this.#prove(connection, isRenewal, insists)
       .then(
         () => (this.failure = this.#refused = null),
@@ -121,7 +128,8 @@ export class Logins {
       connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
     if (error.retryable) return null;
     const { cause, code, limit, message } = error;
-    const mayPass = code === "QUOTA_EXCEEDED" || (code === "LOGIN_FAILED" && this.#credentials.mayChange === true);
+    const mayPass =
+      code === "QUOTA_EXCEEDED" || (code === "LOGIN_FAILED" && this.#credentials.mayChange === true);
     const retryAfterMs = error.retryAfterMs ?? backoffMs(this.#refused?.times ?? 2, ASK_AGAIN_MS);
     return mayPass ? new RaftKvError(code, message, { cause, limit, retryAfterMs }) : error;
   }
@@ -161,7 +169,8 @@ export class Logins {
   async #tryPassword(connection: LoginConnection, password: Buffer, insists: boolean): Promise<LoginReply> {
     const last = this.#refused?.password.equals(password) === true ? this.#refused : null;
     const sentAt = performance.now();
-    if (last !== null && !insists && sentAt < last.untilMs) return this.#failWithoutPassword(connection, last.error);
+    if (last !== null && !insists && sentAt < last.untilMs)
+      return this.#failWithoutPassword(connection, last.error);
     return this.#sendPassword(connection, password).catch((error: RaftKvError) => {
       const [times, nowMs] = [(last?.times ?? 0) + 1, performance.now()];
       const first = Math.max(HOLD.msMin, HOLD.factor * (nowMs - sentAt));

@@ -19,7 +19,8 @@ export async function waitWithin<T>(
   let cancelTimer = (): void => {};
   let forgetSignal = (): void => {};
   const ended = new Promise<never>((_, reject) => {
-    if (waitMs > 0) cancelTimer = giveUpAfter(waitMs, () => reject(new RaftKvError("TIMEOUT", message(waitMs))));
+    if (waitMs > 0)
+      cancelTimer = giveUpAfter(waitMs, () => reject(new RaftKvError("TIMEOUT", message(waitMs))));
     if (signal !== null) forgetSignal = whenAborted(signal, () => reject(signal.reason as Error));
   });
   try {

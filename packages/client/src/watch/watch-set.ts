@@ -214,9 +214,10 @@ export class WatchSet implements WatchRegistry {
     const { isInner = false, outages } = watch.owner;
     // A watch cannot move on to another revision, but a lagging node may yet reach the one that it needs.
     if (!willPass(error, "stale") || error.code === "COMPACTED") return this.end(watch.feed, error);
-    watch.refusal = error.retryable || error.retryAfterMs === null ? null : error;
+    watch.refusal = error.retryable || error.code === "FUTURE_REVISION" ? null : error;
     if (watch.refusal !== null && !watch.hasStarted && !isInner) return this.end(watch.feed, error);
-    if (outages.onDisconnected === null || (isInner && watch.refusal !== null)) watch.outageWarning.failed(error);
+    if (outages.onDisconnected === null || (isInner && watch.refusal !== null))
+      watch.outageWarning.failed(error);
     const delayMs = wantedWaitMs(error) ?? backoffMs(watch.failures, BACKOFF_MS);
     watch.failures += 1;
     watch.timer = setTimeout(() => {

@@ -56,8 +56,8 @@ export const MUTANTS: readonly Mutant[] = [
     rule: "F5",
     says: "of a keep-alive that failed only the first lease is tried again",
     file: "requests/lease-keeper.ts",
-    original: "leases.forEach((lease) => lease.notRenewed())",
-    replacement: "leases[0]?.notRenewed()",
+    original: "leases.forEach((lease) => lease.notRenewed(error))",
+    replacement: "leases[0]?.notRenewed(error)",
     tests: ["several-leases"],
   },
   {
@@ -208,8 +208,8 @@ export const MUTANTS: readonly Mutant[] = [
     rule: "C11",
     says: "a follower gives up at a compaction",
     file: "reading/read-forwards.ts",
-    original: 'error.code === "COMPACTED"',
-    replacement: 'error.code === "FUTURE_REVISION"',
+    original: 'willPass(error, "stale")',
+    replacement: "willPass(error)",
     tests: ["stream/reading"],
   },
   {
@@ -322,6 +322,20 @@ export const MUTANTS: readonly Mutant[] = [
     "a lagging node gives an earlier stream's records",
     ["revision >= view.revision", "revision >= 0"],
   ),
+  mutantsIn("recipes/waiting-line.ts", "recipes/lines")(
+    "C22",
+    "a line counts as empty until the holder's read, so one client holds a lock twice",
+    ["own?.token ?? revision", "revision"],
+  ),
+  mutantsIn("recipes/waiting-line.ts", "recipes/lines")(
+    "C22",
+    "a line counts as empty until after the holder's entry",
+    ["lines.set(this.prefix, revision)", "lines.set(this.prefix, revision + 1)"],
+  ),
+  mutantsIn("queue/claims.ts", "queue/claims")("C15", "claims are read in the order of their keys", [
+    "keys.toSorted((a, b) => a.createRevision - b.createRevision)",
+    "keys",
+  ]),
   ...QUEUE_MUTANTS,
   {
     rule: "F6",

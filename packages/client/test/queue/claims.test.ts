@@ -39,6 +39,17 @@ describe("Claims (C15)", () => {
     expect([...claims.all()]).to.deep.equal([]);
   });
 
+  it("ranks the claims that it reads by their revisions, and not by their keys", () => {
+    const claimOf = (epoch: string, createRevision: number) => ({
+      key: `${LAYOUT.claim}${epoch}/1`,
+      value: Buffer.from("a 1"),
+      createRevision,
+    });
+    const claims = new Claims(LAYOUT, 9, [claimOf("a", 7), claimOf("b", 5), claimOf("c", 6)]);
+    expect(claims.holderOf("a 1")?.epoch).to.equal("b");
+    expect([...claims.all()].map(({ epoch }) => epoch)).to.deep.equal(["b", "c", "a"]);
+  });
+
   it("does not take a claim that is written again for a new one", () => {
     const { claims, put } = setUp();
     put(`${LAYOUT.claimer}epoch`);

@@ -74,6 +74,19 @@ describe("data under a lock's name (C22)", () => {
       expect(entries.map((kv) => `${kv.key}=${kv.text()}`)).to.deep.equal(keys.map((key) => `${key}=data`));
     }));
 
+  for (const hasWaited of [false, true])
+    it(`does not hide a client's own hold from its next search (after a wait: ${hasWaited})`, () =>
+      alone(async (client, cluster) => {
+        await Promise.all(Array.from({ length: 40 }, (_, at) => client.put(`m/${at * 1000 + 1000}`, "")));
+        const earlier = hasWaited ? await (await cluster.connect()).lock("m") : null;
+        const waiter = client.lock("m");
+        await inLine(client, "m", hasWaited ? 42 : 41);
+        await earlier?.release();
+        await waiter;
+        expect(await client.lock("m", { wait: false })).to.equal(null);
+        expect(await codeOf(client.lock("m", { timeoutMs: 2_000 }))).to.equal("TIMEOUT");
+      }));
+
   it("hides no holder of etcd's recipe, also once the client remembers the data", () =>
     alone(async (client) => {
       await Promise.all(Array.from({ length: 300 }, (_, at) => client.put(`m/${at * 1000 + 1000}`, "")));

@@ -291,9 +291,9 @@ describe("LeaderFinder", () => {
       pickForRange();
       expect(clock.delays()).to.have.length(1);
       Object.assign(helper, { answers: 1 });
-      clock.fire();
+      clock.pass(300);
       expect(superseded).to.deep.equal([]);
-      clock.fire();
+      clock.pass(300);
       expect(superseded).to.deep.equal([helper.address]);
       expect(helper.isSlow).to.equal(true);
     });
@@ -303,7 +303,7 @@ describe("LeaderFinder", () => {
         const { superseded, helper, pickForRange } = setUpHelper();
         pickForRange();
         Object.assign(helper, change);
-        clock.fire();
+        clock.pass(300);
         expect(superseded).to.deep.equal([]);
       }
     });

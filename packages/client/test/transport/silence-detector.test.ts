@@ -29,16 +29,29 @@ describe("SilenceDetector", () => {
   }
 
   it("pings from half of the timeout on, and gives up at the timeout", () => {
-    expect(watching(null)(49, 50, 99, 100)).to.deep.equal(["ping 50", "ping 99", "gone 100"]);
+    expect(watching(null)(25, 49, 50, 75, 99, 100)).to.deep.equal([
+      "ping 50",
+      "ping 75",
+      "ping 99",
+      "gone 100",
+    ]);
   });
 
   it("does not blame the peer if a check is late by more than its period", () => {
     // Checks are due every 25 ms. The one at 101 is 26 ms late, so the silence is counted anew from there.
-    expect(watching(null)(50, 101, 151)).to.deep.equal(["ping 50", "ping 151"]);
+    expect(watching(null)(25, 50, 101, 126, 151)).to.deep.equal(["ping 50", "ping 151"]);
+  });
+
+  it("leaves a busy program two turns to read the answer to its ping", () => {
+    expect(watching(null)(45, 90, 135, 180)).to.deep.equal(["ping 90", "ping 135", "gone 180"]);
   });
 
   it("takes newly read bytes as a sign of life", () => {
-    expect(watching({ bytesRead: 1 })(50, 100, 150)).to.deep.equal(["ping 100", "gone 150"]);
+    expect(watching({ bytesRead: 1 })(25, 50, 75, 100, 125)).to.deep.equal([
+      "ping 75",
+      "ping 100",
+      "gone 125",
+    ]);
   });
 
   it("grants an extra timeout when waiting bytes have left", () => {
@@ -47,6 +60,10 @@ describe("SilenceDetector", () => {
     checkAt(25);
     // The check at 50 sees that a byte has left the send buffer, so the silence counts from 50 + 100.
     stream.writableLength = 8;
-    expect(checkAt(50, 100, 150, 200, 250)).to.deep.equal(["ping 200", "gone 250"]);
+    expect(checkAt(50, 75, 100, 125, 150, 175, 200, 225, 250)).to.deep.equal([
+      "ping 200",
+      "ping 225",
+      "gone 250",
+    ]);
   });
 });

@@ -112,7 +112,7 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   if (workloads.some(({ name }) => name === "space"))
     Object.assign(settings, { logKeepSnapshotBytes: "8GiB" });
   // The queue's schedule writes even while the load rests, so behind a tiny limit a learner would never catch up.
-  if (workloads.some(({ name }) => name === "queue"))
+  if (workloads.some(({ name }) => name === "queue" || name === "lasting"))
     Reflect.deleteProperty(settings, "logKeepSnapshotBytes");
   if (hasBackup && random.chance(0.85) && !faults.includes(location)) faults.push(location);
   const hasNames = overrides.faults.includes(lookup.name) || (!isBrief && random.chance(NAMES_SHARE));

@@ -39,7 +39,15 @@ const HEADERS: Readonly<Record<number, OutgoingHttpHeaders>> = {
 export class Refusal extends Error {
   readonly reply: Reply;
 
-  constructor({ code, message, retryAfterMs }: { code: string; message: string; retryAfterMs?: number | null }) {
+  constructor({
+    code,
+    message,
+    retryAfterMs,
+  }: {
+    code: string;
+    message: string;
+    retryAfterMs?: number | null;
+  }) {
     super(message);
     const status = STATUSES[code] ?? 503;
     const wait = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {};

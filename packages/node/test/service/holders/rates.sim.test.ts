@@ -1,3 +1,4 @@
+import type { RaftKvError } from "@raftkv/client";
 import { codeOf, failure, itLong } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -34,6 +35,21 @@ describe("a user's rate (F18)", () => {
         .to.equal(revisions.length)
         .and.to.be.within(55, 61);
       expect((await last).message).to.match(/quota of 10 requests a second.*raftkv quota list/);
+    }));
+
+  it("says when to try again, which a full prefix does not", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { reports, root } = await limited(cluster, { bytesPerSecond: 100 });
+      const refusals = async () => {
+        const { retryAfter, status } = await cluster.request("n1", "PUT /kv/k/2", headersOf("reports"), "v");
+        const { code, retryAfterMs, retryable } = (await failure(reports.put("k/2", "v"))) as RaftKvError;
+        return [status, retryAfter, code, retryAfterMs, retryable];
+      };
+      await reports.put("k/1", "v".repeat(10_000));
+      expect(await refusals()).to.deep.equal([403, "1", "QUOTA_EXCEEDED", 1_000, false]);
+      await root.quotas.remove({ user: "reports" });
+      await root.quotas.set({ prefix: "k/" }, { keys: 1 });
+      expect(await refusals()).to.deep.equal([403, undefined, "QUOTA_EXCEEDED", null, false]);
     }));
 
   it("of written bytes lets a value through that exceeds it, and delays no read for that", () =>

@@ -142,6 +142,7 @@ export function createServer(): Server {
 export interface Page {
   readonly status: number;
   readonly text: string;
+  readonly retryAfter?: string;
 }
 
 /** Sends a request from the current process. The names of the headers are in lower case. */
@@ -161,7 +162,8 @@ export function getPage(
     socket.once("connect", () => socket.write(`${method} ${path} HTTP/1.1\r\n${lines.join("")}\r\n${body}`));
     socket.once("data", (bytes: Buffer) => {
       const [, status, text = ""] = /^HTTP\/1\.1 (\d+).*?\r\n\r\n(.*)$/s.exec(bytes.toString()) ?? [];
-      resolve({ status: Number(status), text });
+      const retryAfter = /\r\nretry-after: (\d+)\r\n/.exec(bytes.toString())?.[1];
+      resolve({ status: Number(status), text, ...(retryAfter !== undefined && { retryAfter }) });
     });
     socket.on("error", reject).on("close", () => reject(new Error(`${path} was not answered`)));
   });

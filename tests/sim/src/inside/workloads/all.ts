@@ -10,6 +10,7 @@ import { past, pastJobs, pastUsers } from "./past/past.js";
 import { quotas } from "./quotas.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
+import { lasting } from "./lasting/lasting.js";
 import { space } from "./space.js";
 import { startElection } from "./uses/election.js";
 import { holders } from "./uses/holders.js";
@@ -61,6 +62,7 @@ export const WORKLOADS: readonly Workload[] = [
   past,
   pastJobs,
   pastUsers,
+  lasting,
   quotas,
   space,
 ];
@@ -69,6 +71,8 @@ export const WORKLOADS: readonly Workload[] = [
 export function compatible(drawn: readonly Workload[]): readonly Workload[] {
   // Full disks and compactions would break what the other workloads expect.
   if (drawn.length > 1 && drawn.includes(space)) return compatible(drawn.filter((one) => one !== space));
+  // Its team keeps the cluster busy enough, and needs the whole history.
+  if (drawn.length > 1 && drawn.includes(lasting)) return compatible(drawn.filter((one) => one !== lasting));
   // These workloads have the same keys.
   if (drawn.includes(past) && drawn.includes(pastJobs))
     return compatible(drawn.filter((one) => one !== past));
