@@ -12,7 +12,7 @@ import { backoffMs, wantedWaitMs } from "./backoff.js";
 type Kind = "outage" | "quota" | "login" | "stale" | "final";
 
 // prettier-ignore
-export const KIND_OF_ERROR: Readonly<Record<ErrorCode, Kind>> = {
+const KIND_OF_ERROR: Readonly<Record<ErrorCode, Kind>> = {
   NOT_LEADER: "outage", UNAVAILABLE: "outage", OVERLOADED: "outage", OUTCOME_UNKNOWN: "outage", TIMEOUT: "outage",
   NO_SPACE: "outage", SESSION_EXPIRED: "outage", OUT_OF_ORDER: "outage",
   QUOTA_EXCEEDED: "quota", LOGIN_FAILED: "login",
@@ -30,6 +30,8 @@ export const KIND_OF_ERROR: Readonly<Record<ErrorCode, Kind>> = {
 };
 
 const BACKOFF_MS = { first: 10, last: 500 };
+/** A registration also repeats a request that only an operator can make succeed. */
+const REFUSED_MS = { first: 10, last: 5_000 };
 
 /** The signals of long-lived calls. The requests under them are repeated anyway, so none needs a login of its own. */
 export const lastingSignals = new WeakSet<AbortSignal>();
@@ -49,6 +51,7 @@ export function willPass(error: unknown, ...also: readonly ("stale" | "quota")[]
 export async function pause(tries: number, signal: AbortSignal | null, error?: RaftKvError): Promise<void> {
   if (signal !== null) lastingSignals.add(signal);
   const wantedMs = error?.retryable === false ? wantedWaitMs(error) : null;
+  const range = error === undefined || willPass(error, "stale") ? BACKOFF_MS : REFUSED_MS;
   const options = signal === null ? { ref: false } : { signal };
-  await delay(wantedMs ?? backoffMs(tries, BACKOFF_MS), options).catch(() => signal?.throwIfAborted());
+  await delay(wantedMs ?? backoffMs(tries, range), options).catch(() => signal?.throwIfAborted());
 }

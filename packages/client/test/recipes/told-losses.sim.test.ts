@@ -76,7 +76,7 @@ describe("a changed password", () => {
     await admin.auth.enable();
   }
 
-  it("is seldom sent again by a registration, but at once by a single request (A7)", () =>
+  it("is tried ever more seldom by a registration, but at once by a single request (A7)", () =>
     alone(async (admin, cluster) => {
       await logIn(admin);
       const client = await cluster.connect({ user: "root", password: "first" });
@@ -85,7 +85,7 @@ describe("a changed password", () => {
       await client.auth.setPassword("root", "second");
       await pause(60_000);
       const { text } = await cluster.page("n1", "/metrics");
-      expect(Number(/code="LOGIN_FAILED".* (\d+)$/m.exec(text)?.[1])).to.be.within(2, 24);
+      expect(Number(/code="LOGIN_FAILED".* (\d+)$/m.exec(text)?.[1])).to.be.within(2, 90);
       expect(watch.endReason).to.equal("failed");
       expect(await codeOf(client.get("k"))).to.equal("LOGIN_FAILED");
       await (await cluster.connect({ user: "root", password: "second" })).auth.setPassword("root", "first");

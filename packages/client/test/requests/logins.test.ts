@@ -52,6 +52,22 @@ function newLogins({ hasTls = false, password = async () => Buffer.from("passwor
 }
 
 describe("Logins", () => {
+  it("holds a refused password back for a while, but not a new one or one that a caller insists on (A7)", async () => {
+    const clock = stopClock();
+    let password = "old";
+    const logins = newLogins({ password: async () => Buffer.from(password) });
+    async function sent(insists = false): Promise<string[]> {
+      const connection = connectionAnswering([REFUSED]);
+      expect(await logins.logIn(connection, { insists })).to.include({ code: "LOGIN_FAILED" });
+      return connection.proofs;
+    }
+    expect([await sent(), await sent(), await sent(true)]).to.deep.equal([["old"], [], ["old"]]);
+    clock.nowMs = 60_001;
+    expect([await sent(), await sent()]).to.deep.equal([["old"], []]);
+    password = "new";
+    expect(await sent()).to.deep.equal(["new"]);
+  });
+
   it("renews with the cheapest proof that the node accepts", async () => {
     /** Logs in, and then returns the proofs of a renewal that gets these replies. */
     async function proofsOfRenewal(...replies: Reply[]): Promise<string[]> {

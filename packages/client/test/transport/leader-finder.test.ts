@@ -6,6 +6,7 @@ import { expect } from "chai";
 import { toSettings } from "../../dist/options/options.js";
 import type { Connection } from "../../dist/transport/connection.js";
 import { LeaderFinder } from "../../dist/transport/leader-finder.js";
+import { settle } from "../support/settle.js";
 import { refusalWith } from "../support/plain-parts.js";
 
 const addressOf = (name: string) => `${name}:7401`;
@@ -285,25 +286,28 @@ describe("LeaderFinder", () => {
       }
     });
 
-    it("checks a helper with one timer, and moves its reads back once it has stopped answering", () => {
+    it("checks a helper with one timer, and moves its reads back once it has stopped answering", async () => {
       const { superseded, helper, pickForRange } = setUpHelper();
       pickForRange();
       pickForRange();
       expect(clock.delays()).to.have.length(1);
       Object.assign(helper, { answers: 1 });
-      clock.pass(300);
+      clock.fire();
+      await settle();
       expect(superseded).to.deep.equal([]);
-      clock.pass(300);
+      clock.fire();
+      await settle();
       expect(superseded).to.deep.equal([helper.address]);
       expect(helper.isSlow).to.equal(true);
     });
 
-    it("does not take an idle or closed helper for a slow one", () => {
+    it("does not take an idle or closed helper for a slow one", async () => {
       for (const change of [{ inFlight: inFlightOf() }, { isOpen: false }]) {
         const { superseded, helper, pickForRange } = setUpHelper();
         pickForRange();
         Object.assign(helper, change);
-        clock.pass(300);
+        clock.fire();
+        await settle();
         expect(superseded).to.deep.equal([]);
       }
     });

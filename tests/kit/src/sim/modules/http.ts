@@ -38,6 +38,7 @@ export class IncomingMessage extends Readable {
 class ServerResponse extends Writable {
   readonly req: IncomingMessage;
   headersSent = false;
+  #headers = "";
   #status = 200;
   readonly #body: Buffer[] = [];
 
@@ -48,7 +49,10 @@ class ServerResponse extends Writable {
 
   setHeader(): void {}
 
-  writeHead(status: number): this {
+  /** Of the headers, only `retry-after` is sent. */
+  writeHead(status: number, headers?: Readonly<Record<string, unknown>>): this {
+    const wait = headers?.["retry-after"];
+    this.#headers = typeof wait === "string" ? `retry-after: ${wait}\r\n` : "";
     this.#status = status;
     this.headersSent = true;
     return this;
@@ -60,7 +64,9 @@ class ServerResponse extends Writable {
   }
 
   override _final(done: () => void): void {
-    this.req.socket.end(Buffer.concat([Buffer.from(`HTTP/1.1 ${this.#status}\r\n\r\n`), ...this.#body]));
+    this.req.socket.end(
+      Buffer.concat([Buffer.from(`HTTP/1.1 ${this.#status}\r\n${this.#headers}\r\n`), ...this.#body]),
+    );
     done();
   }
 }
