@@ -28,7 +28,6 @@ import { pause, willPass } from "../base/passing.js";
 import { INNER } from "../watch/open-watch.js";
 import { WaitingLine, isInLine, requestOptionsOf } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
-import { errorText } from "../queue/failures.js";
 
 export interface ElectionOptions extends MarginOption {
   /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
@@ -167,7 +166,7 @@ export class Election {
       if (!signal.aborted) throw error;
       // A task may end by throwing the abort's reason, or the AbortError of a function that got the signal.
       if (error !== signal.reason && (error as Error | null)?.name !== "AbortError")
-        process.emitWarning(`the task of ${this.#label} has failed after its abort: ${errorText(error)}`, {
+        process.emitWarning(`the task of ${this.#label} has failed after its abort: ${String(error)}`, {
           code: "RAFTKV_TASK_FAILED",
         });
     } finally {

@@ -1,4 +1,5 @@
 import type { OutgoingHttpHeaders } from "node:http";
+import type { ReplyFacts } from "@raftkv/protocol";
 
 export interface Reply {
   readonly status: number;
@@ -39,15 +40,7 @@ const HEADERS: Readonly<Record<number, OutgoingHttpHeaders>> = {
 export class Refusal extends Error {
   readonly reply: Reply;
 
-  constructor({
-    code,
-    message,
-    retryAfterMs,
-  }: {
-    code: string;
-    message: string;
-    retryAfterMs?: number | null;
-  }) {
+  constructor({ code, message, retryAfterMs }: ReplyFacts & { code: string; message: string }) {
     super(message);
     const status = STATUSES[code] ?? 503;
     const wait = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {};
