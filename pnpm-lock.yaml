@@ -684,6 +684,9 @@ importers:
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../../packages/checker
+      '@raftkv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@raftkv/client':
         specifier: workspace:*
         version: link:../../packages/client

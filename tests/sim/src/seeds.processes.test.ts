@@ -68,6 +68,15 @@ describe("The simulator of whole nodes", () => {
     expect(code, output).to.equal(0);
   });
 
+  itLong(
+    "finds that a bad release takes down one of five copies, and that status knows (C26, C27)",
+    async () => {
+      const seeds = ["--from", from, "--seeds", byTier(1, 2), "--jobs", 1];
+      const { code, output } = await run("main.js", "--whole", "--workloads", "releases", ...seeds);
+      expect(code, output).to.equal(0);
+    },
+  );
+
   itLong("gives seeds the same traces after other earlier seeds", async () => {
     const again = tracesOf(await runSeeds(from + SEEDS - REPEATED, REPEATED));
     expect(again).to.have.length(REPEATED).and.deep.equal(tracesOf(first).slice(-REPEATED));

@@ -3,12 +3,14 @@ import type { Chosen } from "../base/context.js";
 import { applyCommand } from "./config/apply.js";
 import { runCommand } from "./config/run.js";
 import { showCommand } from "./config/show.js";
+import { statusCommand } from "./config/status.js";
 import { watchCommand } from "./config/watch.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   let built = parser.usage(
     "$0 config <command>\n\nReleases settings from a file, and passes them to programs.",
   );
-  for (const command of [applyCommand, showCommand, watchCommand, runCommand]) built = command(built, chosen);
-  return built.demandCommand(1, "config needs a command: apply, show, watch or run");
+  for (const command of [applyCommand, showCommand, watchCommand, runCommand, statusCommand])
+    built = command(built, chosen);
+  return built.demandCommand(1, "config needs a command: apply, show, watch, run or status");
 }

@@ -1,50 +1,72 @@
-import type { Context } from "../base/context.js";
+import type { Client } from "@raftkv/client";
 import { isRefusal } from "../export/naming.js";
-import { RETRY_MS, pause, statesOf, warningOnce } from "./follow.js";
-import type { FollowArguments, State } from "./follow.js";
-import type { Wanted } from "./restarter.js";
-import { readStored } from "./stored.js";
+import { RETRY_MS, pause, statesOf } from "./follow.js";
+import type { Following, State } from "./follow.js";
+import { readSettings } from "./settings.js";
+import type { Settings } from "./settings.js";
+import { idOf } from "./stored.js";
 import { unlessSet, variablesOf } from "./variables.js";
+import type { Variables } from "./variables.js";
+
+/** A program's environment, and the settings from which it was made. */
+export interface Wanted extends Pick<Settings, "revision" | "writtenAt" | "digest"> {
+  readonly client: Client;
+  readonly env: Variables;
+  /** Reads what was wanted at another revision. */
+  at(revision: number): Promise<Wanted>;
+}
 
 /**
  * Yields a program's environment at the start and after each change. Keys that expire are left out, as by `config show`,
  * or a program that keeps a session or a registration under the prefix would be restarted for ever.
+ * @param present holds the variables that are already set.
  */
 export async function* environmentsOf(
-  context: Context,
-  argv: FollowArguments,
-  prefix: string,
-  signal: AbortSignal,
+  following: Following,
+  present: Readonly<Record<string, string | undefined>>,
 ): AsyncGenerator<Wanted, void, undefined> {
-  const warn = warningOnce(context);
-  for await (const state of statesOf(context, argv, prefix, signal)) {
-    const others = await otherKeys(state, prefix, { consistency: argv.consistency, signal });
-    if (others === null) continue;
-    const settings = [...state.values].filter(([name]) => !others.has(prefix + name));
-    if (settings.length === 0) warn(`there are no settings under ${JSON.stringify(prefix)}`);
-    const variables = variablesOf(settings, warn);
-    const env = unlessSet(variables, context.env);
+  const { consistency, prefix, warn } = following;
+  const wantedOf = (client: Client, { digest, revision, values, writtenAt }: Settings): Wanted => {
+    const variables = variablesOf(values, warn);
+    const env = unlessSet(variables, present);
     for (const [name, value] of Object.entries(variables))
-      if (!Object.hasOwn(env, name) && context.env[name] !== value)
+      if (!Object.hasOwn(env, name) && present[name] !== value)
         warn(`the variable ${name} is set already, and wins over its setting`);
-    yield { client: state.client, env };
+    const at = async (other: number): Promise<Wanted> =>
+      wantedOf(client, await readSettings(client, prefix, { consistency, revision: other }));
+    return { client, env, digest, revision, writtenAt, at };
+  };
+  let earlier: Settings | null = null;
+  for await (const state of statesOf(following)) {
+    const settings = await newestSettings(state, following);
+    if (settings === null) continue;
+    if (settings.values.size === 0) warn(`there are no settings under ${JSON.stringify(prefix)}`);
+    for (const name of earlier?.values.keys() ?? []) {
+      const { kind, kv } = settings.stored.keys.get(idOf(Buffer.from(prefix + name))) ?? {};
+      if (kind === "ttl" || kind === "lease")
+        warn(
+          `the setting ${JSON.stringify(name)} is left out, because revision ${kv?.modRevision} has made it expire: write it without a time to live or a lease`,
+        );
+    }
+    earlier = settings;
+    yield wantedOf(state.client, settings);
   }
 }
 
-/** A mirror does not know which keys expire. Returns null if the client was closed, since a new one brings a new state. */
-async function otherKeys(
-  { client, revision: wanted }: State,
-  prefix: string,
-  options: Pick<FollowArguments, "consistency"> & { readonly signal: AbortSignal },
-): Promise<Set<string> | null> {
-  for (let revision = wanted; !options.signal.aborted; await pause(RETRY_MS, options.signal)) {
+/**
+ * Reads the settings anew, because a mirror does not know which keys expire, and on a woken machine it passes through
+ * releases that are long undone. Returns null if the client was closed, since a new one brings a new state.
+ */
+async function newestSettings(
+  { client, revision }: State,
+  { consistency, prefix, signal }: Following,
+): Promise<Settings | null> {
+  for (; !signal.aborted; await pause(RETRY_MS, signal)) {
     try {
-      const { keys } = await readStored(client, Buffer.from(prefix), { ...options, revision });
-      const others = [...keys.values()].filter(({ kind }) => kind !== "setting");
-      return new Set(others.map(({ kv }) => Buffer.from(kv.key).toString()));
+      const settings = await readSettings(client, prefix, { consistency, signal });
+      if (settings.revision >= revision) return settings;
     } catch (error) {
       if (!isRefusal(error) || error.code === "CLOSED") break;
-      if (error.code === "COMPACTED") revision = 0;
     }
   }
   return null;

@@ -4,22 +4,24 @@ import type { Client } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { CliError } from "../base/errors.js";
-import { withClient } from "../connect/cluster-request.js";
-import type { ClusterOptions } from "../connect/cluster-request.js";
+import { COPIES, LOCK_ENTRY } from "./fleet/keys.js";
 import { isOfQueue } from "./stored.js";
 
 export const RETRY_MS = 1_000;
 /** Beyond this many waiting states, all but the newest are dropped, so that a slow reader catches up. */
 const BACKLOG_MAX = 10;
 const OUTAGES = new Set(["UNAVAILABLE", "TIMEOUT", "OVERLOADED", "NOT_LEADER"]);
-/** The entry of a lock has this key, and no value. */
-const LOCK_ENTRY = /\/[\da-f]{14}$/;
 
-export interface FollowArguments extends ClusterOptions {
+export interface Following {
+  readonly prefix: string;
   readonly consistency: "linearizable" | "serializable";
+  /** Runs `body` with a new client. @throws {CliError} */
+  readonly withClient: (body: (client: Client) => Promise<void>) => Promise<void>;
+  readonly warn: (text: string) => void;
+  readonly signal: AbortSignal;
 }
 
-/** The keys under a prefix at one revision, without those of streams, queues and locks. */
+/** The keys under a prefix at one revision, without those of streams, queues, locks and copies. */
 export interface State {
   readonly client: Client;
   readonly revision: number;
@@ -28,7 +30,7 @@ export interface State {
 }
 
 const isShown = (key: string, value: string | undefined): boolean =>
-  value !== undefined && !isOfQueue(key) && !(value === "" && LOCK_ENTRY.test(key));
+  value !== undefined && !isOfQueue(key) && !key.includes(COPIES) && !(value === "" && LOCK_ENTRY.test(key));
 
 /** Returns a function that prints each warning only once, since its cause is met again with each change or retry. */
 export function warningOnce({ err }: Context): (text: string) => void {
@@ -39,7 +41,7 @@ export function warningOnce({ err }: Context): (text: string) => void {
   };
 }
 
-export async function pause(ms: number, signal: AbortSignal): Promise<void> {
+export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   await sleep(ms, null, { signal }).catch(() => undefined);
 }
 
@@ -47,12 +49,8 @@ export async function pause(ms: number, signal: AbortSignal): Promise<void> {
  * Yields the state of a prefix at the start and after each change, until `signal` aborts. It waits out outages. Any other
  * error ends it only before the first state: a running program is better off with its old settings than with none.
  */
-export async function* statesOf(
-  context: Context,
-  argv: FollowArguments,
-  prefix: string,
-  signal: AbortSignal,
-): AsyncGenerator<State, void, undefined> {
+export async function* statesOf(following: Following): AsyncGenerator<State, void, undefined> {
+  const { signal } = following;
   const backlog: State[] = [];
   let wake = (): void => undefined;
   const left = new AbortController();
@@ -64,7 +62,7 @@ export async function* statesOf(
   signal.addEventListener("abort", leave);
   left.signal.addEventListener("abort", () => wake());
   let failure: { error: unknown } | undefined;
-  keepMirroring(context, argv, prefix, { onState, signal: left.signal }).catch((error: unknown) => {
+  keepMirroring({ ...following, signal: left.signal }, onState).catch((error: unknown) => {
     failure = { error };
     leave();
   });
@@ -82,12 +80,9 @@ export async function* statesOf(
 }
 
 async function keepMirroring(
-  context: Context,
-  argv: FollowArguments,
-  prefix: string,
-  { onState, signal }: { readonly onState: (state: State) => void; readonly signal: AbortSignal },
+  { consistency, prefix, signal, warn, withClient }: Following,
+  onState: (state: State) => void,
 ): Promise<void> {
-  const warn = warningOnce(context);
   const ended = once(signal, "abort");
   let hasBegun = false;
   const mirrorOnce = async (client: Client): Promise<void> => {
@@ -103,7 +98,7 @@ async function keepMirroring(
     const mirror = await client.mirror(
       { prefix },
       {
-        consistency: argv.consistency,
+        consistency,
         signal,
         onInvalid: (_key, { message }) => warn(`${message}, and is left out`),
         onChange(changes) {
@@ -120,7 +115,7 @@ async function keepMirroring(
   };
   while (!signal.aborted) {
     try {
-      await withClient(context, argv, mirrorOnce);
+      await withClient(mirrorOnce);
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof CliError) || !(hasBegun || OUTAGES.has(error.code))) throw error;

@@ -7,13 +7,13 @@ import type { ExportEntry } from "../export/export-reader.js";
 import { KeyBatches } from "../export/key-batches.js";
 import type { KeyChange } from "../export/key-batches.js";
 import { inUnusedBranch } from "../export/key-changes.js";
-import { isRefusal } from "../export/naming.js";
+import { isRefusal, quoted } from "../export/naming.js";
 import { operationsLimit } from "../export/operations-limit.js";
 import { counted } from "../input/numbers.js";
 import { guarded } from "./guard.js";
 import type { Guarded } from "./guard.js";
 import { planOf } from "./plan.js";
-import type { Change } from "./plan.js";
+import type { Change, Plan } from "./plan.js";
 import { idOf, readStored } from "./stored.js";
 
 const ATTEMPTS_MAX = 40;
@@ -23,6 +23,8 @@ interface ReleaseOptions {
   readonly prune: boolean;
   readonly dryRun: boolean;
   readonly inSteps: boolean;
+  readonly deletesMax: number;
+  readonly warn: (text: string) => void;
 }
 
 function keyChangeOf({ key, value }: Change): KeyChange {
@@ -57,6 +59,7 @@ export class Release {
       const stored = await readStored(client, prefix);
       const plan = planOf(this.#entries, stored, prune);
       if (plan.changes.length === 0) return;
+      this.#checkDeletions(plan);
       if (busySince !== null) {
         const written = { revision: stored.revision, minModRevision: busySince + 1, keysOnly: true };
         for await (const { key } of client.range({ prefix }, written))
@@ -84,6 +87,23 @@ export class Release {
     }
     const message = `other clients have changed the settings during each of ${ATTEMPTS_MAX} attempts`;
     throw new CliError("TIMEOUT", EXIT.unavailable, message);
+  }
+
+  /** A prefix that is too short, as after an unset variable, has the settings of other programs. */
+  #checkDeletions({ changes, kept }: Plan): void {
+    const { deletesMax, warn } = this.#options;
+    const deleted = changes.filter(({ value }) => value === null);
+    const [first] = deleted;
+    if (first === undefined) return;
+    const what = `${counted(deleted.length, "setting")} under ${quoted(this.#prefix)}, such as ${quoted(first.key)}`;
+    if (deleted.length + this.changes.filter(({ value }) => value === null).length > deletesMax)
+      throw new CliError(
+        "TOO_LARGE",
+        EXIT.refused,
+        `the release would delete ${what}, and --max-deletes is ${deletesMax}`,
+      );
+    if (kept.length === 0 && changes.every(({ previous, value }) => previous === null || value === null))
+      warn(`the release keeps none of the present settings, and deletes ${what}: is --into right?`);
   }
 
   async #commit(

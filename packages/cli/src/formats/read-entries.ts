@@ -39,13 +39,15 @@ interface Reading {
   readonly into: Buffer;
   /** The document to read, counted from 1. Null refuses a file with several. */
   readonly document: number | null;
+  /** Returns the warnings about a pair that only this caller has. */
+  readonly doubtsOf?: (pair: Pair) => string[];
 }
 
 /** Reads and checks a whole file, and prints its warnings. @throws {CliError} BAD_INPUT, TOO_LARGE. */
 export async function readEntries(
   { err }: Output,
   input: NamedInput,
-  { document, format, into }: Reading,
+  { document, doubtsOf, format, into }: Reading,
 ): Promise<ExportEntry[]> {
   const { chunks, kind, name } = input;
   let warnings = 0;
@@ -62,7 +64,8 @@ export async function readEntries(
   try {
     const pairs = READERS[format](plainTextOf(bytes), warn, document);
     const mayRepeatKeys = format === "env" || format === "properties" || format === "lines";
-    const entries = entriesOf(pairs, into, mayRepeatKeys ? warn : null);
+    const onPair = (pair: Pair): void => doubtsOf?.(pair).forEach(warn);
+    const entries = entriesOf(pairs, into, mayRepeatKeys ? warn : null, onPair);
     if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
     if (warnings > WARNINGS_MAX)
       err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
@@ -92,7 +95,12 @@ export function plainTextOf(bytes: Buffer): string {
 }
 
 /** @param onRepeat is null for a format in which a repeated key is a mistake. */
-function entriesOf(pairs: Iterable<Pair>, into: Buffer, onRepeat: Warn | null): ExportEntry[] {
+function entriesOf(
+  pairs: Iterable<Pair>,
+  into: Buffer,
+  onRepeat: Warn | null,
+  onPair: (pair: Pair) => void,
+): ExportEntry[] {
   const entries = new Map<string, ExportEntry>();
   const extent = new Extent();
   for (const { line, ttlMs = 0, ...pair } of pairs) {
@@ -102,6 +110,7 @@ function entriesOf(pairs: Iterable<Pair>, into: Buffer, onRepeat: Warn | null): 
     if (streamOfKey(key) !== null)
       throw badLine(line, "has a key that is reserved for the records of a stream");
     extent.add(line, key.length + value.length);
+    onPair({ line, ...pair });
     const name = key.toString("latin1");
     const earlier = entries.get(name);
     if (earlier !== undefined) {

@@ -15,6 +15,8 @@ export type Tree = { readonly line: number } & (
       readonly text: string;
       /** This is the JSON for a word that only YAML knows, such as `False`. Null means that readers disagree on it. */
       readonly json?: string | null;
+      /** This is set for YAML's text without quotes. */
+      readonly isPlain?: true;
     }
   | { readonly kind: "list"; readonly items: Tree[] }
   | { readonly kind: "object"; readonly members: Map<string, Tree> }
@@ -94,20 +96,24 @@ export interface Pair {
   readonly key: string | Buffer;
   readonly value: string | Buffer;
   readonly ttlMs?: number;
+  /** JSON and YAML say more than a key keeps: the type of a value, and whether a slash was part of a name. */
+  readonly written?: { readonly tree: Tree; readonly hasSlash: boolean };
 }
 
 /**
  * Turns nested objects into keys such as `a/b`. A list stays one value, because with a key for each item, importing a
  * shorter list later would leave old items behind.
  */
-export function* pathsOf(tree: Tree, warn: Warn, path = ""): Generator<Pair> {
+export function* pathsOf(tree: Tree, warn: Warn, path = "", hasSlash = false): Generator<Pair> {
   if (tree.kind !== "object")
     throw badLine(
       tree.line,
       `begins a ${tree.kind === "list" ? "list" : "single value"}, not an object of names and values`,
     );
   for (const [name, value] of tree.members) {
-    if (value.kind === "object" && value.members.size > 0) yield* pathsOf(value, warn, `${path}${name}/`);
-    else yield { line: value.line, key: path + name, value: valueOf(value, warn) };
+    const written = { tree: value, hasSlash: hasSlash || name.includes("/") };
+    if (value.kind === "object" && value.members.size > 0)
+      yield* pathsOf(value, warn, `${path}${name}/`, written.hasSlash);
+    else yield { line: value.line, key: path + name, value: valueOf(value, warn), written };
   }
 }

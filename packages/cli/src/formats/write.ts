@@ -87,7 +87,7 @@ function inQuotes(text: string): string {
 }
 
 /** A key has no type. Its value is written as a number, a boolean or a list if no reader would change it that way. */
-function isTyped(value: string, parse: (text: string) => Tree): boolean {
+export function isTyped(value: string, parse: (text: string) => Tree): boolean {
   if (JSON_LITERAL.test(value)) return String(JSON.parse(value)) === value && !/\de/.test(value);
   if (!value.startsWith("[") || value.search(UNPRINTABLE) !== -1) return value === "{}";
   const atDeepestLevel = "[".repeat(FOLDER_LEVELS_MAX) + value + "]".repeat(FOLDER_LEVELS_MAX);

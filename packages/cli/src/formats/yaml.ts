@@ -62,7 +62,7 @@ function untypedScalar(text: string, line: number): Tree {
   const scalar = { kind: "string", line, text } as const;
   if (BOOLEAN.test(text)) return { ...scalar, json: text.toLowerCase() };
   if (NULL.test(text)) return { ...scalar, json: "null" };
-  return DOUBTFUL.test(text) ? { ...scalar, json: null } : scalar;
+  return DOUBTFUL.test(text) ? { ...scalar, json: null } : { ...scalar, isPlain: true };
 }
 
 /** Converts the library's nodes to a `Tree`. It resolves aliases and merge keys, and limits size and depth. */

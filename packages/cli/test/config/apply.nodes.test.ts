@@ -61,6 +61,56 @@ describe("raftkv config apply and show", () => {
     expect(await must(`config show shop --revision ${first + 1}`)).to.equal(file);
   });
 
+  it("warns of a release that keeps no setting, and refuses one that deletes too many", async () => {
+    for (const name of ["a", "b"]) await must(`config apply - --format env --into apps/${name}`, numbered(2));
+    const prune = (more: string) => run(`config apply - --format env --prune --into ${more}`, numbered(1));
+    for (const more of ["", " --dry-run"]) {
+      const { code, err } = await prune(`apps/ --max-deletes 3${more}`);
+      expect([code, await client.count({ prefix: "apps/" })]).to.deep.equal([5, 4]);
+      expect(err).to.include("would delete 4 settings");
+    }
+    expect(await prune("apps/a --max-deletes 1")).to.include({ code: 0, err: "" });
+    expect((await prune("apps/")).err).to.match(/^warning: the release keeps none .* 3 settings/);
+  });
+
+  it("warns of exactly the settings that do not come back as they were written", async () => {
+    const changed = [
+      "False",
+      "~",
+      "",
+      "no",
+      "0755",
+      "1.10",
+      "1e3",
+      '"20"',
+      "'true'",
+      '"[1]"',
+      "2030-01-01",
+      "9007199254740993",
+    ];
+    const same = [
+      "false",
+      "null",
+      "20",
+      "1.5",
+      "text",
+      '"no"',
+      '"1.10"',
+      '""',
+      "[80, a]",
+      "{}",
+      '"2030-01-01"',
+    ];
+    const lines = [...changed, ...same].map((value, at) => `k${at}: ${value}\n`);
+    const { code, err } = await run(
+      "config apply - --format yaml --into typed --dry-run",
+      `a/b: {c: x}\n${lines.join("")}`,
+    );
+    expect(code).to.equal(0);
+    expect(err.match(/(?<=file gets ")[^"]+/g)).to.deep.equal(["a/b/c", ...changed.map((_, at) => `k${at}`)]);
+    expect(err).to.include('"k0" as text: write false').and.not.include("0755");
+  });
+
   it("hides values, also in JSON", async () => {
     expect(await must("config apply - --format env --into hide --hide-values", "A=secret")).to.match(
       /^\+ hide\/A\n/,

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import {
   chmodSync,
   existsSync,
@@ -8,6 +9,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
@@ -45,7 +48,12 @@ describe("raftkv config watch and run", () => {
     };
     const apply = (text: string): Promise<string> =>
       must(`config apply - --format ${text.startsWith("{") ? "json" : "env"} --into shop --prune`, text);
-    return { cluster, client: await cluster.connect(), start, must, apply };
+    const status = async (more: string) => {
+      const words = `config status shop --lock shop/lock ${more}`.trim().split(" ");
+      const { code, out } = await raftkv(patient(words), { env });
+      return { code, out: String(out) };
+    };
+    return { cluster, client: await cluster.connect(), start, must, apply, status };
   }
 
   /** Returns the pid and the POOL of a copy's program, or null if it does not run. */
@@ -118,7 +126,7 @@ describe("raftkv config watch and run", () => {
   });
 
   it("a setting that crashes the program takes down one of five copies, and the printed undo heals it", async () => {
-    const { apply, client, must, start } = await world(1);
+    const { apply, client, must, start, status } = await world(1);
     await apply("POOL=20");
     const names = ["a", "b", "c", "d", "e"];
     const copies = names.map((name) => ({
@@ -142,6 +150,9 @@ describe("raftkv config watch and run", () => {
 
     const { failed, undo } = await release("POOL=0");
     expect(pools()).to.equal("20,20,20,20,down");
+    const verdict = await status("--wait");
+    expect(verdict.code).to.equal(1);
+    expect(verdict.out).to.include(`:${failed.child.pid}:`).and.include("exited with 3").and.include(undo);
     await must(undo);
     await until("all serve again", () => pools() === "20,20,20,20,20");
     expect(names.filter((name, at) => served(name)?.pid !== pids[at])).to.deep.equal([failed.name]);
@@ -162,18 +173,62 @@ describe("raftkv config watch and run", () => {
       start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", second.failed.name]);
     const markLeftMs = async () => (await client.timeToLive("shop/lock/restarting"))?.remainingMs ?? 0;
     await until("the mark has aged", async () => (await markLeftMs()) < 596_000);
-    const [markBefore, printedBefore] = [await markLeftMs(), copies.map((copy) => copy.output().length)];
+    const markBefore = await markLeftMs();
     expect(await replace().ended()).to.equal(3);
     expect(await markLeftMs()).to.be.above(markBefore);
     await apply("POOL=0\nOTHER=1");
-    await until("a copy is warned again", () =>
-      copies.some((copy, at) => copy.output().slice(printedBefore[at]).includes("another copy has failed")),
-    );
+    expect(await status("")).to.include({ code: 1 });
     expect(pools()).to.equal("20,20,20,20,down");
 
     await apply("POOL=30");
     replace();
-    await until("the good release is through", () => pools() === "30,30,30,30,30");
-    await until("the turn is free", async () => (await client.count({ prefix: "shop/lock/" })) === 0);
+    expect(await status("--wait --copies 5")).to.include({ code: 0 });
+    expect(pools()).to.equal("30,30,30,30,30");
+    expect(await client.get("shop/lock/restarting")).to.equal(null);
+  });
+
+  it("the turn passes on only when the check answers, and a thread dump ends nothing", async () => {
+    const { apply, client, start, status } = await world(1);
+    await apply("POOL=1");
+    expect((await status("")).out).to.include("no copy of shop/ is registered");
+    let [isHealthy, checks] = [true, 0];
+    const server = createServer((_, reply) => {
+      checks += 1;
+      reply.writeHead(isHealthy ? 200 : 503).end();
+    }).listen(0, "127.0.0.1");
+    closeWithTest({ close: async () => void server.close() });
+    await once(server, "listening");
+    const line = `run shop --lock shop/lock --min-uptime 200ms --grace 1s --check 127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const source =
+      'process.on("SIGQUIT", () => console.log("dump")); console.log("pool", process.env.POOL); setInterval(() => {}, 1000)';
+    const copies = [1, 2].map(() => start(line, [process.execPath, "--eval", source]));
+    expect(await status("--wait --copies 2")).to.include({ code: 0 });
+    expect((await status("--copies 3")).out).to.include("only 2 of 3 copies");
+    for (const copy of copies) {
+      await copy.printed(/pool 1/);
+      copy.child.kill("SIGQUIT");
+      await copy.printed(/dump/);
+    }
+    [isHealthy, checks] = [false, 0];
+    await apply("POOL=2");
+    await until("the check has failed three times", () => checks >= 3);
+    const { code, out } = await status("--json");
+    const states = (JSON.parse(out) as { copies: { state: string }[] }).copies.map(({ state }) => state);
+    expect([code, ...states.toSorted()]).to.deep.equal([1, "outdated", "starting"]);
+    isHealthy = true;
+    expect(await status("--wait")).to.include({ code: 0 });
+    await client.put("shop/POOL", "3", { ttlSeconds: 600 });
+    await copies[0]?.printed(/warning: the setting "POOL" is left out/);
+  });
+
+  it("watch leaves a file alone that has more than a new cluster", async () => {
+    const { apply, start } = await world(1);
+    writeFileSync(join(cwd(), "kept.json"), '{"A": 1}');
+    const watch = start("watch shop --to kept.json", ["cat", "kept.json"]);
+    await watch.printed(/stays as it is\n$/);
+    expect(read("kept.json")).to.equal('{"A": 1}');
+    await apply("A=2");
+    await watch.printed(/"A": 2/);
+    await start("watch none --to new.json", ["cat", "new.json"]).printed(/\{\}/);
   });
 });

@@ -64,6 +64,7 @@ describe("the guide to configuration", () => {
     );
     const program = reader.starts("config run");
     await program.prints(/serving with 20 connections to db.internal/);
+    expect(await reader.types("config status")).to.match(/ up\nevery copy runs revision \d+\n$/);
     const [undo = ""] = /raftkv kv undo \d+/.exec(await reader.types("POOL=0")) ?? [];
     await program.prints(/exited with 1, so this copy keeps the turn/);
     await reader.runs(undo);

@@ -90,7 +90,8 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   // Only a leader whose pace nobody has set becomes quiet (R34).
   if (heartbeatMs === 50 && electionTimeoutMs === 500) Reflect.deleteProperty(settings, "heartbeatMs");
   const alone = WORKLOADS.find(({ ownShare }) => ownShare !== undefined && random.chance(ownShare));
-  const drawn = alone === undefined ? random.shuffled(WORKLOADS).slice(0, random.between(1, 3)) : [alone];
+  const quick = WORKLOADS.filter(({ faultsMs }) => faultsMs === undefined);
+  const drawn = alone === undefined ? random.shuffled(quick).slice(0, random.between(1, 3)) : [alone];
   const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);
   const historyKeepMs = random.pick([100, 1_000, 10_000]);
   if (workloads.every(({ name }) => WITHOUT_HISTORY.includes(name)))
@@ -136,7 +137,10 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
     pauseMs: random.pick([100, 300, 1_000]),
     faults: named(FAULTS, overrides.faults) ?? faults,
     nemeses: random.between(1, 3),
-    faultsMs: random.pick([5_000, 10_000, 20_000]),
+    faultsMs: Math.max(
+      random.pick([5_000, 10_000, 20_000]),
+      ...workloads.map(({ faultsMs = 0 }) => faultsMs),
+    ),
     ...(isBrief && { pauseMs: 100, nemeses: 3, faultsMs: 2_500 }),
   };
 }

@@ -3,6 +3,7 @@ import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
+import { warningOnce } from "../../config/follow.js";
 import type { Change } from "../../config/plan.js";
 import { Release } from "../../config/release.js";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";
@@ -12,6 +13,7 @@ import { suggested } from "../../connect/suggestion.js";
 import type { ExportEntry } from "../../export/export-reader.js";
 import { formatOfName } from "../../formats/formats.js";
 import { readEntries } from "../../formats/read-entries.js";
+import { roundTripDoubts } from "../../formats/round-trip.js";
 import { shownBytes } from "../../input/byte-text.js";
 import { openInput } from "../../input/named-input.js";
 import { wholeNumber } from "../../input/numbers.js";
@@ -29,6 +31,7 @@ interface ApplyArguments extends ClusterOptions {
   readonly format: (typeof FORMATS)[number] | undefined;
   readonly document: string | undefined;
   readonly prune: boolean;
+  readonly maxDeletes: string | undefined;
   readonly dryRun: boolean;
   readonly inSteps: boolean;
   readonly hideValues: boolean;
@@ -44,7 +47,7 @@ async function readFile(context: Context, argv: ApplyArguments, into: Buffer): P
       throw usageError(`the format of ${input.name} is unknown: give --format ${FORMATS.join("|")}`);
     if (document !== null && (format === "env" || format === "json"))
       throw usageError(`--document needs YAML or properties, but ${input.name} is read as ${format}`);
-    return await readEntries(context, input, { format, into, document });
+    return await readEntries(context, input, { format, into, document, doubtsOf: roundTripDoubts });
   } finally {
     input.close();
   }
@@ -98,8 +101,14 @@ function summaryOf(changes: readonly Change[], revisions: readonly number[]): st
 
 async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> {
   const prefix = prefixArgument("--into", argv.into);
+  const deletesMax =
+    argv.maxDeletes === undefined ? Infinity : wholeNumber("--max-deletes", argv.maxDeletes, 0);
   const entries = await readFile(context, argv, Buffer.from(prefix));
-  const release = new Release(entries, Buffer.from(prefix), argv);
+  const release = new Release(entries, Buffer.from(prefix), {
+    ...argv,
+    deletesMax,
+    warn: warningOnce(context),
+  });
   const { revisions } = release;
   try {
     await withClient(context, argv, (client) => release.write(client));
@@ -141,6 +150,7 @@ export function applyCommand(parser: Argv, chosen: Chosen): Argv {
         .option("format", { ...textOption("the format of FILE", "by its name"), choices: FORMATS })
         .option("document", textOption("read this one of the file's documents, counted from 1"))
         .option("prune", flagOption("delete the settings that the file lacks"))
+        .option("max-deletes", textOption("refuse a release that deletes more settings than this"))
         .option("dry-run", flagOption("print the differences, and write nothing"))
         .option("hide-values", flagOption("print only the keys that differ"))
         .option("in-steps", flagOption("use several transactions if one is too small"))

@@ -1,10 +1,16 @@
 import type { Argv } from "yargs";
-import type { Chosen } from "../../base/context.js";
+import type { Chosen, Context } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
+import { warningOnce } from "../../config/follow.js";
+import type { Following } from "../../config/follow.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { textArgument } from "../../input/byte-text.js";
 import { withSlash } from "../../input/key-arguments.js";
 import { clusterOptions, timeoutOption } from "../../input/shared-options.js";
 import { CONSISTENCY } from "../kv/options.js";
+
+export interface FollowArguments extends ClusterOptions, Pick<Following, "consistency"> {}
 
 export const PREFIX = {
   type: "string",
@@ -16,6 +22,27 @@ export const PREFIX = {
 export function prefixArgument(what: string, escaped: string): string {
   if (escaped === "") throw usageError(`${what} is empty: settings need a prefix, such as shop/`);
   return withSlash(textArgument(what, escaped));
+}
+
+export function lockArgument(escaped: string): string {
+  if (escaped === "") throw usageError("--lock is empty");
+  return textArgument("--lock", escaped);
+}
+
+export function followingOf(
+  context: Context,
+  argv: FollowArguments,
+  prefix: string,
+  signal: AbortSignal,
+): Following {
+  const { consistency } = argv;
+  return {
+    prefix,
+    consistency,
+    signal,
+    warn: warningOnce(context),
+    withClient: (body) => withClient(context, argv, body),
+  };
 }
 
 export function commandArgument(verb: string, { afterDashes }: Chosen): string[] {

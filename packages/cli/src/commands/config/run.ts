@@ -1,14 +1,19 @@
+import { randomBytes } from "node:crypto";
+import { hostname } from "node:os";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
+import { ENDING_SIGNALS } from "../../base/ending-signals.js";
 import { usageError } from "../../base/errors.js";
-import { EXIT } from "../../base/exit-codes.js";
+import { Child, USER_SIGNALS } from "../../child/child.js";
 import { environmentsOf } from "../../config/environments.js";
-import type { FollowArguments } from "../../config/follow.js";
-import { Restarter } from "../../config/restarter.js";
+import { Restarter } from "../../config/fleet/restarter.js";
+import type { Fleet, Program } from "../../config/fleet/restarter.js";
+import { checkOf } from "../../connect/url-check.js";
 import { textArgument } from "../../input/byte-text.js";
 import { parseDuration } from "../../input/duration.js";
 import { textOption } from "../../input/shared-options.js";
-import { commandArgument, followOptions, prefixArgument } from "./options.js";
+import { commandArgument, followOptions, followingOf, lockArgument, prefixArgument } from "./options.js";
+import type { FollowArguments } from "./options.js";
 
 const MIN_UPTIME = "10s";
 
@@ -16,25 +21,73 @@ interface RunArguments extends FollowArguments {
   readonly prefix: string;
   readonly lock: string | undefined;
   readonly minUptime: string | undefined;
+  readonly check: string | undefined;
   readonly grace: string;
+}
+
+function fleetOf(context: Context, { check, lock, minUptime }: RunArguments, prefix: string): Fleet | null {
+  if (lock === undefined) {
+    if (minUptime !== undefined) throw usageError("--min-uptime requires --lock NAME");
+    if (check !== undefined) throw usageError("--check requires --lock NAME");
+    return null;
+  }
+  return {
+    prefix,
+    lock: lockArgument(lock),
+    // Containers may share both their host name and their process id.
+    name: `${hostname()}:${process.pid}:${randomBytes(2).toString("hex")}`,
+    minUptimeMs: parseDuration("--min-uptime", minUptime ?? MIN_UPTIME),
+    check:
+      check === undefined
+        ? null
+        : checkOf(textArgument("--check", check), context, ", so this copy is not up"),
+  };
+}
+
+function programOf(context: Context, command: readonly string[], graceMs: number): Program {
+  const [name = ""] = command;
+  const onFailure = (error: unknown): number => {
+    context.err.write(`error: ${name} cannot be run: ${(error as Error).message}\n`);
+    return 126;
+  };
+  return {
+    name,
+    start(env) {
+      const child = new Child(command, context, { graceMs, env, endsWithCommand: true, isService: true });
+      return { ended: child.run().catch(onFailure), stop: () => child.terminate() };
+    },
+  };
+}
+
+/** `Child` forwards the signals. Between two runs, one that is meant for the program must not end this process. */
+async function withSignals(restarter: Restarter): Promise<number> {
+  const onSignal = (signal: NodeJS.Signals): void => restarter.signalled(signal);
+  const ignore = (): void => undefined;
+  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+  for (const signal of USER_SIGNALS) process.on(signal, ignore);
+  try {
+    return await restarter.ended();
+  } finally {
+    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+    for (const signal of USER_SIGNALS) process.off(signal, ignore);
+  }
 }
 
 async function run(context: Context, argv: RunArguments, command: readonly string[]): Promise<number> {
   const prefix = prefixArgument("PREFIX", argv.prefix);
-  const lock = argv.lock === undefined ? null : textArgument("--lock", argv.lock);
-  if (lock === "") throw usageError("--lock is empty");
-  if (lock === null && argv.minUptime !== undefined) throw usageError("--min-uptime requires --lock NAME");
+  const fleet = fleetOf(context, argv, prefix);
   const graceMs = parseDuration("--grace", argv.grace);
-  const minUptimeMs = parseDuration("--min-uptime", argv.minUptime ?? MIN_UPTIME);
+  const program = programOf(context, command, graceMs);
+  const say = (line: string): void => void context.err.write(`${line}\n`);
   const done = new AbortController();
   let restarter: Restarter | null = null;
   let ended: Promise<number> | null = null;
-  for await (const wanted of environmentsOf(context, argv, prefix, done.signal)) {
-    restarter ??= new Restarter(context, wanted, { command, graceMs, lock, minUptimeMs });
+  for await (const wanted of environmentsOf(followingOf(context, argv, prefix, done.signal), context.env)) {
+    restarter ??= new Restarter(wanted, { program, graceMs, fleet, say });
     restarter.want(wanted);
-    ended ??= restarter.ended().finally(() => done.abort());
+    ended ??= withSignals(restarter).finally(() => done.abort());
   }
-  return (await ended) ?? EXIT.done;
+  return (await ended) ?? 0;
 }
 
 export function runCommand(parser: Argv, chosen: Chosen): Argv {
@@ -51,6 +104,7 @@ export function runCommand(parser: Argv, chosen: Chosen): Argv {
           "min-uptime",
           textOption("how long a copy must stay up before the next one restarts", MIN_UPTIME),
         )
+        .option("check", textOption("a URL that must answer too before the next copy restarts"))
         .epilogue(
           "Variables that are already set win. With --lock, a copy that does not stay up keeps the turn, so the others " +
             "keep their old settings. Signals are forwarded, and the exit code is the program's own.",

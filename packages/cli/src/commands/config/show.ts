@@ -4,7 +4,6 @@ import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { readStored } from "../../config/stored.js";
-import type { FollowArguments } from "../../config/follow.js";
 import { withClient } from "../../connect/cluster-request.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
@@ -16,6 +15,7 @@ import { clusterOptions, textOption } from "../../input/shared-options.js";
 import { sayChunk, textOf } from "../../output/output.js";
 import { readOptions } from "../kv/options.js";
 import { PREFIX, prefixArgument } from "./options.js";
+import type { FollowArguments } from "./options.js";
 
 interface ShowArguments extends FollowArguments, ReadPointArguments {
   readonly prefix: string;

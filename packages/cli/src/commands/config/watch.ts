@@ -1,3 +1,4 @@
+import { readFile, stat } from "node:fs/promises";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { untilSignalled } from "../../base/ending-signals.js";
@@ -5,7 +6,7 @@ import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { Child } from "../../child/child.js";
 import { statesOf, warningOnce } from "../../config/follow.js";
-import type { FollowArguments, State } from "../../config/follow.js";
+import type { State } from "../../config/follow.js";
 import { replaceFile } from "../../config/replace-file.js";
 import { unlessSet, variablesOf } from "../../config/variables.js";
 import { formatOfName } from "../../formats/formats.js";
@@ -13,13 +14,16 @@ import { upstreamsText } from "../../formats/upstreams.js";
 import { WRITTEN_FORMATS, fileText } from "../../formats/write.js";
 import { unescapeText } from "../../input/arguments.js";
 import { fileArgument } from "../../input/directory-argument.js";
-import { parseDuration } from "../../input/duration.js";
+import { formatDuration, parseDuration } from "../../input/duration.js";
 import { textOption } from "../../input/shared-options.js";
-import { commandArgument, followOptions, prefixArgument } from "./options.js";
+import { commandArgument, followOptions, followingOf, prefixArgument } from "./options.js";
+import type { FollowArguments } from "./options.js";
 
 const FORMATS = [...WRITTEN_FORMATS, "nginx"] as const;
 /** These exit codes mean that the command cannot be run or was not found. */
 const NOT_RUN = new Set([126, 127]);
+/** A command that has run for this long causes a warning. */
+const HUNG_MS = 30_000;
 
 interface WatchArguments extends FollowArguments {
   readonly prefix: string;
@@ -40,6 +44,12 @@ function targetOf(context: Context, argv: WatchArguments) {
   return { path, format };
 }
 
+/** Returns whether a file has other contents than it would have without keys. */
+async function hasMore(path: string, empty: string): Promise<boolean> {
+  const read = async (): Promise<string> => ((await stat(path)).isFile() ? readFile(path, "utf8") : "");
+  return !["", empty.trim()].includes((await read().catch(() => "")).trim());
+}
+
 async function watch(context: Context, argv: WatchArguments, command: readonly string[]): Promise<number> {
   const prefix = prefixArgument("PREFIX", argv.prefix);
   const graceMs = parseDuration("--grace", argv.grace);
@@ -53,8 +63,16 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
       : fileText([...values], format, prefix);
   let isFirst = true;
   return untilSignalled(async (signal) => {
-    for await (const state of statesOf(context, argv, prefix, signal)) {
-      if (state.values.size === 0) warn(`there are no keys under ${JSON.stringify(prefix)}`);
+    for await (const state of statesOf(followingOf(context, argv, prefix, signal))) {
+      if (state.values.size === 0) {
+        // The cluster may be new, and not yet have the settings that the file still has.
+        const isKept =
+          isFirst && target !== null && (await hasMore(target.path, textOf(state, target.format)));
+        warn(
+          `there are no keys under ${JSON.stringify(prefix)}${isKept ? `, so ${target.path} stays as it is` : ""}`,
+        );
+        if (isKept) continue;
+      }
       try {
         if (target !== null) await replaceFile(target.path, textOf(state, target.format));
       } catch (error) {
@@ -67,7 +85,10 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
       if (signal.aborted) break;
       const env = target === null ? unlessSet(variablesOf(state.values, warn), context.env) : {};
       // A command may start a server in the background, which must not hold up the next release.
-      const code = await new Child(command, context, { graceMs, env, isCommandOnly: true }).run();
+      const child = new Child(command, context, { graceMs, env, isCommandOnly: true });
+      const hung = `${command[0]} has run for ${formatDuration(HUNG_MS)} at revision ${state.revision}, and later changes wait until it ends`;
+      const timer = setTimeout(warn, HUNG_MS, hung);
+      const code = await child.run().finally(() => clearTimeout(timer));
       if (isFirst && NOT_RUN.has(code)) return code;
       if (code !== 0)
         context.err.write(`warning: ${command[0]} has exited with ${code} at revision ${state.revision}\n`);

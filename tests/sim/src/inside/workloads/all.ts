@@ -9,6 +9,7 @@ import { etcdModel } from "./etcd/etcd-model.js";
 import { past, pastJobs, pastUsers } from "./past/past.js";
 import { quotas } from "./quotas.js";
 import { reads } from "./reads/reads.js";
+import { releases } from "./releases/releases.js";
 import { keeper } from "./keeper.js";
 import { lasting } from "./lasting/lasting.js";
 import { space } from "./space.js";
@@ -65,6 +66,7 @@ export const WORKLOADS: readonly Workload[] = [
   lasting,
   quotas,
   space,
+  releases,
 ];
 
 /** A workload with a login starts first, and runs only beside workloads whose clients all get that from the load. */

@@ -24,6 +24,8 @@ export interface Workload {
   readonly faults?: readonly string[];
   /** The share of all runs that have only this workload, besides the runs that draw it like any other. */
   readonly ownShare?: number;
+  /** A workload that needs the faults to last this long is slow, and runs only if it is asked for by name. */
+  readonly faultsMs?: number;
   /** A workload that turns authentication on names the login that all other clients of the run then use. */
   readonly login?: SimulatedCluster["login"];
   start(stage: Stage): Promise<void>;

@@ -1,0 +1,77 @@
+import type { Client, Registration } from "@raftkv/client";
+import { isRefusal } from "../../export/naming.js";
+import { RETRY_MS, pause } from "../follow.js";
+import { COPIES } from "./keys.js";
+
+/** What a copy says of itself, as the JSON value of its registration. */
+export interface Report {
+  readonly prefix: string;
+  readonly digest: string;
+  readonly revision: number;
+  /** A copy that has "failed" keeps trying. One that has "exited" is left to its supervisor. */
+  readonly state: "starting" | "up" | "failed" | "exited";
+  readonly why?: string | undefined;
+}
+
+export function reportIn(value: string): Report | null {
+  try {
+    return JSON.parse(value) as Report | null;
+  } catch {
+    return null;
+  }
+}
+
+/** A copy's registration, by which `config status` sees it. No failure of it reaches the program. */
+export class Presence {
+  readonly #key: string;
+  /** The keys of this machine's copies begin with this. */
+  readonly #ofHost: string;
+  readonly #say: (line: string) => void;
+  #last: { client: Client; value: string; registration: Promise<Registration | null> } | null = null;
+  #stored: Promise<unknown> = Promise.resolve();
+  #hasWarned = false;
+
+  /** @param name begins with the host's name and a colon. */
+  constructor(lock: string, name: string, say: (line: string) => void) {
+    this.#key = lock + COPIES + name;
+    this.#ofHost = lock + COPIES + name.slice(0, name.indexOf(":") + 1);
+    this.#say = say;
+  }
+
+  report(client: Client, report: Report): void {
+    const [last, value] = [this.#last, JSON.stringify(report)];
+    if (last?.client === client && last.value === value) return;
+    const onError = (error: Error & { code?: string }): null => {
+      if (!this.#hasWarned && error.code !== "CLOSED")
+        this.#say(`warning: \`config status\` cannot see this copy: ${error.message}`);
+      this.#hasWarned ||= error.code !== "CLOSED";
+      return null;
+    };
+    // A registration that was refused is tried again with the next report.
+    const earlier = last?.client === client ? last.registration : Promise.resolve(null);
+    const registration = earlier.then((one) => one ?? this.#register(client, value)).catch(onError);
+    this.#last = { client, value, registration };
+    this.#stored = registration.then((one) => one?.update(value)).catch(onError);
+  }
+
+  /** The last report of a copy that has crashed is left to expire, so that `config status` finds it. */
+  async leave(hasCrashed: boolean): Promise<void> {
+    await (hasCrashed ? this.#stored : (await this.#last?.registration)?.close());
+  }
+
+  /**
+   * The key of a killed predecessor would be counted in place of a copy that is cut off. So the keys of this machine are
+   * deleted first, and the copies that live put theirs back at once (C24).
+   */
+  async #register(client: Client, value: string): Promise<Registration> {
+    for (; ; await pause(RETRY_MS)) {
+      try {
+        for await (const kv of client.range({ prefix: this.#ofHost }))
+          if (reportIn(kv.text())?.state !== "exited") await client.delete(kv.key);
+        return await client.register(this.#key, value);
+      } catch (error) {
+        if (!isRefusal(error) || (error.outcomeKnown && !error.retryable)) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,122 @@
+// Judges how far a release has come, from what the copies say of themselves (C27).
+import type { Client } from "@raftkv/client";
+import { isRefusal } from "../../export/naming.js";
+import { pause } from "../follow.js";
+import { readSettings, settingsIn } from "../settings.js";
+import type { Settings } from "../settings.js";
+import { COPIES, LOCK_ENTRY, markKey } from "./keys.js";
+import { reportIn } from "./presence.js";
+import type { Report } from "./presence.js";
+
+const LOOK_EVERY_MS = 500;
+/** A wait ends when no copy has been at work for this long, which is three times a registration's time to live. */
+const STANDSTILL_MS = 30_000;
+/** Settings that kill the wrapper too make a supervisor start one copy after another, which is no progress. */
+const VANISHED_MAX = 3;
+
+export interface Copy extends Report {
+  readonly name: string;
+  readonly isNewest: boolean;
+}
+
+export interface Rollout {
+  readonly settings: Settings;
+  readonly copies: readonly Copy[];
+  /** The copy that has failed with the newest settings. */
+  readonly failed: Copy | null;
+  /** This says why the release is not through, and is null if it is. */
+  readonly lack: string | null;
+  /** This text changes with every step of the release, and is null while a copy is at work. */
+  readonly standing: string | null;
+}
+
+export interface Watched {
+  readonly prefix: string;
+  readonly lock: string;
+  /** The least number of copies. Null stands for those of the first look. */
+  readonly copies: number | null;
+}
+
+const living = (copies: readonly Copy[]): Copy[] => copies.filter(({ state }) => state !== "exited");
+
+/** Reads the copies, the turn and the settings at one revision. */
+export async function lookAt(client: Client, { copies: least, lock, prefix }: Watched): Promise<Rollout> {
+  const { entries, revision } = await client.getRange({ prefix: `${lock}/` });
+  const settings = await readSettings(client, prefix, { revision });
+  // A copy with serializable reads takes the keys with a time to live for settings.
+  const digests = [settings.digest, settingsIn(settings.stored, prefix, ["setting", "ttl"]).digest];
+  const registered = entries.filter(({ key }) => key.startsWith(lock + COPIES));
+  const copies = registered.flatMap((kv) => {
+    const [report, name] = [reportIn(kv.text()), kv.key.slice((lock + COPIES).length)];
+    return report?.prefix === prefix ? [{ ...report, name, isNewest: digests.includes(report.digest) }] : [];
+  });
+  const live = living(copies);
+  const mark = entries.find(({ key }) => key === markKey(lock));
+  const isMarkedBySeen = registered.some(({ key }) => key === lock + COPIES + mark?.text());
+  const line = entries.filter(({ key }) => key.length === lock.length + 15 && LOCK_ENTRY.test(key));
+  const behind = live.filter(({ isNewest, state }) => !isNewest || state !== "up").length;
+  const lacks: [boolean, string][] = [
+    [
+      live.length === 0,
+      `no copy of ${prefix} is registered under the lock ${lock}; copies of 0.6.0 do not register`,
+    ],
+    [live.length < (least ?? 0), `only ${live.length} of ${least} copies can be seen`],
+    [mark !== undefined && !isMarkedBySeen, `the turn is with ${mark?.text()}, a copy that cannot be seen`],
+    [behind > 0, `${live.length - behind} of ${live.length} copies are up with it`],
+    [mark !== undefined || line.length > 0, "a copy still has the turn, or waits for it"],
+  ];
+  const isAtWork = isMarkedBySeen || live.some(({ state }) => state === "starting");
+  return {
+    settings,
+    copies,
+    failed:
+      copies.find(({ isNewest, state }) => isNewest && (state === "failed" || state === "exited")) ?? null,
+    lack: lacks.find(([isSo]) => isSo)?.[1] ?? null,
+    standing: isAtWork ? null : JSON.stringify([digests[0], live, line[0]?.key, mark?.createRevision]),
+  };
+}
+
+/** Looks until the release is through, has failed or stands still. It waits out outages, and tells of each look. */
+export async function awaitRollout(
+  client: Client,
+  watched: Watched,
+  onLook: (look: Rollout | Error) => void,
+): Promise<Rollout> {
+  let { copies } = watched;
+  let last: { standing: string | null; sinceMs: number } | null = null;
+  const starters = new Set<string>();
+  for (; ; await pause(LOOK_EVERY_MS)) {
+    const look = await lookAt(client, { ...watched, copies }).catch((error: unknown) => {
+      if (isRefusal(error) && (error.retryable || error.code === "COMPACTED")) return error;
+      throw error;
+    });
+    onLook(look);
+    const standing = look instanceof Error ? null : look.standing;
+    if (last === null || standing === null || standing !== last.standing)
+      last = { standing, sinceMs: performance.now() };
+    if (look instanceof Error) continue;
+    if (look.lack === null || look.failed !== null || performance.now() - last.sinceMs > STANDSTILL_MS)
+      return look;
+    for (const { isNewest, name, state } of look.copies)
+      starters[isNewest && state === "starting" ? "add" : "delete"](name);
+    const vanished = [...starters].filter((name) => !look.copies.some((copy) => copy.name === name));
+    if (vanished.length >= VANISHED_MAX)
+      return { ...look, lack: `${vanished.join(", ")} have vanished while they started` };
+    copies ??= living(look.copies).length;
+  }
+}
+
+/** Returns the revision that has made the settings what they are, or null if the history no longer tells. */
+export async function revisionOf(client: Client, prefix: string, settings: Settings): Promise<number | null> {
+  const isAsNow = async (revision: number): Promise<boolean> =>
+    (await readSettings(client, prefix, { revision })).digest === settings.digest;
+  const find = async (): Promise<number | null> => {
+    // A release that only deletes leaves no trace in the keys.
+    const { entries } = await client.history({ prefix }, { toRevision: settings.revision, fold: true });
+    const later = entries.filter(({ deletes, revision }) => deletes > 0 && revision > settings.writtenAt);
+    for (const revision of [...later.map((one) => one.revision), settings.writtenAt])
+      if (revision > 1 && !(await isAsNow(revision - 1))) return (await isAsNow(revision)) ? revision : null;
+    return null;
+  };
+  return find().catch(() => null);
+}
