@@ -103,7 +103,7 @@ describe("raftkv config apply and show", () => {
     ];
     const lines = [...changed, ...same].map((value, at) => `k${at}: ${value}\n`);
     const { code, err } = await run(
-      "config apply - --format yaml --into typed --dry-run",
+      "config apply - --format yaml --into typed --dry-run --in-steps",
       `a/b: {c: x}\n${lines.join("")}`,
     );
     expect(code).to.equal(0);
