@@ -1,14 +1,15 @@
 // The command's entry point. `bin/raftkv.cjs` runs first and configures Node.js.
 import { endLookupsWith } from "@raftkv/client/internal/names";
 import { runCommandLine } from "./command-line.js";
-import { ENDING_SIGNALS, endAsFirstProcessBy, hasHandler } from "./base/ending-signals.js";
+import { HEEDED_SIGNALS, IGNORES_HANGUP, endAsFirstProcessBy, hasHandler } from "./base/ending-signals.js";
 import { EXIT } from "./base/exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 import { needsReader } from "./output/reader-gone.js";
 
 const isNode = process.argv[2] === "node";
 // A node does not exit on SIGHUP as a container's PID 1, because tools send that signal to request a reload.
-endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : ENDING_SIGNALS);
+endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : HEEDED_SIGNALS);
+if (IGNORES_HANGUP) process.on("SIGHUP", () => undefined);
 
 /** The exit code to use after standard output has failed, or null while it works. */
 const output: { exit: number | null } = { exit: null };
@@ -19,7 +20,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (output.exit !== EXIT.done)
     process.stderr.write(`error: standard output: ${error.message} (${error.code ?? "EIO"})\n`);
   // Some commands clean up on SIGHUP, by stopping nodes or deleting files. Emitting SIGHUP runs that cleanup now.
-  if (hasHandler("SIGHUP")) process.emit("SIGHUP", "SIGHUP");
+  const signal = IGNORES_HANGUP ? "SIGTERM" : "SIGHUP";
+  if (hasHandler(signal)) process.emit(signal, signal);
   else process.exit(output.exit);
 });
 

@@ -6,11 +6,13 @@ import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
-import { ENDING_SIGNALS } from "../base/ending-signals.js";
+import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { Guard } from "./guard.js";
 import { processRow, programOf } from "./process-table.js";
+import { Service } from "./service.js";
+import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
-import { Work, identify } from "./work.js";
+import { HURRY, Work, identify } from "./work.js";
 import type { WorkPlan } from "./work.js";
 
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
@@ -25,17 +27,23 @@ const NEXT_NOTICE_MS = 10_000;
 const PROCESSES_NAMED_MAX = 20;
 /** The command's descendants inherit this variable, by which they can be recognized. */
 const RUN_ID_VARIABLE = "RAFTKV_LOCK_RUN";
-export const USER_SIGNALS = ["SIGUSR1", "SIGUSR2"] as const;
+const FORWARDED_SIGNALS = [...ENDING_SIGNALS, ...USER_SIGNALS];
+export { USER_SIGNALS };
+
+/** `config run` starts many commands, and warns only at the first. */
+let mustWarnOfZombies = process.pid === 1;
 
 export interface ChildOptions {
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number;
   /** If true, the command's child processes are neither waited for nor signalled. */
   readonly isCommandOnly?: boolean;
-  /** If true, the processes that outlive the command are terminated. */
+  /** If true, the processes that outlive the command are terminated, even if it has exited with 0. */
   readonly endsWithCommand?: boolean;
-  /** If true, the command itself also gets `USER_SIGNALS`, with which servers rotate their logs or upgrade. */
+  /** If true, signals go where service.ts sends them, and a failure of the command terminates its other processes. */
   readonly isService?: boolean;
+  /** Is called once when the stop begins. SIGTERM waits for it, unless the command has failed or time is short. */
+  readonly beforeStop?: (skipped: AbortSignal) => Promise<void>;
   /** These variables are added to the context's. */
   readonly env?: Readonly<Record<string, string>>;
   /** This advice ends the first message about processes that outlive the command. */
@@ -59,7 +67,7 @@ function processesText(pids: readonly number[]): string {
  * 2. Terminating (`#sentSigterm`), after `terminate` or a forwarded SIGTERM. `#killTimer` counts the grace period.
  * 3. Killing (`#sentSigkill`), once the grace period is over.
  *
- * Any other forwarded signal (`#hasForwardedSignal`) starts the grace period only once the command itself has exited.
+ * Another signal that may mean the end (`#mayBeEnding`) starts the grace period only once the command itself has exited.
  */
 export class Child {
   readonly program: string;
@@ -71,11 +79,17 @@ export class Child {
   #guard: Guard | null = null;
   #work: Work | null = null;
   #process: ChildProcess | null = null;
+  #service: Service | null = null;
   #guardDeadlineMs: number | null = null;
-  #hasForwardedSignal = false;
+  #mayBeEnding = false;
+  /** Resolves once it is known who else has had the signals that this process has received so far. */
+  #probed: Promise<unknown> = Promise.resolve();
+  #preparation: Promise<unknown> | null = null;
+  readonly #skipPreparation = new AbortController();
   #sentSigterm = false;
   #sentSigkill = false;
   #killTimer: NodeJS.Timeout | undefined;
+  #stopTimer: NodeJS.Timeout | undefined;
 
   constructor([program = "", ...args]: readonly string[], context: Context, options: ChildOptions) {
     this.program = program;
@@ -94,29 +108,46 @@ export class Child {
    */
   async run(): Promise<number> {
     this.#guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
-    // The probe detects signals that the command has already received through our process group.
-    const probe = this.#options.isCommandOnly === true || hasTerminal() ? new GroupSignalProbe() : null;
+    if (mustWarnOfZombies && this.#options.isService === true) {
+      mustWarnOfZombies = false;
+      this.#say(
+        "warning: as process 1, raftkv cannot reap the processes that the program leaves behind, so they stay as " +
+          "zombies; start the container with an init, as `docker run --init` does",
+      );
+    }
+    const detached = this.#options.isCommandOnly !== true && !hasTerminal();
+    const probe = new GroupSignalProbe(detached);
     const onSignal = (signal: NodeJS.Signals): void => void this.#forward(signal, probe);
-    for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
-    const onUserSignal = (signal: NodeJS.Signals): void => void this.#process?.kill(signal);
-    if (this.#options.isService === true) for (const signal of USER_SIGNALS) process.on(signal, onUserSignal);
+    const onHurry = (): void => this.hurry();
+    for (const signal of FORWARDED_SIGNALS) process.on(signal, onSignal);
+    process.on(HURRY, onHurry);
     try {
-      return await this.#spawnAndWait({ detached: probe === null });
+      return await this.#spawnAndWait({ detached });
     } finally {
       clearTimeout(this.#killTimer);
+      clearInterval(this.#stopTimer);
+      this.#skipPreparation.abort();
       this.#guard.close();
       this.#guard = null;
       this.#work = null;
-      probe?.close();
-      for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
-      for (const signal of USER_SIGNALS) process.off(signal, onUserSignal);
+      this.#service = null;
+      probe.close();
+      for (const signal of FORWARDED_SIGNALS) process.off(signal, onSignal);
+      process.off(HURRY, onHurry);
     }
   }
 
-  /** Sends SIGTERM to the work, and SIGKILL after the grace period. */
+  /** Sends SIGTERM to the work, and SIGKILL after the grace period. A service that is stopping gets no second one. */
   terminate(): void {
-    this.#work?.signal("SIGTERM");
+    if (this.#service !== null && this.#sentSigterm) return;
+    (this.#service ?? this.#work)?.signal("SIGTERM");
     this.#onSigtermSent();
+  }
+
+  /** Lets neither this service nor one under a nested raftkv drain before its SIGTERM. */
+  hurry(): void {
+    this.#skipPreparation.abort();
+    this.#work?.hurry();
   }
 
   /** Has the guard stop the work at the `machineMs()` time `untilMs`, unless a later call moves that deadline. */
@@ -127,14 +158,19 @@ export class Child {
 
   async #spawnAndWait({ detached }: { readonly detached: boolean }): Promise<number> {
     const runId = randomUUID();
-    const env = { ...this.#context.env, ...this.#options.env, [RUN_ID_VARIABLE]: runId };
+    // Node.js starts a command with every signal at its default, so `nohup` is needed again. `$_` tells a nested raftkv.
+    const command = [this.program, ...this.#args];
+    const [program = "", ...args] = IGNORES_HANGUP ? ["nohup", "--", ...command] : command;
+    const own = { [RUN_ID_VARIABLE]: runId, ...(IGNORES_HANGUP ? { _: "nohup" } : {}) };
+    const env = { ...this.#context.env, ...this.#options.env, ...own };
     const plan = {
       mark: `${RUN_ID_VARIABLE}=${runId}`,
       sharedSession: detached ? null : (processRow(process.pid)?.session ?? 0),
       isCommandOnly: this.#options.isCommandOnly === true,
+      isService: this.#options.isService === true,
     };
     this.#instructGuard(plan);
-    const child = spawn(this.program, this.#args, {
+    const child = spawn(program, args, {
       stdio: "inherit",
       cwd: this.#context.cwd,
       env,
@@ -143,10 +179,16 @@ export class Child {
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
     const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
+    if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
     this.#instructGuard();
     this.#process = child;
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    if (this.#options.endsWithCommand === true && !this.#sentSigterm) this.terminate();
+    // The signal that has ended the command may have reached its other processes too.
+    await this.#probed;
+    if (signal === null) this.#service?.noteMainExited();
+    // A start script exits with 0, unasked, and leaves its server running.
+    const hasServiceEnded = plan.isService && (code !== 0 || this.#mayBeEnding);
+    if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
     await this.#waitForLeftovers(work);
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
@@ -155,18 +197,53 @@ export class Child {
    * Forwards a signal to the command. Only SIGTERM starts the grace period before SIGKILL, because a program may handle
    * the other signals (to reload, for example) and keep running.
    */
-  async #forward(signal: NodeJS.Signals, probe: GroupSignalProbe | null): Promise<void> {
-    this.#hasForwardedSignal = true;
+  async #forward(signal: NodeJS.Signals, probe: GroupSignalProbe): Promise<void> {
+    const isUserSignal = signal === "SIGUSR1" || signal === "SIGUSR2";
+    const isReload = signal === "SIGHUP" && (IGNORES_HANGUP || this.#service !== null);
+    this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
-    const reachedGroup = (await probe?.reachedGroup(signal)) === true;
-    this.#work?.signal(signal, reachedGroup ? (processRow(process.pid)?.group ?? null) : null);
+    // A second SIGTERM cuts the preparation short, and takes the place of the first.
+    const preparation = signal === "SIGTERM" && this.#preparation === null ? this.#prepareStop() : null;
+    const probed = probe.reachedGroup(signal);
+    this.#probed = probed;
+    const hasReached = await probed;
+    if (preparation !== null && !hasReached) {
+      await preparation;
+      if (this.#sentSigterm && this.#service !== null) return;
+    }
+    const work = this.#work;
+    if (work === null) return;
+    const isShared = work.identity.sharedSession !== null;
+    const group = hasReached && isShared ? (processRow(process.pid)?.group ?? null) : null;
+    const hasSignal: HasSignal = (row) => hasReached && (!isShared || row.group === group);
+    if (this.#service !== null) this.#service.signal(signal, hasSignal);
+    else if (isUserSignal && !hasReached) this.#process?.kill(signal);
+    else if (!isUserSignal && (isShared || !hasReached)) work.signal(signal, group);
     if (signal === "SIGTERM") this.#onSigtermSent();
+    if (signal === "SIGINT") this.#onInterrupted();
+  }
+
+  /** A start script's server ignores SIGINT, as shells arrange for background jobs, so SIGTERM has to follow. */
+  #onInterrupted(): void {
+    if (this.#service === null || (this.#process?.exitCode ?? null) === null) return;
+    this.#service.stopLater();
+    this.#onSigtermSent();
+  }
+
+  #prepareStop(): Promise<unknown> {
+    const { signal } = this.#skipPreparation;
+    const skipped = signal.aborted ? null : once(signal, "abort");
+    return (this.#preparation ??= Promise.race([this.#options.beforeStop?.(signal), skipped]));
   }
 
   #onSigtermSent(): void {
+    if (this.#work === null) return;
     this.#sentSigterm = true;
+    this.#skipPreparation.abort();
+    void this.#prepareStop();
     this.#instructGuard();
     this.#killAfterGrace();
+    if (this.#service !== null) this.#stopTimer ??= setInterval(() => this.#service?.continueStop(), 2 * POLL_MS);
   }
 
   #killAfterGrace(): void {
@@ -182,7 +259,7 @@ export class Child {
     let nextNoticeMs = performance.now() + FIRST_NOTICE_MS;
     let reportedPids: string | null = null;
     while (!work.isOver()) {
-      if (this.#hasForwardedSignal) this.#killAfterGrace();
+      if (this.#mayBeEnding && this.#service === null) this.#killAfterGrace();
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#sentSigkill) work.signal("SIGKILL");
       if (performance.now() >= nextNoticeMs && reportedPids !== work.pids.join()) {

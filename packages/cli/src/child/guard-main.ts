@@ -5,10 +5,11 @@
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { ENDING_SIGNALS } from "../base/ending-signals.js";
+import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
 import { MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
-import { Work, findByMark } from "./work.js";
+import { Service } from "./service.js";
+import { HURRY, Work, findByMark } from "./work.js";
 
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
@@ -18,13 +19,24 @@ const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isG
 
 // Termination signals are ignored. A service manager may signal all processes of a service and then kill raftkv, and
 // the guard must still be there to stop the work.
-for (const signal of ENDING_SIGNALS) process.on(signal, () => undefined);
+for (const signal of [...ENDING_SIGNALS, ...USER_SIGNALS]) process.on(signal, () => undefined);
+/** A raftkv further out, whose own grace period is over, ends this one too. */
+const outer = { isKilling: false };
+process.on(HURRY, () => (outer.isKilling = true));
 createInterface({ input: process.stdin })
   .on("line", (line) => (holder.order = JSON.parse(line) as GuardOrder))
   .on("close", () => (holder.isGone = true));
 
 function say(line: string): void {
+  // Nobody is left to tell if standard error is closed.
   write(MESSAGES_FD, `${line}\n`, () => undefined);
+}
+
+const unsignallablePids = new Set<number>();
+
+function warnOnce(pid: number, why: string): void {
+  if (!unsignallablePids.has(pid)) say(`warning: process ${pid} could not be signalled: ${why}`);
+  unsignallablePids.add(pid);
 }
 
 async function pause(ms: number): Promise<void> {
@@ -45,12 +57,13 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
-async function killAfterGrace(work: Work, untilMs: number, graceMs: number): Promise<void> {
+async function killAfterGrace(work: Work, service: Service | null, untilMs: number, graceMs: number): Promise<void> {
   const graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
-    if (machineMs() >= killAtMs) work.signal("SIGKILL");
+    if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
+    else service?.continueStop();
     await pause(POLL_MS);
   }
 }
@@ -61,7 +74,7 @@ async function guard(): Promise<void> {
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
     const identity = "pid" in order.work ? order.work : findByMark(order.work);
     if (identity === null) return;
-    work ??= new Work(identity, () => undefined);
+    work ??= new Work(identity, (pid, { message }) => warnOnce(pid, message));
     if (work.isOver()) return;
     // Ctrl-Z pauses both raftkv and the work. Paused work is harmless, so the guard waits. When the work resumes, the
     // guard waits once more, to give raftkv time to notice the lost lock and stop the work itself.
@@ -72,11 +85,14 @@ async function guard(): Promise<void> {
       await pause(POLL_STOPPED_MS);
       continue;
     }
-    if (!order.sentSigterm) work.signal("SIGTERM");
+    const service = identity.isService === true ? new Service(work, order.graceMs) : null;
+    if (order.untilMs !== null) work.hurry();
+    if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
+    else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
     else say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
-    return killAfterGrace(work, order.untilMs ?? Infinity, order.graceMs);
+    return killAfterGrace(work, service, order.untilMs ?? Infinity, order.graceMs);
   }
 }
 

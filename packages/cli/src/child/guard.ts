@@ -1,6 +1,8 @@
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { processRow } from "./process-table.js";
+import { GUARD_VARIABLE } from "./work.js";
 import type { WorkIdentity, WorkPlan } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
@@ -38,13 +40,14 @@ export class Guard {
 
   /** @param onGone is called if the guard fails to start, or exits before `close`. */
   constructor(onGone: (why: string) => void) {
+    const session = String(processRow(process.pid)?.session);
     this.#process = spawn(process.execPath, [MAIN], {
       // In its own session, the guard survives a signal to our process group and a terminal hangup.
       detached: true,
       stdio: ["pipe", "ignore", "ignore", 2],
       cwd: "/",
-      // These variables are cleared because they would make the guard load files meant for raftkv or the command.
-      env: { ...process.env, NODE_OPTIONS: "", NODE_EXTRA_CA_CERTS: "" },
+      // Node.js's variables are cleared because they would make the guard load files meant for raftkv or the command.
+      env: { ...process.env, NODE_OPTIONS: "", NODE_EXTRA_CA_CERTS: "", [GUARD_VARIABLE]: session },
     });
     this.#process.on("error", (error) => onGone(error.message));
     this.#process.on("exit", (code, signal) => {

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync, readdirSync } from "node:fs";
+import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 
 export interface ProcessRow {
   readonly pid: number;
@@ -103,6 +103,17 @@ export function programOf(pid: number): string | null {
   } catch {
     return null;
   }
+}
+
+/** Checks whether a process is a shell. Linux names a script's process after the script, so its executable is asked. */
+export function isShell(pid: number): boolean {
+  let program: string;
+  try {
+    program = readlinkSync(`/proc/${pid}/exe`);
+  } catch {
+    program = programOf(pid) ?? "";
+  }
+  return /(?:^|\/)(?:(?:a|ba|da|k|mk|z)?sh|busybox)(?: \(deleted\))?$/.test(program);
 }
 
 /** Checks whether a process was started with `NAME=value` in its environment. Returns false if that is unreadable. */

@@ -2,12 +2,15 @@ import { spawn } from "node:child_process";
 import type { ChildProcessByStdio } from "node:child_process";
 import { closeSync, constants, openSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /**
  * How long `GroupSignalProbe` waits for its `cat` process. After that it assumes that the command did not get the
  * signal, because a duplicate signal is better than a lost one.
  */
 const ANSWER_MS = 1_000;
+/** systemd signals the main process of a unit first, and the others one by one within this time. */
+const SPREAD_MS = 100;
 
 /**
  * Checks whether this process has a controlling terminal. If so, the command must stay in our process group. Node.js
@@ -25,31 +28,40 @@ export function hasTerminal(): boolean {
 
 type Cat = ChildProcessByStdio<Writable, Readable, null>;
 
-function startCat(): Cat {
+function startCat(detached: boolean): Cat {
   // `ulimit` prevents a core dump on SIGQUIT.
-  const cat = spawn("/bin/sh", ["-c", "ulimit -c 0; exec cat"], { stdio: ["pipe", "pipe", "ignore"] });
+  const cat = spawn("/bin/sh", ["-c", "ulimit -c 0; exec cat"], { stdio: ["pipe", "pipe", "ignore"], detached });
   // Errors can be ignored, because a `cat` that failed simply does not respond.
   for (const part of [cat, cat.stdin]) part.on("error", () => undefined);
   return cat;
 }
 
 /**
- * Finds out whether a signal was sent to our whole process group (Ctrl-C) or only to this process (`kill -INT`). In the
- * first case the command has the signal already, and a second SIGINT makes many programs skip their cleanup. Node.js
- * cannot tell the cases apart, so this class runs a `cat` in the group and checks whether the signal killed it.
+ * Finds out whether a signal was sent only to this process (`kill`), or to the command too: to our process group
+ * (Ctrl-C), or to every process of a unit (systemd). A second signal makes many programs skip their cleanup. Node.js
+ * cannot tell the cases apart, so this class runs a `cat` beside the command and checks whether the signal killed it.
  */
 export class GroupSignalProbe {
-  #cat = startCat();
+  readonly #isDetached: boolean;
+  #cat: Cat;
   /** Checks share one `cat`, so each waits for the one before. */
   #lastCheck: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  /** Checks whether the signal that this process just received was sent to its whole process group. */
+  /** @param isDetached whether the command has a session of its own, where a signal to our group does not reach it. */
+  constructor(isDetached: boolean) {
+    this.#isDetached = isDetached;
+    this.#cat = startCat(isDetached);
+  }
+
+  /** Checks whether the signal that this process just received has reached the `cat` too. */
   reachedGroup(signal: NodeJS.Signals): Promise<boolean> {
+    const spread = sleep(SPREAD_MS);
     const answer = this.#lastCheck.then(async () => {
+      await spread;
       const cat = this.#cat;
       if (!hasEnded(cat)) await echoOrEnd(cat);
-      if (hasEnded(cat) && !this.#isClosed) this.#cat = startCat();
+      if (hasEnded(cat) && !this.#isClosed) this.#cat = startCat(this.#isDetached);
       return cat.signalCode === signal;
     });
     this.#lastCheck = answer;

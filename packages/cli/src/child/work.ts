@@ -1,6 +1,14 @@
 import { hasVariable, processRow, processTable, rowFromProc } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 
+/** A guard has the session of its raftkv in this variable, by which a raftkv further out recognizes it. */
+export const GUARD_VARIABLE = "RAFTKV_GUARD_OF_SESSION";
+/**
+ * Passes between nested raftkv commands. It tells a guard to kill its work, and a raftkv to stop its service without
+ * draining. A process that does not listen for this signal ignores it.
+ */
+export const HURRY = "SIGURG";
+
 /** Describes how to find the command's processes before its pid is known. It is sent to the guard as JSON. */
 export interface WorkPlan {
   /** A unique `NAME=value` pair in the environment of the command and its descendants. */
@@ -9,6 +17,8 @@ export interface WorkPlan {
   readonly sharedSession: number | null;
   /** If true, the command's child processes are not tracked, and the command stays in the shared session. */
   readonly isCommandOnly?: boolean;
+  /** If true, signals go where service.ts sends them. */
+  readonly isService?: boolean;
 }
 
 export interface WorkIdentity extends WorkPlan {
@@ -46,6 +56,9 @@ function exists(target: number): boolean {
  * - The command shares the caller's session, which has unrelated processes too. The work is then found through parents
  *   and the mark, and each process is signalled individually.
  *
+ * A raftkv within the work may give its own command another session. Its guard lives as long as that command, and so
+ * stands for it here.
+ *
  * The process table is empty if the system cannot list processes.
  */
 export class Work {
@@ -53,6 +66,7 @@ export class Work {
   readonly #onRefused: (pid: number, error: Error) => void;
   /** The processes found by the last scan. The next scan uses this list to recognize those whose parent has exited. */
   #processes: readonly ProcessRow[] = [];
+  #innerGuards: readonly ProcessRow[] = [];
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
@@ -63,7 +77,18 @@ export class Work {
   }
 
   get pids(): number[] {
-    return this.#processes.map(({ pid }) => pid);
+    return [...this.#processes, ...this.#innerGuards].map(({ pid }) => pid);
+  }
+
+  list(): readonly ProcessRow[] {
+    this.#scan();
+    return this.#processes;
+  }
+
+  /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
+  hurry(): void {
+    for (const { pid } of this.list())
+      if (this.#innerGuards.some(({ parent }) => parent === pid)) this.send(pid, HURRY);
   }
 
   isOver(): boolean {
@@ -83,23 +108,24 @@ export class Work {
     this.#scan();
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
+    if (signal === "SIGKILL") for (const guard of this.#innerGuards) this.send(guard.pid, HURRY);
     if (sharedSession === null) {
-      this.#send(-pid, signal);
+      this.send(-pid, signal);
       this.#sendOutside(pid, signal);
     } else if (this.#processes.length > 0) {
       this.#sendOutside(skipGroup, signal);
-    } else {
+    } else if (this.#innerGuards.length === 0) {
       // Without a process table, only the command itself can be signalled.
-      this.#send(pid, signal);
+      this.send(pid, signal);
     }
   }
 
   /** Signals the known processes, except those in a group that has the signal already. */
   #sendOutside(signalledGroup: number | null, signal: NodeJS.Signals): void {
-    for (const row of this.#processes) if (row.group !== signalledGroup) this.#send(row.pid, signal);
+    for (const row of this.#processes) if (row.group !== signalledGroup) this.send(row.pid, signal);
   }
 
-  #send(target: number, signal: NodeJS.Signals): void {
+  send(target: number, signal: NodeJS.Signals): void {
     try {
       process.kill(target, signal);
     } catch (error) {
@@ -111,8 +137,18 @@ export class Work {
   /** Updates `#processes` and `#isOver`. */
   #scan(): void {
     if (this.#isOver) return;
-    if (this.identity.sharedSession === null) this.#scanOwnSession(processTable());
-    else this.#scanSharedSession(processTable());
+    const table = processTable();
+    if (this.identity.sharedSession === null) this.#scanOwnSession(table);
+    else this.#scanSharedSession(table);
+    this.#innerGuards = table.filter((row) => this.#isInnerGuard(row));
+    this.#isOver &&= this.#innerGuards.length === 0;
+  }
+
+  #isInnerGuard({ pid, session, state }: ProcessRow): boolean {
+    const { isCommandOnly, mark, sharedSession } = this.identity;
+    if (pid !== session || state === "ended" || isCommandOnly === true) return false;
+    if (!hasVariable(pid, `${GUARD_VARIABLE}=${sharedSession ?? this.identity.pid}`)) return false;
+    return sharedSession === null || hasVariable(pid, mark);
   }
 
   #scanSharedSession(table: readonly ProcessRow[]): void {

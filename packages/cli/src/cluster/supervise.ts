@@ -1,4 +1,5 @@
 import { constants } from "node:os";
+import { HEEDED_SIGNALS } from "../base/ending-signals.js";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Tls } from "../connect/tls.js";
 import { nodeLogPath, readClusterOrNull } from "../cluster-dir/directory.js";
@@ -91,7 +92,7 @@ export interface StopSignal {
 
 /** Listens for stop signals and ignores all but the first. Under npm, one Ctrl-C can arrive as several signals. */
 export function listenForStop(): StopSignal {
-  const names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+  const names = HEEDED_SIGNALS.filter((name) => name !== "SIGQUIT");
   const controller = new AbortController();
   let firstSignal: NodeJS.Signals | null = null;
   const abort = (name: NodeJS.Signals): void => {

@@ -45,7 +45,7 @@ function ended(ending: AbortSignal, lost: AbortSignal): Promise<void> {
   });
 }
 
-async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
+async function run(context: Context, argv: ElectArguments, afterDashes: readonly string[]): Promise<ExitCode> {
   const name = textArgument("NAME", argv.name);
   if (name === "") throw usageError("NAME is empty");
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
@@ -53,6 +53,12 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
   if (argv.listen === (argv.value !== undefined))
     throw usageError("give either a VALUE to campaign with, or --listen to observe the leader");
   const value = textArgument("VALUE", argv.value ?? "");
+  // A value that begins with a dash has to follow `--`.
+  if (afterDashes.length === 1 && /^[^-]/.test(value))
+    context.err.write(
+      `warning: elect runs no program, and takes ${JSON.stringify(value)} for its VALUE; ` +
+        "to run a program on one machine at a time, use `raftkv lock NAME -- COMMAND…`\n",
+    );
   if (argv.listen) endWithReader(context);
   await withClient(context, argv, async (client) => {
     const election = client.election(name, { ttlSeconds, marginPercent });
@@ -67,7 +73,10 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
         await sayLeader(context, argv.json, token, Buffer.from(value));
         await ended(ending, signal);
       } finally {
-        await election.resign({ timeoutMs: RESIGN_MS }).catch(() => undefined);
+        await election.resign({ timeoutMs: RESIGN_MS }).catch((error: unknown) => {
+          const why = (error as Error).message;
+          context.err.write(`warning: the leadership may last until --ttl has passed: ${why}\n`);
+        });
       }
     });
   });
@@ -91,6 +100,6 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         )
         .example("$0 elect locks/scheduler 10.0.0.7:9000", "wait to be elected, then lead until Ctrl-C")
         .example("$0 elect locks/scheduler --listen", "follow the current leader"),
-    chosen.runs(run),
+    chosen.runs((context, argv) => run(context, argv, chosen.afterDashes)),
   );
 }

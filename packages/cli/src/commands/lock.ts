@@ -8,6 +8,7 @@ import { parseDuration } from "../input/duration.js";
 import { untilSignalled } from "../base/ending-signals.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
+import { Reservation } from "../lock/at-least.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { runHolding } from "../lock/run-holding.js";
 import { clusterOptions, flagOption, textOption, timeoutOption } from "../input/shared-options.js";
@@ -17,6 +18,7 @@ interface LockArguments extends ClusterOptions {
   readonly ttl: string;
   readonly wait: string | undefined;
   readonly noWait: boolean;
+  readonly atLeast: string | undefined;
   readonly grace: string;
   readonly margin: string;
   readonly commandOnly: boolean;
@@ -29,6 +31,7 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   const command = afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
   const graceMs = parseDuration("--grace", argv.grace);
+  const atLeastMs = argv.atLeast === undefined ? null : parseDuration("--at-least", argv.atLeast);
   const marginPercent = marginOf(argv.margin);
   const wait = argv.wait === undefined ? {} : { timeoutMs: parseDuration("--wait", argv.wait) };
   if (argv.noWait && argv.wait !== undefined)
@@ -44,6 +47,16 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
     if (lock === null) {
       throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }
+    // A failed release is only a warning, because the lock expires with its lease.
+    const release = (): Promise<void> =>
+      lock.release().catch((error: unknown) => {
+        context.err.write(`warning: the lock was not released: ${(error as Error).message}\n`);
+      });
+    const giveUp = async (error: unknown): Promise<never> => {
+      await release();
+      throw error;
+    };
+    const reservation = atLeastMs === null ? null : await Reservation.make(client, lock, atLeastMs).catch(giveUp);
     const { code, wasStalled } = await runHolding(lock, command, context, {
       graceMs,
       marginPercent,
@@ -54,10 +67,10 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
       const said = `the lock was lost while ${command[0]} was running (it exited with ${code}): ${message}`;
       throw new CliError("LOCK_LOST", EXIT.refused, said);
     }
-    // A failed release is only a warning: the command has finished, and the lock expires with its lease.
-    await lock.release().catch((error: unknown) => {
-      context.err.write(`warning: the lock was not released: ${(error as Error).message}\n`);
-    });
+    await reservation?.handOver(() =>
+      context.err.write(`${command[0]} has ended; others wait for the lock, so raftkv holds it until --at-least has passed\n`),
+    );
+    await release();
     return code;
   });
 }
@@ -72,6 +85,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .positional("name", { type: "string", demandOption: true, describe: "the name of the lock" })
         .option("wait", textOption("how long to wait for the lock: 500ms, 5s, 1m", "no limit"))
         .option("no-wait", flagOption("exit immediately with 5 (LOCK_HELD) if the lock is taken"))
+        .option("at-least", textOption("keep the lock taken for this long from the command's start", "none"))
         .option("ttl", timeoutOption("10s", "how long an unresponsive holder keeps the lock"))
         .option("margin", marginOption("the lock"))
         .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL"))
@@ -86,8 +100,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .example("$0 lock locks/backup -- ./backup.sh --full", "run one backup at a time across all machines")
         .example("$0 lock locks/job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "print the fencing token")
         .example(
-          "$0 lock locks/nightly --no-wait -- ./nightly.sh",
-          "skip the job if another machine is running it",
+          "$0 lock locks/nightly --no-wait --at-least 10m -- ./nightly.sh",
+          "run a job on only one of the machines that start it",
         ),
     chosen.runs((context, argv) => run(context, argv, chosen.afterDashes)),
   );

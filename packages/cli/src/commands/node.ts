@@ -18,6 +18,7 @@ import { CliError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { withNodeErrors } from "../base/node-errors.js";
+import { usesTerminal } from "../base/nohup.js";
 import { say, sayTable } from "../output/output.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 
@@ -129,11 +130,10 @@ function startKindOf({ options, resumes }: StartReport): string {
 
 /** Runs the node and never returns. Startup failures get the node's own exit codes. */
 export function run(context: Context, raw: RawNodeOptions): Promise<never> {
-  const { INVOCATION_ID, JOURNAL_STREAM, SYSTEMD_EXEC_PID } = context.env;
-  // A service has no terminal that could hang up, and tools send it SIGHUP to request a reload. Old versions of systemd
-  // do not name the service's process.
-  if (SYSTEMD_EXEC_PID === String(process.pid) || (INVOCATION_ID !== undefined && process.ppid === 1))
-    process.on("SIGHUP", () => undefined);
+  const { JOURNAL_STREAM } = context.env;
+  // Under `nohup` or a service manager, a node uses no terminal that could hang up. Tools also send SIGHUP to request a
+  // reload.
+  if (!usesTerminal()) process.on("SIGHUP", () => undefined);
   return withNodeErrors(async () => {
     if (JOURNAL_STREAM !== undefined)
       (await import("@raftkv/node/internal/light")).prioritizeStandardError(context.env);

@@ -1,4 +1,6 @@
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client, Registration } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { untilSignalled } from "../base/ending-signals.js";
@@ -10,18 +12,51 @@ import type { ClusterOptions } from "../connect/cluster-request.js";
 import { textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
 import { clusterOptions, textOption, timeoutOption } from "../input/shared-options.js";
-import { checkOf } from "../connect/url-check.js";
+import { wholeNumber } from "../input/numbers.js";
+import { namedCluster } from "../connect/endpoints.js";
+import { checkOf, tolerating } from "../connect/url-check.js";
 
 interface RegisterArguments extends ClusterOptions {
   readonly key: string;
   readonly value: string;
   readonly check: string | undefined;
+  readonly failures: string | undefined;
+  readonly drain: string | undefined;
   readonly ttl: string;
   readonly grace: string;
 }
 
 /** The timeout for withdrawing. It is short because Ctrl-C cannot interrupt the wait, and the key expires anyway. */
 const WITHDRAWING = { timeoutMs: 2_000 };
+const REPLACED_POLL_MS = 1_000;
+/** The client gives a check a third of the TTL, and at most an hour. A counted failure must come before that. */
+const CHECK_LIMIT = { ofTtl: 0.3, mostMs: 3_000_000 };
+
+function healthOf(context: Context, argv: RegisterArguments, ttlMs: number) {
+  if (argv.check === undefined) {
+    if (argv.failures !== undefined) throw usageError("--failures requires --check URL");
+    return undefined;
+  }
+  const url = textArgument("--check", argv.check);
+  const failures = wholeNumber("--failures", argv.failures ?? "1", 1);
+  if (failures === 1) return checkOf(url, context);
+  const check = checkOf(url, context, `, and ${failures} failures in a row withdraw the key`);
+  return tolerating(check, failures, Math.min(ttlMs * CHECK_LIMIT.ofTtl, CHECK_LIMIT.mostMs));
+}
+
+/** Resolves with the client's error once the cluster has been replaced, or with null once `over` aborts. */
+async function replacement(client: Client, registration: Registration, key: string, over: AbortSignal) {
+  while (!over.aborted) {
+    try {
+      await sleep(REPLACED_POLL_MS, null, { signal: over });
+      if (!registration.registered) await client.get(key, { signal: over });
+    } catch (error) {
+      // The registration waits out every other error, and reports it.
+      if ((error as { readonly code?: unknown }).code === "WRONG_CLUSTER") return error as Error;
+    }
+  }
+  return null;
+}
 
 async function run(
   context: Context,
@@ -34,7 +69,11 @@ async function run(
   const command = afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;
   const graceMs = parseDuration("--grace", argv.grace);
-  const health = argv.check === undefined ? undefined : checkOf(textArgument("--check", argv.check), context);
+  const drainMs = argv.drain === undefined ? 0 : parseDuration("--drain", argv.drain);
+  if (drainMs > 0 && command.length === 0) throw usageError("--drain requires a COMMAND after --");
+  const health = healthOf(context, argv, ttlSeconds * 1000);
+  // With --cluster-id, the key cannot follow a restore, so the command has to end.
+  const isPinned = namedCluster(argv, context.env) !== null;
   const keepRegistered: Parameters<typeof withClient<number>>[2] = async (client) => {
     const begin = async (signal: AbortSignal) => {
       const registration = await client.register(key, value, { ttlSeconds, health, signal });
@@ -47,6 +86,8 @@ async function run(
     if (command.length === 0) {
       await untilSignalled(async (ending) => {
         const registration = await begin(ending);
+        const error = isPinned ? await replacement(client, registration, key, ending) : null;
+        if (error !== null) throw error;
         if (!ending.aborted) await once(ending, "abort");
         await registration.close(WITHDRAWING);
       });
@@ -54,15 +95,21 @@ async function run(
     }
     const registration = await untilSignalled(begin);
     let withdrawal: Promise<void> | null = null;
-    // Callers learn at once that the program is ending, while it still serves the requests that it has.
-    const onSignal = (signal: NodeJS.Signals): void => {
-      if (signal === "SIGTERM") withdrawal ??= registration.close(WITHDRAWING);
+    const withdraw = (): Promise<void> => (withdrawal ??= registration.close(WITHDRAWING));
+    // The program keeps its port open until the callers have heard that it is leaving.
+    const beforeStop = async (skipped: AbortSignal): Promise<void> => {
+      await withdraw();
+      // The sleep fails only when it is skipped.
+      await sleep(drainMs, null, { signal: skipped }).catch(() => undefined);
     };
-    try {
-      return await new Child(command, context, { graceMs, onSignal, isService: true }).run();
-    } finally {
-      await (withdrawal ?? registration.close(WITHDRAWING));
-    }
+    const child = new Child(command, context, { graceMs, beforeStop, isService: true });
+    const ended = new AbortController();
+    const running = child.run().finally(() => ended.abort());
+    const replaced = isPinned ? replacement(client, registration, key, ended.signal) : null;
+    void replaced?.then(() => child.terminate());
+    const [code, error] = await Promise.all([running, replaced]).finally(withdraw);
+    if (error !== null) throw error;
+    return code;
   };
   return withClient(context, argv, keepRegistered, { followsRestore: true });
 }
@@ -82,13 +129,16 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         })
         .option(
           "check",
-          textOption("withdraw the key while this URL does not answer with 2xx or 3xx", "none"),
+          textOption("withdraw the key while this http://, https:// or tcp:// URL fails", "none"),
         )
+        .option("failures", textOption("how many checks in a row must fail before the key goes", "1"))
+        .option("drain", textOption("at SIGTERM, how long the command runs on without the key", "none"))
         .option("ttl", timeoutOption("10s", "how long the key outlasts a dead or frozen raftkv"))
         .option("grace", timeoutOption("10s", "how long to wait between SIGTERM and SIGKILL"))
         .epilogue(
-          "The key stays until the command and all of its child processes have exited, or until SIGTERM. Signals " +
-            "and the exit code are passed on as by `raftkv lock`. Without a command, the key stays until Ctrl-C.",
+          "The key stays while the command runs, or the server that it leaves behind when it exits with 0. Signals go " +
+            "to the command's main process, SIGTERM only after the key is withdrawn, and the exit code is the " +
+            "command's own. Without a command, the key stays until Ctrl-C.",
         )
         .example("$0 register services/api/a 10.0.0.7:8080 -- ./api", "run a program, and announce it")
         .example(

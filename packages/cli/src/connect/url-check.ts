@@ -1,5 +1,7 @@
+import { once } from "node:events";
 import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
+import { connect } from "node:net";
 import { lookupBy, systemLookup } from "@raftkv/client/internal/names";
 import type { Context } from "../base/context.js";
 import { usageError } from "../base/errors.js";
@@ -20,6 +22,40 @@ function statusOf(url: URL, signal: AbortSignal): Promise<number> {
   });
 }
 
+/** Resolves once the port has accepted a connection. */
+async function accepts({ hostname, port }: URL, signal: AbortSignal): Promise<null> {
+  const socket = connect({ host: hostname.replace(/^\[(.*)\]$/, "$1"), port: Number(port), lookup });
+  try {
+    await once(socket, "connect", { signal });
+    return null;
+  } finally {
+    socket.destroy();
+  }
+}
+
+async function faultOf(url: URL, signal: AbortSignal): Promise<string | null> {
+  if (url.protocol === "tcp:") return accepts(url, signal);
+  const status = await statusOf(url, signal);
+  return status >= 200 && status < 400 ? null : `it answers ${status}`;
+}
+
+type Check = (signal: AbortSignal) => Promise<boolean>;
+
+/**
+ * Lets a check that has passed fail `failures - 1` times in a row. A check that takes over `limitMs` is one of those
+ * failures, so that limit must be below the caller's own.
+ */
+export function tolerating(check: Check, failures: number, limitMs: number): Check {
+  let failed = failures;
+  return async (signal) => {
+    const over = new AbortController();
+    const timer = setTimeout(() => over.abort(), limitMs);
+    signal.addEventListener("abort", () => over.abort());
+    failed = (await check(over.signal).finally(() => clearTimeout(timer))) ? 0 : failed + 1;
+    return failed < failures;
+  };
+}
+
 /**
  * Returns a health function for `--check`, which says on standard error whenever its result changes.
  * @param consequence follows the word "fails" in that message.
@@ -28,18 +64,18 @@ export function checkOf(
   text: string,
   context: Context,
   consequence = ", so the key is withheld",
-): (signal: AbortSignal) => Promise<boolean> {
+): Check {
   // People leave the scheme out, as curl lets them.
   const url = URL.parse(text.includes("://") ? text.trim() : `http://${text.trim()}`);
-  if (url === null || !["http:", "https:"].includes(url.protocol) || text.trim().startsWith("/"))
+  const isTcp = url?.protocol === "tcp:" && Number(url.port) > 0 && url.pathname.length <= 1;
+  if (url === null || !(isTcp || ["http:", "https:"].includes(url.protocol)) || text.trim().startsWith("/"))
     throw usageError(
-      `--check is ${JSON.stringify(text)}, but must be a URL such as http://127.0.0.1:8080/health`,
+      `--check is ${JSON.stringify(text)}, but must be a URL such as http://127.0.0.1:8080/health or tcp://127.0.0.1:5432`,
     );
-  const shown = url.origin + url.pathname;
+  const shown = `${url.protocol}//${url.host}${url.pathname}`;
   let lastFault: string | null = null;
   return async (signal) => {
-    const fault = await statusOf(url, signal).then(
-      (status) => (status >= 200 && status < 400 ? null : `it answers ${status}`),
+    const fault = await faultOf(url, signal).catch(
       (error: NodeJS.ErrnoException) =>
         signal.aborted ? "it does not answer" : (error.code ?? error.message),
     );

@@ -58,6 +58,7 @@ export async function runHolding(
     noteStall();
     // The signal is sent first, because writing to a terminal or a pipe may block.
     child.terminate();
+    child.hurry();
     moveDeadline();
     context.err.write(`lock ${JSON.stringify(name)} is lost: sending SIGTERM to ${child.program}\n`);
   };

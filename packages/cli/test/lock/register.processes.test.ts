@@ -32,7 +32,7 @@ describe("raftkv register (C24)", () => {
   });
 
   it("refuses a --check that is no URL, before it runs anything", async () => {
-    for (const check of ["/health", "ftp://host/", ""]) {
+    for (const check of ["/health", "ftp://host/", "tcp://host", ""]) {
       const { code, err } = await run(["register", "a", "1", "--check", check, "--", "./no-such-program"]);
       expect([code, /--check is/.test(err)], check).to.deep.equal([2, true]);
     }

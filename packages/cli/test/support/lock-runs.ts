@@ -24,7 +24,7 @@ export class LockRun {
   ) {
     this.dir = mkdtempSync(join(where.below, "run-"));
     for (const [name, text] of Object.entries(files)) writeFileSync(join(this.dir, name), text);
-    const own = { NODE_EXTRA_CA_CERTS: "", RAFTKV_ENDPOINTS: where.endpoint, SHELL: "/bin/sh" };
+    const own = { NODE_EXTRA_CA_CERTS: "", RAFTKV_ENDPOINTS: where.endpoint, SHELL: "/bin/sh", _: "" };
     this.child = spawn(program, args, { cwd: this.dir, env: { ...process.env, ...own }, detached: true });
     for (const stream of [this.child.stdout, this.child.stderr])
       stream?.setEncoding("utf8").on("data", (text: string) => (this.output += text));

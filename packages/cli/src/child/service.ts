@@ -1,0 +1,89 @@
+import { isShell } from "./process-table.js";
+import type { ProcessRow } from "./process-table.js";
+import type { Work } from "./work.js";
+
+/** Tells whether a process has a signal already, because the sender did not address raftkv alone. */
+export type HasSignal = (row: ProcessRow) => boolean;
+
+const idOf = ({ pid, started }: ProcessRow): string => `${pid} ${started}`;
+
+/**
+ * Decides which processes of a service get a signal (C24). A service looks after its own workers, so a signal goes only
+ * to its main process. Once that has exited, the processes that it has left without a parent take its place.
+ */
+export class Service {
+  readonly #work: Work;
+  readonly #graceMs: number;
+  /** The processes that have had SIGTERM. A second one makes many programs drop their requests. */
+  readonly #terminated = new Set<string>();
+  /** The processes at the beginning of the stop. A shell's later children are its cleanup, and are left alone. */
+  #present: ReadonlySet<string> | null = null;
+  #halfTimeMs = Infinity;
+  #mainIsShell = false;
+  /** The orphans get no SIGTERM before this time, because they may be handling a signal already. */
+  #orphansWaitUntilMs = 0;
+
+  constructor(work: Work, graceMs: number) {
+    this.#work = work;
+    this.#graceMs = graceMs;
+  }
+
+  /** Passes a signal on. SIGTERM also begins the stop, which `continueStop` carries on. */
+  signal(signal: NodeJS.Signals, hasSignal: HasSignal = () => false): void {
+    const rows = this.#work.list();
+    if (signal === "SIGTERM") {
+      this.#beginStop(rows);
+      for (const row of rows) if (hasSignal(row) || this.#isHead(row, rows)) this.#terminated.add(idOf(row));
+    }
+    // Without a process table, the main process cannot be told from the others.
+    if (rows.length === 0) this.#work.signal(signal);
+    const targets = new Set(rows.filter((row) => this.#isHead(row, rows)));
+    // A shell that gets SIGINT waits for its command, which it expects to have had the same Ctrl-C.
+    for (const { pid } of signal === "SIGINT" ? targets : [])
+      if (isShell(pid)) for (const row of rows) if (row.parent === pid) targets.add(row);
+    for (const row of targets) if (!hasSignal(row)) this.#work.send(row.pid, signal);
+  }
+
+  /** Begins the stop of orphans that have just had another signal, and gives that one time to work. */
+  stopLater(): void {
+    this.#beginStop(this.#work.list());
+    this.#orphansWaitUntilMs = this.#halfTimeMs;
+  }
+
+  /** A shell that outlives SIGTERM and then exits has a trap, which has probably passed the signal on. */
+  noteMainExited(): void {
+    if (this.#mainIsShell) this.#orphansWaitUntilMs = this.#halfTimeMs;
+  }
+
+  /**
+   * Sends SIGTERM to the processes that nobody else will stop: new orphans, and after half of the grace period the
+   * children of shells. A shell runs its trap only once its foreground command has ended.
+   */
+  continueStop(): void {
+    const nowMs = performance.now();
+    if (this.#present === null || nowMs < this.#orphansWaitUntilMs) return;
+    const rows = this.#work.list();
+    const isHeldUp = (row: ProcessRow): boolean =>
+      nowMs >= this.#halfTimeMs &&
+      this.#present?.has(idOf(row)) === true &&
+      rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
+      isShell(row.parent);
+    for (const row of rows) {
+      if (this.#terminated.has(idOf(row)) || !(this.#isHead(row, rows) || isHeldUp(row))) continue;
+      this.#terminated.add(idOf(row));
+      this.#work.send(row.pid, "SIGTERM");
+    }
+  }
+
+  #beginStop(rows: readonly ProcessRow[]): void {
+    if (this.#present !== null) return;
+    this.#present = new Set(rows.map(idOf));
+    this.#halfTimeMs = performance.now() + this.#graceMs / 2;
+    this.#mainIsShell = isShell(this.#work.identity.pid);
+  }
+
+  #isHead(row: ProcessRow, rows: readonly ProcessRow[]): boolean {
+    const main = this.#work.identity.pid;
+    return row.pid === main || !rows.some(({ pid }) => pid === main || pid === row.parent);
+  }
+}

@@ -1,0 +1,60 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client, Lock } from "@raftkv/client";
+
+/** The reservation is made just before the job starts, and must not end before the job's time does. */
+const START_MS = 500;
+const POLL_MS = 250;
+
+/**
+ * Keeps a lock taken for a time, whatever becomes of this process. It is a second entry in the lock's line (C22), on a
+ * lease that nobody renews, so the cluster's clock measures the time.
+ */
+export class Reservation {
+  readonly #client: Client;
+  readonly #lock: Lock;
+  readonly #lease: number;
+  readonly #revision: number;
+  readonly #endMs: number;
+
+  private constructor(client: Client, lock: Lock, entry: { lease: number; revision: number; endMs: number }) {
+    this.#client = client;
+    this.#lock = lock;
+    this.#lease = entry.lease;
+    this.#revision = entry.revision;
+    this.#endMs = entry.endMs;
+  }
+
+  static async make(client: Client, lock: Lock, durationMs: number): Promise<Reservation> {
+    const lease = await client.lease({ ttlSeconds: (durationMs + START_MS) / 1000 });
+    lease.stop();
+    const key = lock.key.replace(/[^/]+$/, (own) => lease.id.toString(16).padStart(own.length, "0"));
+    const { revision } = await client.put(key, "", { lease: lease.id });
+    return new Reservation(client, lock, { lease: lease.id, revision, endMs: performance.now() + durationMs });
+  }
+
+  /**
+   * Resolves once the lock may be released. A client that joined the line ahead of the reservation would get the lock
+   * too early, so the holder stays for as long as there is one.
+   */
+  async handOver(onWait: () => void): Promise<void> {
+    for (let looks = 1; performance.now() < this.#endMs; looks += 1) {
+      if (this.#lock.signal.aborted || (await this.#isNext())) return;
+      // A client with --no-wait is in the line only for a moment, which is not worth a message.
+      if (looks === 4) onWait();
+      await sleep(Math.min(looks * POLL_MS, 20 * POLL_MS, this.#endMs - performance.now()));
+    }
+    // A change of leader renews the lease (F5). If it cannot be revoked, it still expires.
+    await this.#client.revokeLease(this.#lease).catch(() => undefined);
+  }
+
+  async #isNext(): Promise<boolean> {
+    const { name, token } = this.#lock;
+    if (this.#revision === token + 1) return true;
+    const between = { minCreateRevision: token + 1, maxCreateRevision: this.#revision - 1, keysOnly: true };
+    // In an outage the holder stays, and asks again.
+    const page = await this.#client.getRange({ prefix: `${name}/` }, between).catch(() => null);
+    const isEntry = ({ key, lease }: { key: string; lease: number }): boolean =>
+      lease !== 0 && /^-?[\da-f]+$/.test(key.slice(name.length + 1));
+    return page !== null && !page.entries.some(isEntry);
+  }
+}

@@ -1,0 +1,226 @@
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { connect as dial, createServer as createRelay } from "node:net";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { freePorts } from "@raftkv/node";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { probeReady } from "../../dist/connect/probe.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
+import { LockRun, isRunning } from "../support/lock-runs.js";
+import { oneNodeArguments } from "../support/one-node.js";
+import { RAFTKV } from "../support/process.js";
+
+/** Reports each signal, and takes a moment to end after SIGTERM. */
+const SERVER = `for (const signal of ["SIGTERM", "SIGHUP"]) process.on(signal, () => console.log("got " + signal));
+  if (!process.argv[2]) process.once("SIGTERM", () => setTimeout(() => process.exit(console.log("drained")), 500));
+  setInterval(() => {}, 1000);
+  console.log("server=" + process.pid);`;
+const NODE = `'${process.execPath}'`;
+const UNTIL_GO = "until [ -e go ]; do sleep 0.05; done";
+
+describe("the commands that run a program", () => {
+  let nodes: LocalNodes;
+  let client: Client;
+  let key = "";
+  let count = 0;
+  before(async () => {
+    nodes = await startCluster({ nodes: 1 });
+    client = await nodes.connect();
+  });
+  beforeEach(() => void (key = `key${(count += 1)}`));
+
+  const wrapper = (...args: string[]): string[] => [process.execPath, ...RAFTKV, ...args, ...PATIENTLY, "--"];
+  function start(command: readonly string[], endpoint = nodes.endpoint("n1")): LockRun {
+    const run = new LockRun(command, { below: nodes.dir, endpoint }, { "server.cjs": SERVER });
+    closeWithTest(run);
+    return run;
+  }
+  const register = (script: string, ...options: string[]): LockRun =>
+    start([...wrapper("register", key, "here", ...options), "sh", "-c", script]);
+  const isListed = async (): Promise<boolean> => (await client.get(key)) !== null;
+  const heard = (run: LockRun): string[] => run.output.match(/got SIG\w+|drained/g) ?? [];
+
+  describe("register (C24)", () => {
+    for (const [shell, script] of Object.entries({
+      "dies of it": `${NODE} server.cjs; true`,
+      "waits for its command": `trap : TERM; ${NODE} server.cjs; true`,
+      "passes it on and exits": `trap 'kill $!' TERM; ${NODE} server.cjs & wait`,
+      "has left": `${NODE} server.cjs &`,
+    }))
+      it(`gives a server one SIGTERM if its shell ${shell}`, async () => {
+        const run = register(script, "--grace", "6s");
+        await run.pid("server");
+        run.child.kill("SIGTERM");
+        await run.ended();
+        expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
+      });
+
+    it("keeps a start script's server listed through a reload, and stops it at SIGINT", async () => {
+      const run = register(`${NODE} server.cjs &`, "--grace", "1s");
+      const server = await run.pid("server");
+      await run.printed(/waiting for the processes/);
+      run.child.kill("SIGHUP");
+      await run.printed(/got SIGHUP/);
+      await sleep(1_500);
+      expect([isRunning(server), await isListed()]).to.deep.equal([true, true]);
+      run.child.kill("SIGINT");
+      expect([await run.ended(), isRunning(server), await isListed()]).to.deep.equal([0, false, false]);
+    });
+
+    it("withdraws a crashed service's key while its worker is still ending", async () => {
+      const run = register(`${NODE} server.cjs stubborn & ${UNTIL_GO}; exit 3`, "--grace", "1h");
+      const worker = await run.pid("server");
+      writeFileSync(join(run.dir, "go"), "");
+      await run.printed(/got SIGTERM/);
+      await until("the key goes", async () => !(await isListed()));
+      process.kill(worker, "SIGKILL");
+      expect(await run.ended()).to.equal(3);
+    });
+
+    it("drains without the key, until a second SIGTERM", async () => {
+      const run = register(`exec ${NODE} server.cjs`, "--drain", "1h");
+      await run.pid("server");
+      run.child.kill("SIGTERM");
+      await until("the key goes", async () => !(await isListed()));
+      await sleep(500);
+      expect(heard(run)).to.deep.equal([]);
+      run.child.kill("SIGTERM");
+      expect([await run.ended(), heard(run)]).to.deep.equal([0, ["got SIGTERM", "drained"]]);
+    });
+
+    it("keeps the key through fewer than --failures failed or late checks", async () => {
+      const [port = 0] = await freePorts(1);
+      const answers = [500, 200, 500, null, 200, 500, 500, 200];
+      const listed: Promise<boolean>[] = [];
+      const server = createServer((_request, reply) => {
+        listed.push(isListed());
+        const status = answers.length > 0 ? answers.shift() : 500;
+        if (typeof status === "number") reply.writeHead(status).end();
+      });
+      await once(server.listen(port, "127.0.0.1"), "listening");
+      closeWithTest({ close: () => server.close().closeAllConnections() });
+      register("exec sleep 300", "--check", `127.0.0.1:${port}`, "--failures", "3", "--ttl", "3s");
+      await until("twelve checks are made", () => listed.length >= 12);
+      const expected = [false, false, ...Array.from({ length: 9 }, () => true), false];
+      expect(await Promise.all(listed.slice(0, 12))).to.deep.equal(expected);
+    });
+
+    it("with --cluster-id, stops its program and exits once the cluster is replaced", async () => {
+      const [cluster, other] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1 })];
+      const [port = 0] = await freePorts(1);
+      const { clusterId } = await cluster.status("n1");
+      const target = { endpoint: cluster.endpoint("n1") };
+      const relay = createRelay((socket) => {
+        const [host = "", to] = target.endpoint.split(":");
+        pipeline(socket, dial(Number(to), host), socket, () => undefined);
+      });
+      await once(relay.listen(port, "127.0.0.1"), "listening");
+      closeWithTest({ close: () => void relay.close() });
+      const pinned = wrapper("register", key, "here", "--ttl", "2s", "--cluster-id", String(clusterId));
+      const run = start([...pinned, process.execPath, "server.cjs"], `127.0.0.1:${port}`);
+      await run.pid("server");
+      target.endpoint = other.endpoint("n1");
+      await cluster.stop("n1");
+      await run.ended();
+      expect(run.output).to.match(/got SIGTERM[^]*drained[^]*WRONG_CLUSTER/);
+    });
+  });
+
+  describe("lock around register", () => {
+    const nested = (grace: string, ...inner: string[]): LockRun =>
+      start([
+        ...wrapper("lock", `${key}-lock`, "--grace", grace, "--ttl", "3s"),
+        ...wrapper("register", key, "here", "--grace", "1h", ...inner),
+        ...[process.execPath, "server.cjs", "stubborn"],
+      ]);
+
+    it("kills the server before it frees the lock", async () => {
+      const run = nested("1s");
+      const server = await run.pid("server");
+      run.child.kill("SIGTERM");
+      await client.withLock(`${key}-lock`, () => expect(isRunning(server)).to.equal(false));
+    });
+
+    it("does not let the server drain once the lock is lost", async () => {
+      const run = nested("1h", "--drain", "1h");
+      await run.pid("server");
+      const { entries } = await client.getRange({ prefix: `${key}-lock/` });
+      await client.revokeLease(entries[0]?.lease ?? 0);
+      await run.printed(/got SIGTERM/);
+    });
+  });
+
+  describe("lock --at-least", () => {
+    it("runs the help's nightly job once a night on three machines whose clocks differ", async () => {
+      const help = (await raftkv(["lock", "--help"])).out.toString();
+      const example = /raftkv (lock locks\/nightly .*) -- \.\/nightly\.sh/.exec(help)?.[1]?.split(" ") ?? [];
+      const runs = join(nodes.dir, "nightly-runs");
+      for (const [night, skewsMs] of [[0, 0, 0], [0, 1_000, 2_000], [0, 50, 700], [2_000, 0, 0]].entries()) {
+        const machine = async (skewMs: number) => {
+          await sleep(skewMs);
+          return start([...wrapper(...example), "sh", "-c", `echo ${night} >>'${runs}'`]).ended();
+        };
+        expect(await Promise.all(skewsMs.map(machine))).to.have.members([0, 5, 5]);
+        // The day passes.
+        const { entries } = await client.getRange({ prefix: "locks/nightly/" });
+        expect(entries).to.have.length(1);
+        await client.revokeLease(entries[0]?.lease ?? 0);
+      }
+      expect(readFileSync(runs, "utf8")).to.equal("0\n1\n2\n3\n");
+    });
+
+    it("frees the lock by itself, and no earlier for a client that was already waiting", async () => {
+      const first = await client.lock(key);
+      const run = start([...wrapper("lock", key, "--at-least", "2s"), "sh", "-c", "exit 4"]);
+      const lineHas = (length: number) =>
+        until("the line grows", async () => (await client.getRange({ prefix: `${key}/` })).entries.length === length);
+      await lineHas(2);
+      const waiter = (await nodes.connect()).lock(key);
+      await lineHas(3);
+      const beforeMs = performance.now();
+      await first.release();
+      await (await waiter).release();
+      expect(performance.now() - beforeMs).to.be.at.least(2_000);
+      expect(await run.ended()).to.equal(4);
+      expect(await start([...wrapper("lock", key, "--at-least", "1s"), "true"]).ended()).to.equal(0);
+      await client.withLock(key, () => undefined);
+    });
+  });
+
+  describe("under nohup", () => {
+    const job = ["sh", "-c", `echo job=$$; ${UNTIL_GO}; exit 6`];
+    for (const [trace, script] of Object.entries({
+      "the shell's $_": '_=/usr/bin/nohup exec nohup "$@"',
+      "an input that cannot be read": 'exec nohup "$@" 0>/dev/null',
+      "a parent that ignores SIGHUP": 'trap "" HUP; "$@" & echo raftkv=$!; wait $!',
+    }))
+      it(`a locked job outlives SIGHUP, given ${trace}`, async () => {
+        const run = start(["sh", "-c", script, "sh", ...wrapper("lock", key), ...job]);
+        await run.pid("job");
+        process.kill(-(run.child.pid ?? NaN), "SIGHUP");
+        await sleep(500);
+        writeFileSync(join(run.dir, "go"), "");
+        expect(await run.ended()).to.equal(6);
+      });
+
+    it("a node outlives SIGHUP", async () => {
+      const { endpoint, start: args } = await oneNodeArguments();
+      const run = start(["nohup", process.execPath, ...RAFTKV, ...args]);
+      await until("it serves", async () => (await probeReady(endpoint, PATIENCE_MS)).ok);
+      run.child.kill("SIGHUP");
+      run.child.kill("SIGTERM");
+      expect(await run.ended()).to.equal(0);
+    });
+  });
+
+  it("elect warns that it runs no program", async () => {
+    await start([...wrapper("elect", key), "./scheduler.sh"]).printed(/warning: .*raftkv lock/);
+  });
+});
