@@ -243,7 +243,8 @@ export class Child {
     void this.#prepareStop();
     this.#instructGuard();
     this.#killAfterGrace();
-    if (this.#service !== null) this.#stopTimer ??= setInterval(() => this.#service?.continueStop(), 2 * POLL_MS);
+    if (this.#service !== null)
+      this.#stopTimer ??= setInterval(() => this.#service?.continueStop(), 2 * POLL_MS);
   }
 
   #killAfterGrace(): void {

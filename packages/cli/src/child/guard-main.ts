@@ -57,7 +57,12 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
-async function killAfterGrace(work: Work, service: Service | null, untilMs: number, graceMs: number): Promise<void> {
+async function killAfterGrace(
+  work: Work,
+  service: Service | null,
+  untilMs: number,
+  graceMs: number,
+): Promise<void> {
   const graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.

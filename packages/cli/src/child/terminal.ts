@@ -30,7 +30,10 @@ type Cat = ChildProcessByStdio<Writable, Readable, null>;
 
 function startCat(detached: boolean): Cat {
   // `ulimit` prevents a core dump on SIGQUIT.
-  const cat = spawn("/bin/sh", ["-c", "ulimit -c 0; exec cat"], { stdio: ["pipe", "pipe", "ignore"], detached });
+  const cat = spawn("/bin/sh", ["-c", "ulimit -c 0; exec cat"], {
+    stdio: ["pipe", "pipe", "ignore"],
+    detached,
+  });
   // Errors can be ignored, because a `cat` that failed simply does not respond.
   for (const part of [cat, cat.stdin]) part.on("error", () => undefined);
   return cat;

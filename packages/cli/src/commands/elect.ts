@@ -45,7 +45,11 @@ function ended(ending: AbortSignal, lost: AbortSignal): Promise<void> {
   });
 }
 
-async function run(context: Context, argv: ElectArguments, afterDashes: readonly string[]): Promise<ExitCode> {
+async function run(
+  context: Context,
+  argv: ElectArguments,
+  afterDashes: readonly string[],
+): Promise<ExitCode> {
   const name = textArgument("NAME", argv.name);
   if (name === "") throw usageError("NAME is empty");
   const ttlSeconds = parseDuration("--ttl", argv.ttl) / 1000;

@@ -56,7 +56,8 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
       await release();
       throw error;
     };
-    const reservation = atLeastMs === null ? null : await Reservation.make(client, lock, atLeastMs).catch(giveUp);
+    const reservation =
+      atLeastMs === null ? null : await Reservation.make(client, lock, atLeastMs).catch(giveUp);
     const { code, wasStalled } = await runHolding(lock, command, context, {
       graceMs,
       marginPercent,
@@ -68,7 +69,9 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
       throw new CliError("LOCK_LOST", EXIT.refused, said);
     }
     await reservation?.handOver(() =>
-      context.err.write(`${command[0]} has ended; others wait for the lock, so raftkv holds it until --at-least has passed\n`),
+      context.err.write(
+        `${command[0]} has ended; others wait for the lock, so raftkv holds it until --at-least has passed\n`,
+      ),
     );
     await release();
     return code;

@@ -60,11 +60,7 @@ export function tolerating(check: Check, failures: number, limitMs: number): Che
  * Returns a health function for `--check`, which says on standard error whenever its result changes.
  * @param consequence follows the word "fails" in that message.
  */
-export function checkOf(
-  text: string,
-  context: Context,
-  consequence = ", so the key is withheld",
-): Check {
+export function checkOf(text: string, context: Context, consequence = ", so the key is withheld"): Check {
   // People leave the scheme out, as curl lets them.
   const url = URL.parse(text.includes("://") ? text.trim() : `http://${text.trim()}`);
   const isTcp = url?.protocol === "tcp:" && Number(url.port) > 0 && url.pathname.length <= 1;
@@ -75,9 +71,8 @@ export function checkOf(
   const shown = `${url.protocol}//${url.host}${url.pathname}`;
   let lastFault: string | null = null;
   return async (signal) => {
-    const fault = await faultOf(url, signal).catch(
-      (error: NodeJS.ErrnoException) =>
-        signal.aborted ? "it does not answer" : (error.code ?? error.message),
+    const fault = await faultOf(url, signal).catch((error: NodeJS.ErrnoException) =>
+      signal.aborted ? "it does not answer" : (error.code ?? error.message),
     );
     if (fault !== lastFault) {
       const news = fault === null ? "passes" : `fails${consequence}: ${fault}`;

@@ -29,7 +29,11 @@ export class Reservation {
     lease.stop();
     const key = lock.key.replace(/[^/]+$/, (own) => lease.id.toString(16).padStart(own.length, "0"));
     const { revision } = await client.put(key, "", { lease: lease.id });
-    return new Reservation(client, lock, { lease: lease.id, revision, endMs: performance.now() + durationMs });
+    return new Reservation(client, lock, {
+      lease: lease.id,
+      revision,
+      endMs: performance.now() + durationMs,
+    });
   }
 
   /**

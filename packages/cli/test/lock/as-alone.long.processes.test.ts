@@ -66,7 +66,13 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     const backend = createServer(({ url }, reply) => void (url === "/held" ? held.push(reply) : reply.end()));
     await once(backend.listen(upstream, "127.0.0.1"), "listening");
     const server = serverOn({ port, upstream });
-    const wrappers = nesting.flatMap((name) => [process.execPath, ...RAFTKV, ...WRAPPERS[name], ...PATIENTLY, "--"]);
+    const wrappers = nesting.flatMap((name) => [
+      process.execPath,
+      ...RAFTKV,
+      ...WRAPPERS[name],
+      PATIENTLY,
+      "--",
+    ]);
     const command = [...wrappers, "sh", "-c", 'echo main=$$; exec "$@"', "sh", ...server.command];
     const run = new LockRun(command, { below: nodes.dir, endpoint: nodes.endpoint("n1") }, server.files);
     let processes: number[] = [];
@@ -86,7 +92,10 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
       if (step === "a crash") process.kill(main, "SIGKILL");
       else if (step === "systemd's stop") for (const pid of treeOf(run.child.pid ?? main)) signalIfThere(pid);
       else run.child.kill(step);
-      await run.until(`${step} arrives`, () => step === "a crash" || server.signals(run.output).length > heard);
+      await run.until(
+        `${step} arrives`,
+        () => step === "a crash" || server.signals(run.output).length > heard,
+      );
       await sleep(SETTLE_MS);
     }
     for (const reply of held) reply.end();
@@ -134,7 +143,8 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
       });
       const nestings: readonly Nesting[] = [["register"], ["run"], ["lock", "run", "register"]];
       compare(real, ["SIGHUP", "SIGUSR1", "SIGTERM"], nestings);
-      for (const step of ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"] as const) compare(real, [step], nestings);
+      for (const step of ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"] as const)
+        compare(real, [step], nestings);
     });
 });
 

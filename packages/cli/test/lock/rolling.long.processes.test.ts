@@ -16,7 +16,9 @@ const API = `const server = require("node:http").createServer((_, reply) =>
 
 function outcomeAt(address: string): Promise<string> {
   return new Promise((resolve) => {
-    const request = get(`http://${address}/`, { agent: false }, (reply) => resolve(String(reply.resume().statusCode)));
+    const request = get(`http://${address}/`, { agent: false }, (reply) =>
+      resolve(String(reply.resume().statusCode)),
+    );
     request.on("error", ({ message }) => resolve(message));
   });
 }
@@ -29,10 +31,14 @@ describe("services under raftkv register (C24)", () => {
     const instances = await (await cluster.connect()).mirror({ prefix: "services/" });
     const start = async (port: number): Promise<LockRun> => {
       const [key, address] = [`services/${port}`, `127.0.0.1:${port}`];
-      const options = ["--check", `tcp://${address}`, "--drain", "2s", ...PATIENTLY];
+      const options = ["--check", `tcp://${address}`, "--drain", "2s", PATIENTLY];
       const command = [process.execPath, ...RAFTKV, "register", key, address, ...options];
       const server = [process.execPath, "api.cjs", String(port)];
-      const run = new LockRun([...command, "--", ...server], { below: cluster.dir, endpoint }, { "api.cjs": API });
+      const run = new LockRun(
+        [...command, "--", ...server],
+        { below: cluster.dir, endpoint },
+        { "api.cjs": API },
+      );
       closeWithTest(run);
       await run.until("it is listed", () => instances.has(key));
       return run;

@@ -36,7 +36,7 @@ describe("the commands that run a program", () => {
   });
   beforeEach(() => void (key = `key${(count += 1)}`));
 
-  const wrapper = (...args: string[]): string[] => [process.execPath, ...RAFTKV, ...args, ...PATIENTLY, "--"];
+  const wrapper = (...args: string[]): string[] => [process.execPath, ...RAFTKV, ...args, PATIENTLY, "--"];
   function start(command: readonly string[], endpoint = nodes.endpoint("n1")): LockRun {
     const run = new LockRun(command, { below: nodes.dir, endpoint }, { "server.cjs": SERVER });
     closeWithTest(run);
@@ -162,7 +162,12 @@ describe("the commands that run a program", () => {
       const help = (await raftkv(["lock", "--help"])).out.toString();
       const example = /raftkv (lock locks\/nightly .*) -- \.\/nightly\.sh/.exec(help)?.[1]?.split(" ") ?? [];
       const runs = join(nodes.dir, "nightly-runs");
-      for (const [night, skewsMs] of [[0, 0, 0], [0, 1_000, 2_000], [0, 50, 700], [2_000, 0, 0]].entries()) {
+      for (const [night, skewsMs] of [
+        [0, 0, 0],
+        [0, 1_000, 2_000],
+        [0, 50, 700],
+        [2_000, 0, 0],
+      ].entries()) {
         const machine = async (skewMs: number) => {
           await sleep(skewMs);
           return start([...wrapper(...example), "sh", "-c", `echo ${night} >>'${runs}'`]).ended();
@@ -180,7 +185,10 @@ describe("the commands that run a program", () => {
       const first = await client.lock(key);
       const run = start([...wrapper("lock", key, "--at-least", "2s"), "sh", "-c", "exit 4"]);
       const lineHas = (length: number) =>
-        until("the line grows", async () => (await client.getRange({ prefix: `${key}/` })).entries.length === length);
+        until(
+          "the line grows",
+          async () => (await client.getRange({ prefix: `${key}/` })).entries.length === length,
+        );
       await lineHas(2);
       const waiter = (await nodes.connect()).lock(key);
       await lineHas(3);
