@@ -1,10 +1,15 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { isatty } from "node:tty";
 
 /** Checks whether a standard stream is a terminal. `nohup` leaves none that is. */
 export function usesTerminal(): boolean {
   return [0, 1, 2].some((descriptor) => isatty(descriptor));
+}
+
+/** The usual place is preferred, because a program's PATH may lack it. */
+export function nohupPath(): string {
+  return existsSync("/usr/bin/nohup") ? "/usr/bin/nohup" : "nohup";
 }
 
 /** Checks a file of proc(5). Without that file system, the answer is no. */

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
+import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
 import { processRow, programOf } from "./process-table.js";
 import { Service } from "./service.js";
@@ -160,7 +161,7 @@ export class Child {
     const runId = randomUUID();
     // Node.js starts a command with every signal at its default, so `nohup` is needed again. `$_` tells a nested raftkv.
     const command = [this.program, ...this.#args];
-    const [program = "", ...args] = IGNORES_HANGUP ? ["nohup", "--", ...command] : command;
+    const [program = "", ...args] = IGNORES_HANGUP ? [nohupPath(), ...command] : command;
     const own = { [RUN_ID_VARIABLE]: runId, ...(IGNORES_HANGUP ? { _: "nohup" } : {}) };
     const env = { ...this.#context.env, ...this.#options.env, ...own };
     const plan = {

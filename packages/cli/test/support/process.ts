@@ -32,8 +32,8 @@ export function startCommand(
 ): CommandProcess {
   const child = spawn(process.execPath, [...RAFTKV, ...patient(args)], {
     cwd,
-    // Node.js 20 reads these certificates at each start, for 0.1 s.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: "", ...PATIENT_NODES, ...env },
+    // Node.js 20 reads these certificates at each start, for 0.1 s. `$_` would tell of a `nohup` around the tests.
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: "", _: "", ...PATIENT_NODES, ...env },
     stdio: [input === null ? "ignore" : "pipe", "pipe", "pipe"],
   });
   child.stdin?.end(input);
