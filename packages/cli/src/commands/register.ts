@@ -107,9 +107,13 @@ async function run(
     const running = child.run().finally(() => ended.abort());
     const replaced = isPinned ? replacement(client, registration, key, ended.signal) : null;
     void replaced?.then(() => child.terminate());
-    const [code, error] = await Promise.all([running, replaced]).finally(withdraw);
-    if (error !== null) throw error;
-    return code;
+    try {
+      const [code, error] = await Promise.all([running, replaced]);
+      if (error !== null) throw error;
+      return code;
+    } finally {
+      await withdraw();
+    }
   };
   return withClient(context, argv, keepRegistered, { followsRestore: true });
 }

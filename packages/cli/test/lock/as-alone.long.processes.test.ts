@@ -83,6 +83,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     };
     closeWithTest({ close });
     const main = await run.pid("main");
+    await run.printed(server.ready ?? /main=/);
     await until("it serves", () => succeeds(port, "/"));
     const answer = steps.includes("a crash") ? null : succeeds(port, "/held");
     await run.until("the request arrives", () => answer === null || held.length > 0);

@@ -2,6 +2,8 @@
 export interface Server {
   readonly command: readonly string[];
   readonly files: Readonly<Record<string, string>>;
+  /** The output matches this once all workers handle signals. */
+  readonly ready?: RegExp;
   /** Returns the signals that the server's output reports. */
   readonly signals: (output: string) => string[];
 }
@@ -52,6 +54,7 @@ export function ownServer({ port, upstream }: Ports): Server {
 
 export function gunicorn({ port, upstream }: Ports): Server {
   const app = `import http.client
+print("loaded", flush=True)
 def app(environ, start):
     upstream = http.client.HTTPConnection("127.0.0.1", ${upstream})
     upstream.request("GET", environ["PATH_INFO"])
@@ -62,6 +65,8 @@ def app(environ, start):
   return {
     command: ["gunicorn", "--workers", "2", "--bind", `127.0.0.1:${port}`, "app:app"],
     files: { "app.py": app },
+    // A worker that is still starting loses SIGTERM, and its master then waits for it for 30 seconds.
+    ready: /loaded[^]*loaded/,
     signals: (output) => captures(output, /Handling signal: (\w+)/g),
   };
 }
