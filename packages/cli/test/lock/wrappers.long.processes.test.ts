@@ -138,7 +138,9 @@ describe("the commands that run a program", () => {
       start([
         ...wrapper("lock", `${key}-lock`, "--grace", grace, "--ttl", "3s"),
         ...wrapper("register", key, "here", "--grace", "1h", ...inner),
-        ...[process.execPath, "server.cjs", "stubborn"],
+        process.execPath,
+        "server.cjs",
+        "stubborn",
       ]);
 
     it("kills the server before it frees the lock", async () => {
