@@ -116,6 +116,15 @@ export function isShell(pid: number): boolean {
   return /(?:^|\/)(?:(?:a|ba|da|k|mk|z)?sh|busybox)(?: \(deleted\))?$/.test(program);
 }
 
+/** Checks whether a process has a handler for SIGTERM, which is bit 14 of `SigCgt`. Without /proc, it may have one. */
+export function catchesSigterm(pid: number): boolean {
+  try {
+    return /^SigCgt:\s+\w*[4-7c-f]\w{3}$/m.test(readFileSync(`/proc/${pid}/status`, "latin1"));
+  } catch {
+    return true;
+  }
+}
+
 /** Checks whether a process was started with `NAME=value` in its environment. Returns false if that is unreadable. */
 export function hasVariable(pid: number, assignment: string): boolean {
   try {

@@ -1,4 +1,4 @@
-import { isShell } from "./process-table.js";
+import { catchesSigterm, isShell } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 import type { Work } from "./work.js";
 
@@ -20,8 +20,10 @@ export class Service {
   #present: ReadonlySet<string> | null = null;
   #halfTimeMs = Infinity;
   #mainIsShell = false;
-  /** The orphans get no SIGTERM before this time, because they may be handling a signal already. */
-  #orphansWaitUntilMs = 0;
+  /** Those of them that had a handler for SIGTERM. Any other that still lives has not had the signal. */
+  #catching: ReadonlySet<string> = new Set();
+  /** These orphans may be handling a signal already, and so get no SIGTERM in the first half of the grace period. */
+  #spared: ReadonlySet<string> = new Set();
 
   constructor(work: Work, graceMs: number) {
     this.#work = work;
@@ -47,12 +49,12 @@ export class Service {
   /** Begins the stop of orphans that have just had another signal, and gives that one time to work. */
   stopLater(): void {
     this.#beginStop(this.#work.list());
-    this.#orphansWaitUntilMs = this.#halfTimeMs;
+    this.#spared = this.#catching;
   }
 
   /** A shell that outlives SIGTERM and then exits has a trap, which has probably passed the signal on. */
   noteMainExited(): void {
-    if (this.#mainIsShell) this.#orphansWaitUntilMs = this.#halfTimeMs;
+    if (this.#mainIsShell) this.#spared = this.#catching;
   }
 
   /**
@@ -60,16 +62,17 @@ export class Service {
    * children of shells. A shell runs its trap only once its foreground command has ended.
    */
   continueStop(): void {
-    const nowMs = performance.now();
-    if (this.#present === null || nowMs < this.#orphansWaitUntilMs) return;
+    if (this.#present === null) return;
+    const isLate = performance.now() >= this.#halfTimeMs;
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
-      nowMs >= this.#halfTimeMs &&
+      isLate &&
       this.#present?.has(idOf(row)) === true &&
       rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
       isShell(row.parent);
     for (const row of rows) {
-      if (this.#terminated.has(idOf(row)) || !(this.#isHead(row, rows) || isHeldUp(row))) continue;
+      if (this.#terminated.has(idOf(row)) || (!isLate && this.#spared.has(idOf(row)))) continue;
+      if (!this.#isHead(row, rows) && !isHeldUp(row)) continue;
       this.#terminated.add(idOf(row));
       this.#work.send(row.pid, "SIGTERM");
     }
@@ -78,6 +81,7 @@ export class Service {
   #beginStop(rows: readonly ProcessRow[]): void {
     if (this.#present !== null) return;
     this.#present = new Set(rows.map(idOf));
+    this.#catching = new Set(rows.filter(({ pid }) => catchesSigterm(pid)).map(idOf));
     this.#halfTimeMs = performance.now() + this.#graceMs / 2;
     this.#mainIsShell = isShell(this.#work.identity.pid);
   }

@@ -62,6 +62,17 @@ describe("the commands that run a program", () => {
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
       });
 
+    it("does not wait for a process that a trap has left behind, if it cannot be draining", async () => {
+      const run = register(
+        "trap 'exit 7' TERM; sh -c 'echo helper=$$; exec sleep 300' & wait",
+        "--grace",
+        "1h",
+      );
+      const helper = await run.pid("helper");
+      run.child.kill("SIGTERM");
+      expect([await run.ended(), isRunning(helper)]).to.deep.equal([7, false]);
+    });
+
     it("keeps a start script's server listed through a reload, and stops it at SIGINT", async () => {
       const run = register(`${NODE} server.cjs &`, "--grace", "1s");
       const server = await run.pid("server");
