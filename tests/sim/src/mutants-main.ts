@@ -40,7 +40,7 @@ const firstLineOf = ({ failure }: Outcome): string => failure?.split("\n")[0]?.s
 /** Runs the seeds from `from` on, and returns the first that fails, or null if the time runs out. */
 async function firstFailure(
   bundle: Bundle,
-  onlyWith: readonly string[],
+  overrides: Overrides,
   from: number,
   { brokenSeeds, jobs }: Search,
   untilMs: number,
@@ -52,7 +52,7 @@ async function firstFailure(
   let seed = from;
   await runSeeds({
     bundle,
-    overrides: { ...PLAIN, onlyWith },
+    overrides,
     jobs,
     signal,
     next: () => (signal.aborted ? null : seed++),
@@ -72,23 +72,26 @@ async function hunt(mutant: Mutant, search: Search): Promise<boolean> {
   const bundle = await build(mutant).catch((error: unknown) => {
     throw new ProgramError(`${title}: ${(error as Error).message}`, EXIT_MISFIT);
   });
-  const words = wordsFor(mutant);
+  const onlyWith = wordsFor(mutant);
+  // No seed draws this workload.
+  const workloads = onlyWith.filter((word) => word === "releases");
+  const overrides = { ...PLAIN, workloads, onlyWith };
   const beganMs = performance.now();
   const untilMs = beganMs + seconds * 1000;
   for (
-    let failed = await firstFailure(bundle, words, from, search, untilMs);
+    let failed = await firstFailure(bundle, overrides, from, search, untilMs);
     failed !== null;
-    failed = await firstFailure(bundle, words, failed.seed + 1, search, untilMs)
+    failed = await firstFailure(bundle, overrides, failed.seed + 1, search, untilMs)
   ) {
     const { seed } = failed;
     const tookSeconds = Math.round((performance.now() - beganMs) / 1000);
     // The bundler checks no types, so a name that the source has lost shows only now.
     if (firstLineOf(failed).startsWith("ReferenceError"))
       throw new ProgramError(`${title}: ${firstLineOf(failed)}`, EXIT_MISFIT);
-    const unmutated = await runUnmutated(seed, PLAIN);
+    const unmutated = await runUnmutated(seed, overrides);
     if (unmutated.failure === null) {
       log(`${title}: seed ${seed} after ${tookSeconds} s: ${firstLineOf(failed)}`);
-      log(`  again: ${commandOf("sim", { whole: true, seed, mutant: mutant.says })}`);
+      log(`  again: ${commandOf("sim", { whole: true, seed, workloads, mutant: mutant.says })}`);
       return true;
     }
     brokenSeeds.add(seed);

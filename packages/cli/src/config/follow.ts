@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
+import { willPass } from "@raftkv/client/internal";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { CliError } from "../base/errors.js";
@@ -10,7 +11,6 @@ import { isOfQueue } from "./stored.js";
 export const RETRY_MS = 1_000;
 /** Beyond this many waiting states, all but the newest are dropped, so that a slow reader catches up. */
 const BACKLOG_MAX = 10;
-const OUTAGES = new Set(["UNAVAILABLE", "TIMEOUT", "OVERLOADED", "NOT_LEADER"]);
 
 export interface Following {
   readonly prefix: string;
@@ -118,7 +118,7 @@ async function keepMirroring(
       await withClient(mirrorOnce);
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof CliError) || !(hasBegun || OUTAGES.has(error.code))) throw error;
+      if (!(error instanceof CliError) || !(hasBegun || willPass(error.cause, "stale"))) throw error;
       warn(`the settings cannot be read, and raftkv keeps trying: ${error.message} (${error.code})`);
       await pause(RETRY_MS, signal);
     }

@@ -92,12 +92,13 @@ export async function withClient<T>(
     const message = withLoginHint(code, inFlags(clientMessage));
     const mayBeStopped = code === "UNAVAILABLE" || code === "WRONG_CLUSTER";
     const hint = mayBeStopped ? stoppedHint(options.endpoints, context.env, context.cwd) : null;
-    throw new CliError(
+    const reworded = new CliError(
       code,
       exitOf(code, exitCode),
       hint === null ? message : `${message}; ${hint}`,
       error.nextSeq === null ? {} : { nextSeq: error.nextSeq, fence: error.fence },
     );
+    throw Object.assign(reworded, { cause: error });
   } finally {
     passwords?.close();
     await client?.close();

@@ -1,5 +1,5 @@
 import type { Client, Registration } from "@raftkv/client";
-import { isRefusal } from "../../export/naming.js";
+import { willPass } from "@raftkv/client/internal";
 import { RETRY_MS, pause } from "../follow.js";
 import { COPIES } from "./keys.js";
 
@@ -70,7 +70,7 @@ export class Presence {
           if (reportIn(kv.text())?.state !== "exited") await client.delete(kv.key);
         return await client.register(this.#key, value);
       } catch (error) {
-        if (!isRefusal(error) || (error.outcomeKnown && !error.retryable)) throw error;
+        if (!willPass(error, "stale", "quota")) throw error;
       }
     }
   }

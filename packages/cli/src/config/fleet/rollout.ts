@@ -1,6 +1,6 @@
 // Judges how far a release has come, from what the copies say of themselves (C27).
 import type { Client } from "@raftkv/client";
-import { isRefusal } from "../../export/naming.js";
+import { willPass } from "@raftkv/client/internal";
 import { pause } from "../follow.js";
 import { readSettings, settingsIn } from "../settings.js";
 import type { Settings } from "../settings.js";
@@ -87,7 +87,7 @@ export async function awaitRollout(
   const starters = new Set<string>();
   for (; ; await pause(LOOK_EVERY_MS)) {
     const look = await lookAt(client, { ...watched, copies }).catch((error: unknown) => {
-      if (isRefusal(error) && (error.retryable || error.code === "COMPACTED")) return error;
+      if (willPass(error, "stale")) return error;
       throw error;
     });
     onLook(look);

@@ -8,6 +8,7 @@ import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { PAST_MUTANTS } from "./past.js";
 import { QUEUE_MUTANTS } from "./queue.js";
 import { READ_MUTANTS } from "./reads.js";
+import { RELEASE_MUTANTS } from "./releases.js";
 import { SPACE_MUTANTS } from "./space.js";
 import { STATE_MUTANTS } from "./state.js";
 import { UPKEEP_MUTANTS } from "./upkeep.js";
@@ -26,4 +27,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...AUTO_MUTANTS,
   ...PAST_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...RELEASE_MUTANTS,
 ];

@@ -24,6 +24,7 @@ const REACH: readonly (readonly [mutants: readonly string[], words: readonly str
   [["S8", "F1", "F9", "F11"], ["history"]],
   [["client/src/recipes/"], ["lock", "holders"]],
   [["client/src/requests/lease-keeper"], ["keeper"]],
+  [["C26", "C27"], ["releases"]],
   [["C12"], ["consumer"]],
   [["fsm/src/stream/", "C11"], ["retention"]],
   [

@@ -78,7 +78,7 @@ export class Copy {
         await body((client = await this.#cluster.connect({ endpoints: [this.#endpoint] })));
       } catch (error) {
         const { code, message } = error as CliError;
-        throw new CliError(code, 3, message);
+        throw Object.assign(new CliError(code, 3, message), { cause: error });
       } finally {
         await client?.close();
       }
