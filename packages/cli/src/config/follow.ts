@@ -108,7 +108,7 @@ async function keepMirroring(
       },
     );
     // An empty cluster in place of ours must not take the settings from the programs.
-    if (!hasBegun || mirror.size > 0) report();
+    if (!hasBegun || [...mirror].some(([key, value]) => isShown(key, value))) report();
     hasBegun = true;
     await Promise.race([ended, once(mirror.signal, "abort")]);
     mirror.signal.throwIfAborted();

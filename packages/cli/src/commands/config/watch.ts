@@ -65,9 +65,12 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
   return untilSignalled(async (signal) => {
     for await (const state of statesOf(followingOf(context, argv, prefix, signal))) {
       if (state.values.size === 0) {
-        // The cluster may be new, and not yet have the settings that the file still has.
+        // The cluster may be new, and not yet have the settings that the file still has. Upstreams come and go.
         const isKept =
-          isFirst && target !== null && (await hasMore(target.path, textOf(state, target.format)));
+          isFirst &&
+          target !== null &&
+          target.format !== "nginx" &&
+          (await hasMore(target.path, textOf(state, target.format)));
         warn(
           `there are no keys under ${JSON.stringify(prefix)}${isKept ? `, so ${target.path} stays as it is` : ""}`,
         );

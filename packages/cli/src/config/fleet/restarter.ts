@@ -13,8 +13,8 @@ const PAUSE_MS = { first: 1_000, last: 30_000 };
 const CHECK_MS = { one: 3_000, all: 60_000 };
 /** An outage delays the end of a copy by at most this long. */
 const LEAVE_MS = 3_000;
-/** A shell reports this exit code for a program that SIGHUP has killed. */
-const HUNG_UP = 129;
+/** A shell reports these exit codes for a program that SIGHUP or SIGQUIT has killed. */
+const SIGNALLED = new Set([129, 131]);
 
 export interface Program {
   readonly name: string;
@@ -78,16 +78,18 @@ export class Restarter {
     this.#wake();
   }
 
-  /** Takes note of a signal that was forwarded. Only SIGTERM surely ends a program: SIGQUIT may ask for a thread dump. */
+  /** Takes note of a signal that was forwarded. SIGHUP may ask for a reload, and SIGQUIT for a thread dump. */
   signalled(signal: NodeJS.Signals): void {
-    this.#isEnding ||= signal === "SIGTERM" || this.#run.code !== null;
+    const { graceMs, program, say } = this.#options;
+    this.#isEnding ||= signal === "SIGTERM" || signal === "SIGINT" || this.#run.code !== null;
     const onSurvived = (): void => {
+      if (this.#isEnding) say(`warning: ${program.name} goes on after ${signal}, but gets no more releases`);
       this.#signalTimer = undefined;
       this.#wake();
     };
-    if (signal !== "SIGHUP") {
+    if (signal === "SIGINT" || signal === "SIGQUIT") {
       clearTimeout(this.#signalTimer);
-      this.#signalTimer = setTimeout(onSurvived, this.#options.graceMs).unref();
+      this.#signalTimer = setTimeout(onSurvived, graceMs).unref();
     }
     this.#wake();
   }
@@ -98,9 +100,12 @@ export class Restarter {
     if (fleet === null) return this.#follow(() => this.#restart());
     const ended = new AbortController();
     const turn = new Turn({ ...fleet, say, newest: () => this.#wanted, ended: ended.signal });
-    // A program that has never answered serves nobody, so it needs no turn.
-    if (!(await this.#staysUp(fleet, turn, false)) && this.#run.code === null && this.#isOutdated)
+    while (!(await this.#staysUp(fleet, turn, false)) && this.#run.code === null && !this.#isEnding) {
+      // The check has never passed, but the program may serve all the same.
+      if (!turn.isInherited && !(await this.#waitFor(turn))) continue;
       await this.#restartUntilUp(fleet, turn);
+      break;
+    }
     const inTurn = async (): Promise<void> => {
       if (await this.#waitFor(turn)) await this.#restartUntilUp(fleet, turn);
     };
@@ -156,7 +161,7 @@ export class Restarter {
   async #restartUntilUp(fleet: Fleet, turn: Turn): Promise<void> {
     const { program, say } = this.#options;
     for (let pauseMs = PAUSE_MS.first; !this.#isEnding;) {
-      await this.#restart();
+      await this.#restart(turn);
       if (await this.#staysUp(fleet, turn, true))
         return say(`${program.name} has stayed up; passing the turn on`);
       const { code } = this.#run;
@@ -176,8 +181,8 @@ export class Restarter {
     const isOver = (): boolean => this.#isEnding || run.code !== null || (this.#isOutdated && mayFollow());
     if (isOver()) return false;
     this.#note({});
-    turn.keep(hasTurn);
-    const renewal = setInterval(() => turn.keep(hasTurn), PAUSE_MS.last);
+    if (!hasTurn) void turn.keep(false);
+    const renewal = setInterval(() => void turn.keep(hasTurn), PAUSE_MS.last);
     await this.#until(isOver, minUptimeMs);
     const failsAtMs = performance.now() + CHECK_MS.all;
     while (!isOver() && (await check?.(AbortSignal.timeout(CHECK_MS.one))) === false) {
@@ -191,11 +196,13 @@ export class Restarter {
     return true;
   }
 
-  async #restart(): Promise<void> {
+  async #restart(turn?: Turn): Promise<void> {
     const run = this.#run;
     if (this.#isOutdated) this.#options.say(`restarting ${this.#options.program.name} with new settings`);
     run.stop();
     await this.#until(() => run.code !== null);
+    // The settings may have changed since the mark was set, which must not look older than they are.
+    if (turn !== undefined && !this.#isEnding) await Promise.race([turn.keep(true), pause(RETRY_MS)]);
     // Settings that have failed stay so, until a run with them has stayed up.
     const isRetry = run.state === "failed" && !this.#isOutdated;
     if (!this.#isEnding) this.#run = this.#start(this.#wanted, isRetry ? run : { state: "starting" });
@@ -206,7 +213,7 @@ export class Restarter {
     const run: Run = { stop, settings, state, why, code: null };
     const onEnd = (code: number): void => {
       run.code = code;
-      this.#isEnding ||= code === HUNG_UP || this.#signalTimer !== undefined;
+      this.#isEnding ||= SIGNALLED.has(code) || this.#signalTimer !== undefined;
       this.#wake();
     };
     void ended.then(onEnd);

@@ -52,7 +52,7 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
   });
   const live = living(copies);
   const mark = entries.find(({ key }) => key === markKey(lock));
-  const isMarkedBySeen = registered.some(({ key }) => key === lock + COPIES + mark?.text());
+  const marker = reportIn(registered.find(({ key }) => key === lock + COPIES + mark?.text())?.text() ?? "");
   const line = entries.filter(({ key }) => key.length === lock.length + 15 && LOCK_ENTRY.test(key));
   const behind = live.filter(({ isNewest, state }) => !isNewest || state !== "up").length;
   const lacks: [boolean, string][] = [
@@ -61,11 +61,13 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
       `no copy of ${prefix} is registered under the lock ${lock}; copies of 0.6.0 do not register`,
     ],
     [live.length < (least ?? 0), `only ${live.length} of ${least} copies can be seen`],
-    [mark !== undefined && !isMarkedBySeen, `the turn is with ${mark?.text()}, a copy that cannot be seen`],
+    [mark !== undefined && marker === null, `the turn is with ${mark?.text()}, a copy that cannot be seen`],
+    [marker?.state === "failed", `the turn is with ${mark?.text()}, which has failed with ${marker?.prefix}`],
     [behind > 0, `${live.length - behind} of ${live.length} copies are up with it`],
     [mark !== undefined || line.length > 0, "a copy still has the turn, or waits for it"],
   ];
-  const isAtWork = isMarkedBySeen || live.some(({ state }) => state === "starting");
+  const isAtWork =
+    marker?.state === "up" || marker?.state === "starting" || live.some(({ state }) => state === "starting");
   return {
     settings,
     copies,
@@ -111,10 +113,10 @@ export async function revisionOf(client: Client, prefix: string, settings: Setti
   const isAsNow = async (revision: number): Promise<boolean> =>
     (await readSettings(client, prefix, { revision })).digest === settings.digest;
   const find = async (): Promise<number | null> => {
-    // A release that only deletes leaves no trace in the keys.
+    // The keys show no release that only deletes, and a write of an unchanged value hides one.
     const { entries } = await client.history({ prefix }, { toRevision: settings.revision, fold: true });
-    const later = entries.filter(({ deletes, revision }) => deletes > 0 && revision > settings.writtenAt);
-    for (const revision of [...later.map((one) => one.revision), settings.writtenAt])
+    const changes = entries.filter(({ deletes, revision }) => deletes > 0 || revision <= settings.writtenAt);
+    for (const revision of [...changes.map((one) => one.revision), settings.writtenAt])
       if (revision > 1 && !(await isAsNow(revision - 1))) return (await isAsNow(revision)) ? revision : null;
     return null;
   };

@@ -30,6 +30,9 @@ export interface Taker {
  * (C26). The methods run one after the other in the background, so that no outage holds up the program.
  */
 export class Turn {
+  /** Whether there was a mark before this copy began. It may be its predecessor's, for which it would wait in vain. */
+  isInherited = false;
+  readonly #firstRevision: number;
   readonly #taker: Taker;
   readonly #mark: string;
   /** The lease of this copy's mark. Its id means nothing to a later client, which may belong to another cluster. */
@@ -42,6 +45,7 @@ export class Turn {
   constructor(taker: Taker) {
     this.#taker = taker;
     this.#mark = markKey(taker.lock);
+    this.#firstRevision = taker.newest().revision;
   }
 
   /** Waits for the turn, and returns the settings that were the newest when it began. Returns null if `signal` aborts. */
@@ -61,16 +65,17 @@ export class Turn {
   }
 
   /** Renews any mark, since the copy may replace the one that set it. A copy with the turn also sets its own again. */
-  keep(hasTurn: boolean): void {
+  keep(hasTurn: boolean): Promise<void> {
     const keep = async (): Promise<void> => {
       const { client } = this.#taker.newest();
       const mark = await client.get(this.#mark);
+      this.isInherited = mark !== null && mark.modRevision <= this.#firstRevision;
       if (hasTurn && (mark === null || mark.text() === this.#taker.name)) await this.#write(client, mark);
       else if (mark !== null) (await client.attachLease(mark.lease)).stop();
     };
     // A first start finds out here that it will never get a turn.
     const onError = (error: unknown): void => void (isDenied(error) && this.#warn(error));
-    void this.#next(() => keep().catch(onError));
+    return this.#next(() => keep().catch(onError));
   }
 
   /** Clears this copy's mark, and any other that the `proven` settings have overtaken. It tries until that is done. */
@@ -128,6 +133,7 @@ export class Turn {
         break;
       } catch (error) {
         if (!ended.aborted) this.#warn(error);
+        if (isDenied(error) && !this.#leases.has(this.#taker.newest().client)) break;
       }
     }
     await this.#resign();

@@ -8,9 +8,9 @@ const inRollout = mutantsIn("cli/src/config/fleet/rollout.ts");
 
 export const RELEASE_MUTANTS: readonly Mutant[] = [
   inTurn("C26", "a mark that cannot be cleared stays", ["if (!ended.aborted) this.#warn(error);", "break;"]),
-  inTurn("C26", "a copy that passes no proof clears any mark", [
-    "mark.text() === this.#taker.name || (proven",
-    "true || (proven",
+  inTurn("C26", "a copy that has the lock removes any mark", [
+    "for (let looks = 0;",
+    "await client.delete(this.#mark); for (let looks = 0;",
   ]),
   inRestarter("C26", "the turn passes on without the check", [
     "CHECK_MS.one))) === false",

@@ -69,6 +69,13 @@ export const releases: Workload = {
         throw new Error(`status denies ${release}: ${failed?.why ?? lack}`);
     };
     await reachesAll("good at last");
+    // An outage begins just as the first copy has restarted, so that it cannot pass the turn on.
+    const outage = until(
+      "a copy restarts",
+      () => copies.some(({ release }) => release === "good again"),
+      SOON,
+    );
+    await Promise.all([outage.then(() => cut(stage, copies, false, FAULT_MS_MAX)), reachesAll("good again")]);
     const { revision } = await client.put(KEY, `${stage.random.pick(BAD_KINDS)} at last`);
     const { failed, settings } = await verdict(stage, client, copies);
     // A wrapper that dies with its program cannot say so, and the wait then ends in a standstill.
@@ -76,7 +83,7 @@ export const releases: Workload = {
       throw new Error("status names no failed copy");
     if ((await revisionOf(client, FLEET.prefix, settings)) !== revision)
       throw new Error("status names a wrong undo");
-    await reachesAll("good at last");
+    await reachesAll("good again");
     await judging;
     for (const copy of copies) copy.machine.process?.stall(Infinity);
     // The leases of the copies would otherwise expire while the replicas are compared.
@@ -114,38 +121,43 @@ async function verdict({ cluster }: Stage, client: Client, copies: readonly Copy
   return look;
 }
 
+async function cut(
+  { cluster }: Stage,
+  copies: readonly Copy[],
+  isOnlyReplies: boolean,
+  ms: number,
+): Promise<void> {
+  const { network } = cluster.world;
+  const links = copies.flatMap(({ machine }) =>
+    [...network.machines.values()].flatMap((other) => [
+      { from: other, to: machine },
+      ...(isOnlyReplies ? [] : [{ from: machine, to: other }]),
+    ]),
+  );
+  const ends = links.map((link) => network.impair({ ...link, lane: null, delayMs: Infinity }));
+  await pause(ms);
+  for (const end of ends) end();
+}
+
 /** Strikes one copy, or cuts all of them off as an outage does. Half of the faults aim at the latest start. */
-async function strike({ cluster }: Stage, copies: readonly Copy[], random: Random): Promise<void> {
+async function strike(stage: Stage, copies: readonly Copy[], random: Random): Promise<void> {
   const [latest] = copies.toSorted((a, b) => (b.starts.at(-1)?.atMs ?? 0) - (a.starts.at(-1)?.atMs ?? 0));
   const copy = random.chance(0.5) ? (latest as Copy) : random.pick(copies);
   const ms = random.below(FAULT_MS_MAX);
-  const cut = async (some: readonly Copy[], isOnlyReplies: boolean): Promise<void> => {
-    const links = some.flatMap(({ machine }) =>
-      [...cluster.world.network.machines.values()].flatMap((node) => [
-        { from: node, to: machine },
-        ...(isOnlyReplies ? [] : [{ from: machine, to: node }]),
-      ]),
-    );
-    const ends = links.map((link) =>
-      cluster.world.network.impair({ ...link, lane: null, delayMs: Infinity }),
-    );
-    await pause(ms);
-    for (const end of ends) end();
-  };
   const freeze = (): Promise<void> => {
     copy.machine.process?.stall(ms);
     return pause(ms);
   };
   const [name, act] = random.pick<[string, () => unknown]>([
-    ["is cut off", () => cut([copy], false)],
-    ["gets no replies", () => cut([copy], true)],
-    ["and all others are cut off", () => cut(copies, random.chance(0.5))],
+    ["is cut off", () => cut(stage, [copy], false, ms)],
+    ["gets no replies", () => cut(stage, [copy], true, ms)],
+    ["and all others are cut off", () => cut(stage, copies, random.chance(0.5), ms)],
     ["is frozen", freeze],
     ["is killed", () => copy.machine.process?.kill()],
     ["loses power", () => copy.machine.losePower()],
     ["gets SIGTERM", () => copy.terminate()],
     ["loses its program", () => copy.crashProgram()],
   ]);
-  cluster.world.tell("fault", `${copy.machine.name} ${name} (${ms} ms)`);
+  stage.cluster.world.tell("fault", `${copy.machine.name} ${name} (${ms} ms)`);
   await act();
 }
