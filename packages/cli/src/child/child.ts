@@ -29,7 +29,6 @@ const PROCESSES_NAMED_MAX = 20;
 /** The command's descendants inherit this variable, by which they can be recognized. */
 const RUN_ID_VARIABLE = "RAFTKV_LOCK_RUN";
 const FORWARDED_SIGNALS = [...ENDING_SIGNALS, ...USER_SIGNALS];
-export { USER_SIGNALS };
 
 /** `config run` starts many commands, and warns only at the first. */
 let mustWarnOfZombies = process.pid === 1;

@@ -135,7 +135,7 @@ async function rejoin({ argv, context, node, options }: Job, typedId: string): P
   say(context, `once it runs, ${options.name} is a member of cluster ${id}${kept}`);
   if (isAhead)
     context.err.write(
-      `warning: that data goes beyond what the recovery has kept, and may hold acknowledged writes: see "Writes that turn up later" in docs/troubleshoot.md\n`,
+      `warning: that data may hold acknowledged writes beyond what the recovery has kept: see "Writes that turn up later" in docs/troubleshoot.md\n`,
     );
 }
 

@@ -33,7 +33,7 @@ const NODE_TLS = {
 };
 /** These commands and groups work on files or on local processes, and take no address. */
 const LOCAL_COMMAND =
-  /^(cluster|node|setup|wal|backup|snapshot (inspect|restore)|auth reset-root|admin force-new-cluster)\b/;
+  /^(cluster|node|recover|setup|wal|backup|snapshot (inspect|restore)|auth reset-root|admin force-new-cluster)\b/;
 
 /** Listens on a port of its own, and hands each connection to `serve`. */
 async function listen(serve: (socket: Socket) => void): Promise<number> {
@@ -138,6 +138,7 @@ async function runLongCommands(tour: Tour): Promise<void> {
   await tour.must("config show shop/", /SHADE=red/);
   await tour.runUntilPrinted("config watch shop/ -- printenv SHADE", /red/);
   await tour.runUntilPrinted("config run shop/ -- printenv SHADE", /red/);
+  await tour.runUntilPrinted("config status shop/ --lock locks/shop --json", /no copy/);
 }
 
 async function bringKeyBack(tour: Tour): Promise<void> {

@@ -1,4 +1,4 @@
-// Decides what a long-lived call waits out, and for how long it pauses meanwhile.
+// Decides what a long-lived call waits out, and for how long it pauses meanwhile (C28).
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";

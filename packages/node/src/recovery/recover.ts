@@ -199,10 +199,8 @@ export async function rejoin(
       `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first`,
     );
   return replacingData(options, async () => {
-    const [term = Infinity, index = Infinity] = expecting.flatMap(
-      ({ restored }) => restored?.split("/").map(Number) ?? [],
-    );
-    // A log that cannot be read holds nothing that the operator could still take.
+    const [term = 0, index = 0] = expecting.flatMap(({ restored }) => restored?.split("/").map(Number) ?? []);
+    // Without the survivor's answer, any log may be ahead. One that cannot be read holds nothing that the operator could still take.
     const log = await SurvivorLog.read(name, dataDir).catch(() => null);
     const aside = setAside(dataDir);
     saveRecord(dataDir, record);

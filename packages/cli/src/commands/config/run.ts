@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
-import { ENDING_SIGNALS } from "../../base/ending-signals.js";
+import { HEEDED_SIGNALS, USER_SIGNALS } from "../../base/ending-signals.js";
 import { usageError } from "../../base/errors.js";
-import { Child, USER_SIGNALS } from "../../child/child.js";
+import { Child } from "../../child/child.js";
 import { environmentsOf } from "../../config/environments.js";
 import { Restarter } from "../../config/fleet/restarter.js";
 import type { Fleet, Program } from "../../config/fleet/restarter.js";
@@ -63,12 +63,12 @@ function programOf(context: Context, command: readonly string[], graceMs: number
 async function withSignals(restarter: Restarter): Promise<number> {
   const onSignal = (signal: NodeJS.Signals): void => restarter.signalled(signal);
   const ignore = (): void => undefined;
-  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+  for (const signal of HEEDED_SIGNALS) process.on(signal, onSignal);
   for (const signal of USER_SIGNALS) process.on(signal, ignore);
   try {
     return await restarter.ended();
   } finally {
-    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+    for (const signal of HEEDED_SIGNALS) process.off(signal, onSignal);
     for (const signal of USER_SIGNALS) process.off(signal, ignore);
   }
 }

@@ -11,6 +11,8 @@ export const FLEET = { prefix: "shop/", lock: "locks/shop", minUptimeMs: 1_500 }
  * from ever answering, or kill the wrapper too.
  */
 export const BAD_KINDS = ["crash", "late", "hang", "kill"];
+/** With this release the program serves, but never passes its check. */
+export const MUTE = "mute 0";
 
 /** The setting RELEASE is a kind and a number, such as "good 3". */
 export const isGood = (release: string): boolean => release.startsWith("good");
@@ -129,7 +131,7 @@ export class Copy {
       if (release.startsWith("late")) timer = setTimeout(exit, minUptimeMs + earlyMs, 1);
       if (release.startsWith("kill")) timer = setTimeout(() => this.machine.process?.kill(), earlyMs);
       const stop = (): void => {
-        wasServing = this.isServing;
+        wasServing = this.isServing || (release === MUTE && !isOver);
         clearTimeout(timer);
         if (!isOver) timer = setTimeout(exit, random.below(1_000), 143);
       };

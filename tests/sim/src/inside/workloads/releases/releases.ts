@@ -9,7 +9,7 @@ import { addBalancer, pause } from "@raftkv/kit/sim";
 import { Examiner, judgedAtOnce } from "../../ledger/examiner.js";
 import type { Ledger } from "../../ledger/ledger.js";
 import type { Stage, Workload } from "../workload.js";
-import { BAD_KINDS, Copy, FLEET, isGood } from "./copy.js";
+import { BAD_KINDS, Copy, FLEET, MUTE, isGood } from "./copy.js";
 
 const NAME = "releases";
 const KEY = `${FLEET.prefix}RELEASE`;
@@ -28,7 +28,8 @@ export const releases: Workload = {
     const { cluster, ledger, load, random } = stage;
     const examiner = new Examiner(NAME, stage);
     const client = await load.client({ timeoutMs: 5_000 });
-    await client.put(KEY, "good 0");
+    const isMute = random.chance(0.2);
+    await client.put(KEY, isMute ? MUTE : "good 0");
     const endpoint = addBalancer(cluster);
     const victims = new Map<string, string>();
     const copies = Array.from({ length: COPIES }, (_, at) => {
@@ -40,6 +41,8 @@ export const releases: Workload = {
       });
     });
     for (const copy of copies) void supervise(copy, random.fork());
+    // The copies count as failed after a minute.
+    if (isMute) await pause(70_000);
     let [count, lastGood] = [0, "good 0"];
     const [pipeline, pauseMs] = [random.fork(), random.pick([3_000, 15_000])];
     load.loop(pipeline, pauseMs, async () => {
