@@ -15,7 +15,7 @@ const GROUPS = {
   ],
   "Deploy:": ["setup", "node"],
   "Operate:": ["member", "leader", "auth", "user", "role", "quota", "admin"],
-  "Recover:": ["backup", "snapshot"],
+  "Recover:": ["recover", "backup", "snapshot"],
   "Inspect:": ["status", "health", "top", "routes", "wal"],
 };
 

@@ -127,13 +127,13 @@ export class Copy {
       });
       const earlyMs = random.below(minUptimeMs / 2);
       if (isGood(release)) timer = setTimeout(() => (this.isServing = true), random.below(2 * minUptimeMs));
-      if (release.startsWith("crash")) timer = setTimeout(exit, earlyMs, 1);
-      if (release.startsWith("late")) timer = setTimeout(exit, minUptimeMs + earlyMs, 1);
+      if (release.startsWith("crash")) timer = setTimeout(() => exit(1), earlyMs);
+      if (release.startsWith("late")) timer = setTimeout(() => exit(1), minUptimeMs + earlyMs);
       if (release.startsWith("kill")) timer = setTimeout(() => this.machine.process?.kill(), earlyMs);
       const stop = (): void => {
         wasServing = this.isServing || (release === MUTE && !isOver);
         clearTimeout(timer);
-        if (!isOver) timer = setTimeout(exit, random.below(1_000), 143);
+        if (!isOver) timer = setTimeout(() => exit(143), random.below(1_000));
       };
       return { ended, stop };
     };

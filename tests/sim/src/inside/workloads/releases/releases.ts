@@ -86,6 +86,13 @@ export const releases: Workload = {
       throw new Error("status names no failed copy");
     if ((await revisionOf(client, FLEET.prefix, settings)) !== revision)
       throw new Error("status names a wrong undo");
+    // The failing copy loses its lock.
+    await cut(
+      stage,
+      copies.filter(({ isServing }) => !isServing),
+      false,
+      FAULT_MS_MAX,
+    );
     await reachesAll("good again");
     await judging;
     for (const copy of copies) copy.machine.process?.stall(Infinity);
