@@ -29,7 +29,8 @@ export class Slots {
       return await call();
     } catch (error) {
       // An outage starts all waiting calls, or each would sit through the timeouts of all the calls before it.
-      if (signal?.aborted !== true && willPass(error)) limit = Infinity;
+      // A rate does not, because it would refuse most of them.
+      if (signal?.aborted !== true && willPass(error) && error.code !== "QUOTA_EXCEEDED") limit = Infinity;
       throw error;
     } finally {
       // A call that was aborted while it waited has never had a slot.

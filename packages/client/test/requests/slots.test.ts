@@ -23,6 +23,10 @@ describe("Slots (C19)", () => {
     started[0]?.(new RaftKvError("INVALID_ARGUMENT", ""));
     await nextTurn();
     expect(started).to.have.length(65);
+    // So does a refusal at a rate.
+    started[2]?.(new RaftKvError("QUOTA_EXCEEDED", "", { retryAfterMs: 1_000 }));
+    await nextTurn();
+    expect(started).to.have.length(66);
     // An outage starts all the rest, except the aborted call.
     started[1]?.(new RaftKvError("UNAVAILABLE", ""));
     await nextTurn();
