@@ -2,17 +2,18 @@ import { promisify } from "node:util";
 import { expect } from "chai";
 import type { Client } from "@raftkv/client";
 import { cronCoordinator, keyvStore, rateLimitStore, sessionStore } from "@raftkv/client/adapters";
-import { until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
-import { CLOSE, Site, TEXT, producer } from "./support.js";
+import { CLOSE, Site, TEXT, failureOf, offsetOf, producer } from "./support.js";
 
 describe("a service whose user has readwrite on only the documented prefixes", () => {
+  let cluster: Awaited<ReturnType<typeof startCluster>>;
   let root: Client;
   /** The service's client, which is logged in as the user "web". */
   let client: Client;
 
   before(async () => {
-    const cluster = await startCluster({ nodes: 1, settings: { passwordCost: 2 } });
+    cluster = await startCluster({ nodes: 1, settings: { passwordCost: 2 } });
     root = await cluster.connect({ user: "root", password: "secret" });
     for (const user of ["root", "web"]) await root.auth.addUser(user, "secret");
     await root.auth.addRole("web");
@@ -41,6 +42,16 @@ describe("a service whose user has readwrite on only the documented prefixes", (
     expect([reader.text, await site.text("log")]).to.deep.equal(["ab", "ab"]);
     expect(await site.status("DELETE", "log")).to.equal(204);
     await until("only the sweeper's key is left", async () => (await root.count({ prefix: "chat/" })) === 1);
+  });
+
+  it("refuses a live read at a quota of watches, however long its client waits in an outage", async () => {
+    await root.quotas.set({ user: "web" }, { watches: 0 });
+    closeWithTest({ close: async () => void (await root.quotas.remove({ user: "web" })) });
+    const patient = await cluster.connect({ user: "web", password: "secret", timeoutMs: 600_000 });
+    const site = new Site(patient.namespace("chat/"));
+    const offset = offsetOf(await site.send("PUT", "quiet", TEXT));
+    const reply = site.send("GET", `quiet?live=long-poll&offset=${offset}`);
+    expect(await failureOf(reply)).to.equal("403 QUOTA_EXCEEDED");
   });
 
   it("can use cronCoordinator", async () => {

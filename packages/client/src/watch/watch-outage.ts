@@ -13,13 +13,14 @@ const CHECK_MS = 100;
 /**
  * Reports when no node has served a watch for `limitMs`, and again when service resumes. The outage is measured by
  * counting periodic checks and not by reading the clock, so that a stall of this process is not mistaken for an outage.
- * Returns a function that stops the checks.
+ * An outage is reported before the limit if it `isUrgent`. Returns a function that stops the checks.
  */
 export function listenForOutages(
   { onConnected, onDisconnected }: OutageListener,
   isServed: () => boolean,
   limitMs: number,
   reason: () => RaftKvError,
+  isUrgent = (): boolean => false,
 ): () => void {
   if (onConnected === null && onDisconnected === null) return () => {};
   const limit = Math.ceil(limitMs / CHECK_MS);
@@ -27,7 +28,7 @@ export function listenForOutages(
   let missed = 0;
   const timer = setInterval(() => {
     if (!isServed()) {
-      missed += 1;
+      missed = Math.max(missed + 1, isUrgent() ? limit : 0);
       if (missed === limit) callListener(() => onDisconnected?.(reason()));
       return;
     }

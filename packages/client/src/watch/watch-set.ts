@@ -97,6 +97,8 @@ export class WatchSet implements WatchRegistry {
         () => isServed(watch),
         this.#timeoutMs,
         () => watch.refusal ?? this.#unavailable(),
+        // The owner of a watch that is refused at its start may have a request to answer.
+        () => watch.refusal !== null && !watch.hasStarted,
       ),
     };
     this.#registrations.set(feed, watch);
