@@ -288,6 +288,19 @@ describe("durableStreams: writes", () => {
     expect(await second.text("kept")).to.equal("kept");
   });
 
+  it("hands a stream that a rate keeps it from removing to the next sweeper", async () => {
+    await node.client.stream("http-streams/records/unnamed").create();
+    let isRefused = false;
+    const refuse = (): Promise<never> => {
+      isRefused = true;
+      return Promise.reject(new RaftKvError("QUOTA_EXCEEDED", "a rate", { retryAfterMs: 1_000 }));
+    };
+    void new Site(altered(node.client, () => ({ delete: refuse })));
+    await until("the first sweeper is refused", () => isRefused);
+    void new Site(node.client);
+    await until("the stream is swept", async () => (await streamCount(node.client)) === 0);
+  });
+
   it("keeps sweeping after a failure, even a stream with too many keys for one range deletion", async () => {
     const own = node.client.namespace("http-streams/");
     // A range that contains a stream's records cannot be deleted.

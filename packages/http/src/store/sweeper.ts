@@ -65,7 +65,8 @@ export class Sweeper {
       for (let next = await garbage.next(); next.done !== true; next = await garbage.next()) {
         const id = next.value;
         await this.#remove(id, signal).catch((error: unknown) => {
-          if (signal.aborted || !isLasting(error)) throw error;
+          // A refusal with a delay will pass, so it is no fault of this stream.
+          if (signal.aborted || !isLasting(error) || (error as RaftKvError).retryAfterMs) throw error;
           // One stream must not block the others. The next sweeper tries it again.
           warn(`the deleted or expired stream ${id} could not be removed`, error);
         });
