@@ -170,7 +170,8 @@ export class Consumer {
       // A slow handler may use up the transaction's timeout. With `requestMsMin`, each read and the commit still get
       // the full `timeoutMs`.
       const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
-      if (!(await transact(context.stm, body, options))) return null;
+      const onQuota = plan.follow ? (refusal: RaftKvError) => this.#outageWarning.failed(refusal) : undefined;
+      if (!(await transact(context.stm, body, { ...options, onQuota }))) return null;
     } catch (error) {
       this.#handleFailedCommit(batch, error);
       return null;

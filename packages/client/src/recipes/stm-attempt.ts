@@ -1,5 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
+import { delay } from "@raftkv/protocol/timers";
+import { wantedWaitMs } from "../base/backoff.js";
+import { willPass } from "../base/passing.js";
 import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
@@ -54,6 +57,8 @@ export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 /** An internal body, which may use all of `Attempt` and not only `Stm`. */
 export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
+export type QuotaListener = (refusal: RaftKvError) => void;
+
 type Snapshot = Promise<{ readonly revision: number }>;
 
 /** The number of times that a read may be retried at a newer revision because its revision was compacted. */
@@ -68,6 +73,7 @@ export class Attempt implements Stm {
   readonly namespace: string;
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
+  readonly #onQuota: QuotaListener | undefined;
   /**
    * The snapshot is the revision at which all keys are read, and the first read sets it. If that revision is compacted,
    * the snapshot advances to the current revision, provided that every key read so far is unchanged.
@@ -89,10 +95,16 @@ export class Attempt implements Stm {
   #readFailure: Error | null = null;
   #isOver = false;
 
-  constructor(client: RecipeClient, namespace: string, options: () => RequestOptions) {
+  constructor(
+    client: RecipeClient,
+    namespace: string,
+    options: () => RequestOptions,
+    onQuota?: QuotaListener,
+  ) {
     this.namespace = namespace;
     this.#client = client;
     this.#options = options;
+    this.#onQuota = onQuota;
   }
 
   /** Runs the body without committing. Resolves with null if the body must run again. */
@@ -235,7 +247,7 @@ export class Attempt implements Stm {
       const snapshot: Snapshot = this.#snapshot ?? from;
       const { revision } = await snapshot;
       try {
-        const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });
+        const kv = await this.#getAt(name, revision);
         // A concurrent read has moved the snapshot to a newer revision. This key may have changed since, so read it
         // again.
         if (snapshot !== this.#snapshot) continue;
@@ -244,6 +256,20 @@ export class Attempt implements Stm {
       } catch (error) {
         if (!isCompacted(error) || advances >= SNAPSHOT_ADVANCES_MAX) throw error;
         if (snapshot === this.#snapshot) this.#snapshot = this.#advanceSnapshot(error);
+      }
+    }
+  }
+
+  /** Repeats only the refused read, because a body that exceeds the rate by itself would do so in every run. */
+  async #getAt(name: string, revision: number): Promise<KeyValue | null> {
+    for (;;) {
+      try {
+        return await this.#client.get(keyOf(name), { ...this.#options(), revision });
+      } catch (error) {
+        if (!this.#onQuota || this.#isOver || !willPass(error) || error.code !== "QUOTA_EXCEEDED")
+          throw error;
+        this.#onQuota(error);
+        await delay(wantedWaitMs(error) ?? 0);
       }
     }
   }

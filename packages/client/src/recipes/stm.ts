@@ -10,7 +10,7 @@ import { whenAborted } from "../base/when-aborted.js";
 import type { KeyTurns, Turn } from "./key-turns.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
-import type { AttemptBody } from "./stm-attempt.js";
+import type { AttemptBody, QuotaListener } from "./stm-attempt.js";
 
 /** Each read gets at least this timeout, so that a run that has passed the deadline can still finish. */
 const READ_MS_MIN = 100;
@@ -54,6 +54,8 @@ interface TransactOptions {
   readonly signal: AbortSignal | null;
   /** Starts the timeout again at the first conflict, for a body that has no time limit. */
   readonly isTimedFromConflict?: boolean;
+  /** Makes the reads after the first wait out a rate, and is told of each refusal. */
+  readonly onQuota?: QuotaListener | undefined;
   /**
    * Replaces `Attempt.commit`, for a queue's worker, which adds conditions and writes of its own. A job's handler must
    * not run again merely to let other transactions go first (C21). If the run should give way, `giveWay` is set, and
@@ -97,6 +99,7 @@ class RetryLoop {
   readonly #signal: AbortSignal | null;
   readonly #customCommit: TransactOptions["commit"];
   readonly #isTimedFromConflict: boolean;
+  readonly #onQuota: QuotaListener | undefined;
   #deadlineMs: number;
   /** Null until the transaction first queues, and after it has released its turn. */
   #turn: Turn | null = null;
@@ -114,6 +117,7 @@ class RetryLoop {
     this.#requestMsMin = requestMsMin;
     this.#signal = signal;
     this.#customCommit = commit;
+    this.#onQuota = options.onQuota;
     this.#isTimedFromConflict = isTimedFromConflict;
     this.#deadlineMs = performance.now() + timeoutMs;
   }
@@ -126,7 +130,7 @@ class RetryLoop {
         this.#signal?.throwIfAborted();
         const startedMs = performance.now();
         this.#deferredMs = null;
-        const attempt = new Attempt(client, prefix, () => this.#requestOptions(readMsMin));
+        const attempt = new Attempt(client, prefix, () => this.#requestOptions(readMsMin), this.#onQuota);
         const outcome = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
           this.#inviteBehind(null);
           throw error;

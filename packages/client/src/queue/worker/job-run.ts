@@ -209,6 +209,7 @@ export class JobRun implements Controls {
       timeoutMs: CONFLICTS_MS,
       requestMsMin: CONFLICTS_MS,
       isTimedFromConflict: true,
+      onQuota: (refusal) => this.#epoch.report(refusal, null),
       signal,
       commit: (tx, result, giveWay) => this.#finish(tx, result, giveWay),
     });
