@@ -32,12 +32,13 @@ export async function startNode(
   parts: NodeParts = {},
   mayHaveCluster = false,
 ): Promise<Node> {
-  const options = await withOwnAddresses(withDefaults(givenOptions));
+  const unresolved = withDefaults(givenOptions);
   // Such a node waits for a running cluster to call it before it forms one, so that no second cluster arises (R33).
-  const listensFirst = options.auto === true || mayHaveCluster;
+  const listensFirst = unresolved.auto === true || mayHaveCluster;
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
-  demandMounted(options.dataDir);
-  requireWritable(options.dataDir);
+  demandMounted(unresolved.dataDir);
+  requireWritable(unresolved.dataDir);
+  const options = await withOwnAddresses(unresolved);
   // A damaged server *retires*: it gives up its id and moves its files aside (R32). A crash may have cut that short.
   await finishRetiring(options, parts);
   try {

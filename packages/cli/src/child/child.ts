@@ -82,6 +82,8 @@ export class Child {
   #service: Service | null = null;
   #guardDeadlineMs: number | null = null;
   #mayBeEnding = false;
+  #hasHadSigterm = false;
+  #hungUpMs = -Infinity;
   /** Resolves once it is known who else has had the signals that this process has received so far. */
   #probed: Promise<unknown> = Promise.resolve();
   #preparation: Promise<unknown> | null = null;
@@ -187,7 +189,8 @@ export class Child {
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
     // A start script exits with 0, unasked, and leaves its server running.
-    const hasServiceEnded = plan.isService && (code !== 0 || this.#mayBeEnding);
+    const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < this.#options.graceMs;
+    const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
     await this.#waitForLeftovers(work);
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
@@ -203,7 +206,9 @@ export class Child {
     this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
     // A second SIGTERM cuts the preparation short, and takes the place of the first.
-    const preparation = signal === "SIGTERM" && this.#preparation === null ? this.#prepareStop() : null;
+    const preparation = signal === "SIGTERM" && !this.#hasHadSigterm ? this.#prepareStop() : null;
+    this.#hasHadSigterm ||= signal === "SIGTERM";
+    if (signal === "SIGHUP" && !IGNORES_HANGUP) this.#hungUpMs = performance.now();
     const probed = probe.reachedGroup(signal);
     this.#probed = probed;
     const hasReached = await probed;
@@ -243,8 +248,10 @@ export class Child {
     void this.#prepareStop();
     this.#instructGuard();
     this.#killAfterGrace();
-    if (this.#service !== null)
-      this.#stopTimer ??= setInterval(() => this.#service?.continueStop(), 2 * POLL_MS);
+    const continueStop = (): void => {
+      if (this.#service?.continueStop() === true) this.#killTimer?.refresh();
+    };
+    if (this.#service !== null) this.#stopTimer ??= setInterval(continueStop, 2 * POLL_MS);
   }
 
   #killAfterGrace(): void {

@@ -63,12 +63,12 @@ async function killAfterGrace(
   untilMs: number,
   graceMs: number,
 ): Promise<void> {
-  const graceEndMs = machineMs() + graceMs;
+  let graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
-    else service?.continueStop();
+    else if (service?.continueStop() === true) graceEndMs = machineMs() + graceMs;
     await pause(POLL_MS);
   }
 }

@@ -59,10 +59,12 @@ export class Service {
 
   /**
    * Sends SIGTERM to the processes that nobody else will stop: new orphans, and after half of the grace period the
-   * children of shells. A shell runs its trap only once its foreground command has ended.
+   * children of shells. A shell runs its trap only once its foreground command has ended. Returns true if such a child has had
+   * it only now, since its grace period must begin anew.
    */
-  continueStop(): void {
-    if (this.#present === null) return;
+  continueStop(): boolean {
+    if (this.#present === null) return false;
+    let wasHeldUp = false;
     const isLate = performance.now() >= this.#halfTimeMs;
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
@@ -75,7 +77,9 @@ export class Service {
       if (!this.#isHead(row, rows) && !isHeldUp(row)) continue;
       this.#terminated.add(idOf(row));
       this.#work.send(row.pid, "SIGTERM");
+      wasHeldUp ||= isHeldUp(row);
     }
+    return wasHeldUp;
   }
 
   #beginStop(rows: readonly ProcessRow[]): void {

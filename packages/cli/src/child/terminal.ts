@@ -50,22 +50,31 @@ export class GroupSignalProbe {
   /** Checks share one `cat`, so each waits for the one before. */
   #lastCheck: Promise<unknown> = Promise.resolve();
   #isClosed = false;
+  #endedMs = Infinity;
 
   /** @param isDetached whether the command has a session of its own, where a signal to our group does not reach it. */
   constructor(isDetached: boolean) {
     this.#isDetached = isDetached;
-    this.#cat = startCat(isDetached);
+    this.#cat = this.#start();
+  }
+
+  #start(): Cat {
+    this.#endedMs = Infinity;
+    return startCat(this.#isDetached).once("exit", () => (this.#endedMs = performance.now()));
   }
 
   /** Checks whether the signal that this process just received has reached the `cat` too. */
   reachedGroup(signal: NodeJS.Signals): Promise<boolean> {
     const spread = sleep(SPREAD_MS);
+    // A `cat` that somebody has killed earlier is no witness.
+    const sinceMs = performance.now() - ANSWER_MS;
     const answer = this.#lastCheck.then(async () => {
       await spread;
       const cat = this.#cat;
       if (!hasEnded(cat)) await echoOrEnd(cat);
-      if (hasEnded(cat) && !this.#isClosed) this.#cat = startCat(this.#isDetached);
-      return cat.signalCode === signal;
+      const hasReached = cat.signalCode === signal && this.#endedMs >= sinceMs;
+      if (hasEnded(cat) && !this.#isClosed) this.#cat = this.#start();
+      return hasReached;
     });
     this.#lastCheck = answer;
     return answer;

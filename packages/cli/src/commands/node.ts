@@ -130,10 +130,12 @@ function startKindOf({ options, resumes }: StartReport): string {
 
 /** Runs the node and never returns. Startup failures get the node's own exit codes. */
 export function run(context: Context, raw: RawNodeOptions): Promise<never> {
-  const { JOURNAL_STREAM } = context.env;
+  const { INVOCATION_ID, JOURNAL_STREAM, SYSTEMD_EXEC_PID } = context.env;
   // Under `nohup` or a service manager, a node uses no terminal that could hang up. Tools also send SIGHUP to request a
-  // reload.
-  if (!usesTerminal()) process.on("SIGHUP", () => undefined);
+  // reload. Old versions of systemd do not name the service's process.
+  const isUnit =
+    SYSTEMD_EXEC_PID === String(process.pid) || (INVOCATION_ID !== undefined && process.ppid === 1);
+  if (isUnit || !usesTerminal()) process.on("SIGHUP", () => undefined);
   return withNodeErrors(async () => {
     if (JOURNAL_STREAM !== undefined)
       (await import("@raftkv/node/internal/light")).prioritizeStandardError(context.env);

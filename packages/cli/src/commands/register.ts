@@ -72,7 +72,7 @@ async function run(
   const drainMs = argv.drain === undefined ? 0 : parseDuration("--drain", argv.drain);
   if (drainMs > 0 && command.length === 0) throw usageError("--drain requires a COMMAND after --");
   const health = healthOf(context, argv, ttlSeconds * 1000);
-  // With --cluster-id, the key cannot follow a restore, so the command has to end.
+  // With --cluster-id, the key cannot follow a restore, which somebody has to learn.
   const isPinned = namedCluster(argv, context.env) !== null;
   const keepRegistered: Parameters<typeof withClient<number>>[2] = async (client) => {
     const begin = async (signal: AbortSignal) => {
@@ -106,11 +106,10 @@ async function run(
     const ended = new AbortController();
     const running = child.run().finally(() => ended.abort());
     const replaced = isPinned ? replacement(client, registration, key, ended.signal) : null;
-    void replaced?.then(() => child.terminate());
+    const lost = "warning: the key cannot return until register is started with the new --cluster-id";
+    void replaced?.then((error) => error && context.err.write(`${lost}: ${error.message}\n`));
     try {
-      const [code, error] = await Promise.all([running, replaced]);
-      if (error !== null) throw error;
-      return code;
+      return await running;
     } finally {
       await withdraw();
     }

@@ -37,10 +37,14 @@ export async function* environmentsOf(
     return { client, env, digest, revision, writtenAt, at };
   };
   let earlier: Settings | null = null;
+  let source: Client | null = null;
   for await (const state of statesOf(following)) {
     const settings = await newestSettings(state, following);
     if (settings === null) continue;
     if (settings.values.size === 0) warn(`there are no settings under ${JSON.stringify(prefix)}`);
+    // An empty cluster in place of ours may have registrations already.
+    if (settings.values.size === 0 && state.client !== (source ?? state.client)) continue;
+    source = state.client;
     for (const name of earlier?.values.keys() ?? []) {
       const { kind, kv } = settings.stored.keys.get(idOf(Buffer.from(prefix + name))) ?? {};
       if (kind === "ttl" || kind === "lease")

@@ -28,12 +28,19 @@ export class Reservation {
     const lease = await client.lease({ ttlSeconds: (durationMs + START_MS) / 1000 });
     lease.stop();
     const key = lock.key.replace(/[^/]+$/, (own) => lease.id.toString(16).padStart(own.length, "0"));
-    const { revision } = await client.put(key, "", { lease: lease.id });
-    return new Reservation(client, lock, {
-      lease: lease.id,
-      revision,
-      endMs: performance.now() + durationMs,
-    });
+    try {
+      const { revision } = await client.put(key, "", { lease: lease.id });
+      lock.signal.throwIfAborted();
+      return new Reservation(client, lock, {
+        lease: lease.id,
+        revision,
+        endMs: performance.now() + durationMs,
+      });
+    } catch (error) {
+      // The job does not start here, so another machine must be able to run it. Otherwise the lease expires.
+      await client.revokeLease(lease.id).catch(() => undefined);
+      throw error;
+    }
   }
 
   /**

@@ -177,7 +177,12 @@ describe("raftkv config watch and run", () => {
     expect(await replace().ended()).to.equal(3);
     expect(await markLeftMs()).to.be.above(markBefore);
     await apply("POOL=0\nOTHER=1");
-    expect(await status("")).to.include({ code: 1 });
+    const third = start("run shop --lock shop/lock", ["sh", "-c", "exit 3"]);
+    await third.ended();
+    // Undoing the last of two bad releases would not help.
+    const [, good] =
+      /config show --revision (\d+) .* \| raftkv config apply/.exec((await status("")).out) ?? [];
+    expect(await must(`config show shop --revision ${good}`)).to.equal("POOL=20\n");
     expect(pools()).to.equal("20,20,20,20,down");
 
     await apply("POOL=30");
@@ -219,6 +224,22 @@ describe("raftkv config watch and run", () => {
     expect(await status("--wait")).to.include({ code: 0 });
     await client.put("shop/POOL", "3", { ttlSeconds: 600 });
     await copies[0]?.printed(/warning: the setting "POOL" is left out/);
+  });
+
+  it("no copy begins its turn after another has crashed with the release", async () => {
+    const { apply, start, status } = await world(1);
+    await apply("POOL=1");
+    const line = "run shop --lock shop/lock --min-uptime 200ms";
+    const waiting = start(line, ["sh", "-c", 'echo "pool $POOL"; exec sleep 600']);
+    expect(await status("--wait")).to.include({ code: 0 });
+    waiting.child.kill("SIGSTOP");
+    await apply("POOL=2");
+    expect(await start(line, ["sh", "-c", "sleep 1; exit 4"]).ended()).to.equal(4);
+    waiting.child.kill("SIGCONT");
+    await waiting.printed(/another copy has failed/);
+    await apply("POOL=3");
+    await waiting.printed(/pool 3/);
+    expect(waiting.output()).not.to.include("pool 2");
   });
 
   it("watch leaves a file alone that has more than a new cluster", async () => {

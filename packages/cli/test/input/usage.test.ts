@@ -75,7 +75,9 @@ describe("raftkv --help", () => {
 
   it("groups the commands by task", async () => {
     const help = String((await raftkv(["--help"])).out);
-    expect(help).to.match(/\n\nRecover:\n {2}raftkv backup .*\n {2}raftkv snapshot .*\n\nInspect:\n/);
+    expect(help).to.match(
+      /\n\nRecover:\n {2}raftkv recover .*\n {2}raftkv backup .*\n {2}raftkv snapshot .*\n\nInspect:\n/,
+    );
   });
 
   it("leaves `queue show` out", async () => {

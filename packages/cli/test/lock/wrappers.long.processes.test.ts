@@ -123,7 +123,7 @@ describe("the commands that run a program", () => {
       expect(await Promise.all(listed.slice(0, 12))).to.deep.equal(expected);
     });
 
-    it("with --cluster-id, stops its program and exits once the cluster is replaced", async () => {
+    it("with --cluster-id, warns and keeps its program once the cluster is replaced", async () => {
       const [cluster, other] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1 })];
       const [port = 0] = await freePorts(1);
       const { clusterId } = await cluster.status("n1");
@@ -139,8 +139,8 @@ describe("the commands that run a program", () => {
       await run.pid("server");
       target.endpoint = other.endpoint("n1");
       await cluster.stop("n1");
-      await run.ended();
-      expect(run.output).to.match(/got SIGTERM[^]*drained[^]*WRONG_CLUSTER/);
+      await until("it warns", () => run.output.includes("the new --cluster-id"));
+      expect(run.output).not.to.include("got SIGTERM");
     });
   });
 

@@ -69,7 +69,7 @@ async function setUp({ clusterId = CLUSTER_ID }: { clusterId?: string | null } =
   const spare = await FakeMember.listen("n2");
   const { formation, n2Record } = formationWith(n2.address, clusterId);
   const initialCluster: InitialMember[] = [];
-  const raft = { currentTerm: 2, durableTerm: 2, lastIndex: 9, durableIndex: 9, commitIndex: 5 };
+  const raft = { currentTerm: 2, durableTerm: 2, lastTerm: 2, lastIndex: 9, durableIndex: 9, commitIndex: 5 };
   const events: string[] = [];
   const logged = { warnings: [] as string[], errors: [] as string[] };
   const transport = new PeerTransport(

@@ -218,7 +218,7 @@ describe("node start --check", () => {
 
   it("refuses data without node.json, and an empty directory without --init", async () => {
     const dataDir = join(folder, "n1");
-    mkdirSync(join(dataDir, "groups"), { recursive: true });
+    mkdirSync(join(dataDir, "groups", "1"), { recursive: true });
     expect(await failure(await raw({ dataDir }))).to.contain("its node.json is missing");
     expect(await failure(await raw({ init: false, initialCluster: undefined }))).to.contain("holds no node");
   });

@@ -3,7 +3,7 @@ import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { awaitRollout, lookAt, revisionOf } from "../../config/fleet/rollout.js";
+import { awaitRollout, lastRevisionWith, lookAt, revisionOf } from "../../config/fleet/rollout.js";
 import type { Rollout } from "../../config/fleet/rollout.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
@@ -20,6 +20,26 @@ interface StatusArguments extends ClusterOptions {
   readonly copies: string | undefined;
 }
 
+/** After several bad releases, only the settings of the copies that are still up lead back. */
+function undoOf(
+  context: Context,
+  argv: StatusArguments,
+  {
+    good,
+    prefix,
+    revision,
+  }: { readonly prefix: string; readonly revision: number; readonly good: number | null },
+): string {
+  if (good === null || good === revision - 1) return suggested(context, argv, ["kv", "undo", `${revision}`]);
+  const show = suggested(
+    context,
+    argv,
+    ["config", "show", "--revision", `${good}`, "--format", "json"],
+    [prefix],
+  );
+  return `${show} | ${suggested(context, argv, ["config", "apply", "-", "--format", "json", `--into=${prefix}`, "--prune"])}`;
+}
+
 async function status(context: Context, argv: StatusArguments): Promise<ExitCode> {
   const prefix = prefixArgument("PREFIX", argv.prefix);
   const least = argv.copies === undefined ? null : wholeNumber("--copies", argv.copies, 1);
@@ -30,9 +50,14 @@ async function status(context: Context, argv: StatusArguments): Promise<ExitCode
     if (news !== null && news !== lastNews) context.err.write(`waiting: ${visible(news)}\n`);
     lastNews = news;
   };
-  const { failed, lack, revision, ...rollout } = await withClient(context, argv, async (client) => {
+  const { failed, good, lack, revision, ...rollout } = await withClient(context, argv, async (client) => {
     const look = await (argv.wait ? awaitRollout(client, watched, onLook) : lookAt(client, watched));
-    return { ...look, revision: await revisionOf(client, prefix, look.settings) };
+    const served = look.copies.find(({ isNewest, state }) => !isNewest && state === "up");
+    const good =
+      look.failed === null || served === undefined
+        ? null
+        : await lastRevisionWith(client, prefix, served.digest);
+    return { ...look, good, revision: await revisionOf(client, prefix, look.settings) };
   });
   const copies = rollout.copies.map((copy) => ({
     name: copy.name,
@@ -41,7 +66,7 @@ async function status(context: Context, argv: StatusArguments): Promise<ExitCode
   }));
   const problem = failed === null ? lack : `the copy ${failed.name} has failed with it: ${failed.why}`;
   const undo =
-    failed === null || revision === null ? null : suggested(context, argv, ["kv", "undo", `${revision}`]);
+    failed === null || revision === null ? null : undoOf(context, argv, { prefix, revision, good });
   if (argv.json) {
     sayJson(context, { revision, copies, problem, undo });
   } else {

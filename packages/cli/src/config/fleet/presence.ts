@@ -3,6 +3,9 @@ import { willPass } from "@raftkv/client/internal";
 import { RETRY_MS, pause } from "../follow.js";
 import { COPIES } from "./keys.js";
 
+/** A crash holds a release up for this long. It may have another cause, and a supervisor brings a lasting one back. */
+const EXITED_TTL_SECONDS = 60;
+
 /** What a copy says of itself, as the JSON value of its registration. */
 export interface Report {
   readonly prefix: string;
@@ -28,7 +31,6 @@ export class Presence {
   readonly #ofHost: string;
   readonly #say: (line: string) => void;
   #last: { client: Client; value: string; registration: Promise<Registration | null> } | null = null;
-  #stored: Promise<unknown> = Promise.resolve();
   #hasWarned = false;
 
   /** @param name begins with the host's name and a colon. */
@@ -51,12 +53,23 @@ export class Presence {
     const earlier = last?.client === client ? last.registration : Promise.resolve(null);
     const registration = earlier.then((one) => one ?? this.#register(client, value)).catch(onError);
     this.#last = { client, value, registration };
-    this.#stored = registration.then((one) => one?.update(value)).catch(onError);
+    void registration.then((one) => one?.update(value)).catch(onError);
   }
 
-  /** The last report of a copy that has crashed is left to expire, so that `config status` finds it. */
-  async leave(hasCrashed: boolean): Promise<void> {
-    await (hasCrashed ? this.#stored : (await this.#last?.registration)?.close());
+  /** A copy that has crashed leaves a last report, for `config status` and the copies that wait for their turn. */
+  async leave(crash: string | null): Promise<void> {
+    if (this.#last === null) return;
+    const { client, registration, value } = this.#last;
+    await (await registration)?.close();
+    const report = async (): Promise<void> => {
+      const lease = await client.lease({ ttlSeconds: EXITED_TTL_SECONDS });
+      lease.stop();
+      await client.put(this.#key, JSON.stringify({ ...reportIn(value), state: "exited", why: crash }), {
+        lease,
+      });
+    };
+    // The copy exits with the program's code in any case.
+    if (crash !== null) await report().catch(() => undefined);
   }
 
   /**

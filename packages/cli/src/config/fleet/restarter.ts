@@ -81,7 +81,10 @@ export class Restarter {
   /** Takes note of a signal that was forwarded. SIGHUP may ask for a reload, and SIGQUIT for a thread dump. */
   signalled(signal: NodeJS.Signals): void {
     const { graceMs, program, say } = this.#options;
-    this.#isEnding ||= signal === "SIGTERM" || signal === "SIGINT" || this.#run.code !== null;
+    this.#isEnding ||=
+      signal === "SIGTERM" ||
+      signal === "SIGINT" ||
+      (this.#run.code !== null && !(signal === "SIGHUP" && this.#isOutdated));
     const onSurvived = (): void => {
       if (this.#isEnding) say(`warning: ${program.name} goes on after ${signal}, but gets no more releases`);
       this.#signalTimer = undefined;
@@ -110,9 +113,8 @@ export class Restarter {
       if (await this.#waitFor(turn)) await this.#restartUntilUp(fleet, turn);
     };
     const code = this.#run.code ?? (await this.#follow(inTurn));
-    const hasCrashed = code !== 0 && !this.#isEnding;
-    if (hasCrashed) this.#note({ state: "exited", why: `it has exited with ${code}` });
-    const leaving = Promise.all([turn.leave(), this.#presence?.leave(hasCrashed)]);
+    const crash = code === 0 || this.#isEnding ? null : `it has exited with ${code}`;
+    const leaving = Promise.all([turn.leave(), this.#presence?.leave(crash)]);
     await Promise.race([leaving, pause(LEAVE_MS, ended.signal)]);
     ended.abort();
     return code;
@@ -186,7 +188,8 @@ export class Restarter {
     await this.#until(isOver, minUptimeMs);
     const failsAtMs = performance.now() + CHECK_MS.all;
     while (!isOver() && (await check?.(AbortSignal.timeout(CHECK_MS.one))) === false) {
-      if (performance.now() >= failsAtMs) this.#note({ state: "failed", why: "its check does not pass" });
+      if (performance.now() >= failsAtMs)
+        this.#note({ state: "failed", why: "its check does not pass, and its log says why" });
       await this.#until(isOver, RETRY_MS);
     }
     clearInterval(renewal);

@@ -58,10 +58,13 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
   const lacks: [boolean, string][] = [
     [
       live.length === 0,
-      `no copy of ${prefix} is registered under the lock ${lock}; copies of 0.6.0 do not register`,
+      `no copy of ${prefix} is registered under the lock ${lock}: check both names. Copies of 0.6.0 do not register`,
     ],
     [live.length < (least ?? 0), `only ${live.length} of ${least} copies can be seen`],
-    [mark !== undefined && marker === null, `the turn is with ${mark?.text()}, a copy that cannot be seen`],
+    [
+      mark !== undefined && marker === null,
+      `the turn is with ${mark?.text()}, a copy that was killed, is cut off or runs 0.6.0, and may have failed`,
+    ],
     [marker?.state === "failed", `the turn is with ${mark?.text()}, which has failed with ${marker?.prefix}`],
     [behind > 0, `${live.length - behind} of ${live.length} copies are up with it`],
     [mark !== undefined || line.length > 0, "a copy still has the turn, or waits for it"],
@@ -118,6 +121,21 @@ export async function revisionOf(client: Client, prefix: string, settings: Setti
     const changes = entries.filter(({ deletes, revision }) => deletes > 0 || revision <= settings.writtenAt);
     for (const revision of [...changes.map((one) => one.revision), settings.writtenAt])
       if (revision > 1 && !(await isAsNow(revision - 1))) return (await isAsNow(revision)) ? revision : null;
+    return null;
+  };
+  return find().catch(() => null);
+}
+
+/** Returns the last revision with the settings of this digest, or null if the recent history has none. */
+export async function lastRevisionWith(
+  client: Client,
+  prefix: string,
+  digest: string,
+): Promise<number | null> {
+  const find = async (): Promise<number | null> => {
+    for (const { revision } of (await client.history({ prefix }, { fold: true })).entries)
+      if ((await readSettings(client, prefix, { revision: revision - 1 })).digest === digest)
+        return revision - 1;
     return null;
   };
   return find().catch(() => null);

@@ -4,7 +4,8 @@ import type { Compare } from "@raftkv/client/internal";
 import { isRefusal } from "../../export/naming.js";
 import type { Wanted } from "../environments.js";
 import { RETRY_MS, pause } from "../follow.js";
-import { markKey } from "./keys.js";
+import { COPIES, markKey } from "./keys.js";
+import { reportIn } from "./presence.js";
 
 /** The mark outlasts its copy by this long, which is twice the longest pause of Kubernetes between two restarts. */
 const MARK_TTL_SECONDS = 600;
@@ -100,7 +101,7 @@ export class Turn {
     const { client } = wanted;
     this.#election = client.election(lock);
     const { key, token } = await this.#election.campaign("", { signal });
-    for (let looks = 0; (await client.get(this.#mark, { signal })) !== null; looks += 1) {
+    for (let looks = 0; await this.#isInDoubt(client, signal); looks += 1) {
       if (looks === 0)
         say(`another copy has failed; waiting until it stays up, or the key ${this.#mark} is gone`);
       await pause(RETRY_MS, signal);
@@ -109,6 +110,15 @@ export class Turn {
     const revision = await this.#write(client, null, compare(key).createRevision.equals(token));
     this.#lastProblem = null;
     return revision === null ? null : wanted.at(revision);
+  }
+
+  /** A program may also crash after it has passed the turn on. */
+  async #isInDoubt(client: Client, signal: AbortSignal): Promise<boolean> {
+    const { lock, newest } = this.#taker;
+    const { entries } = await client.getRange({ prefix: lock + COPIES }, { signal });
+    const reports = entries.map((kv) => reportIn(kv.text()));
+    const hasCrashed = reports.some((one) => one?.state === "exited" && one.digest === newest().digest);
+    return hasCrashed || (await client.get(this.#mark, { signal })) !== null;
   }
 
   /** Sets the mark if it is still as `seen`. It has a lease, because that outlasts an outage and a time to live does not. */

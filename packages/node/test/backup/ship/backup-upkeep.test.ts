@@ -297,8 +297,16 @@ describe("Backup", () => {
   });
 
   describe("when it prunes (B7)", () => {
+    /** The first pruning only notes the clock. */
+    async function afterFirstLook(...given: Parameters<typeof setUp>) {
+      const scene = setUp(...given);
+      await scene.runAt(-RARE_MS);
+      expect([...scene.folder.names]).to.include.members(given[0]?.objects ?? []);
+      return scene;
+    }
+
     it("looks once per rare period, and deletes only if something has expired", async () => {
-      const { folder, logLines, runAt } = setUp({ objects: [EXPIRED, OLD, FRESH] });
+      const { folder, logLines, runAt } = await afterFirstLook({ objects: [EXPIRED, OLD, FRESH] });
       await runAt(0);
       expect([...folder.names]).to.deep.equal([OLD, FRESH]);
       expect(logLines).to.deep.equal(["pruned 1 objects from the backup"]);
@@ -312,14 +320,14 @@ describe("Backup", () => {
 
     it("advances the recorded period even if nothing is left to delete", async () => {
       const record = recordWith({ fromIndex: 1, fromMs: 1 });
-      const { logLines, replicated, runAt } = setUp({ objects: [OLD, FRESH], record });
+      const { logLines, replicated, runAt } = await afterFirstLook({ objects: [OLD, FRESH], record });
       await runAt(0);
       expect(replicated.value?.fromIndex, "the index of OLD").to.equal(3);
       expect(logLines).to.deep.equal([]);
     });
 
     it("tries again if the recorded period could not be advanced", async () => {
-      const { backup, folder, runAt } = setUp({ objects: [OLD, FRESH] });
+      const { backup, folder, runAt } = await afterFirstLook({ objects: [OLD, FRESH] });
       // `release` advances the recorded period, and returns whether it could.
       backup.recorder.release = async () => false;
       await runAt(0, RARE_MS);
@@ -327,7 +335,7 @@ describe("Backup", () => {
     });
 
     it("waits until the voters' clocks agree and all members have entered their retentions", async () => {
-      const { backup, folder, group, runAt } = setUp({ objects: [EXPIRED, OLD, FRESH] });
+      const { backup, folder, group, runAt } = await afterFirstLook({ objects: [EXPIRED, OLD, FRESH] });
       group.time.agreedMs = () => null;
       await runAt(0);
       // The clocks agree from here on, but the last member enters its retention only at 20 ms.
@@ -338,7 +346,7 @@ describe("Backup", () => {
     });
 
     it("lets a due snapshot go first, and gets one turn once that has failed", async () => {
-      const { folder, runAt, snapshotTimes } = setUp({ objects: [EXPIRED, OLD, STALE] });
+      const { folder, runAt, snapshotTimes } = await afterFirstLook({ objects: [EXPIRED, OLD, STALE] });
       folder.failures.set("write parts", "BACKUP_FULL").set("prune snapshots", "BACKUP_UNAVAILABLE");
       // Every attempt fails, and the pause after it is over by the next turn.
       const [firstTurnMs, secondTurnMs, thirdTurnMs] = [0, 2 * SLOW_MS, 4 * SLOW_MS];
@@ -356,7 +364,7 @@ describe("Backup", () => {
     ] as const)
       it(`${title} the promised period, and deletes nothing`, async () => {
         const record = recordWith({ fromIndex });
-        const { backup, folder, runAt } = setUp({ objects: [EXPIRED, OLD, FRESH], record });
+        const { backup, folder, runAt } = await afterFirstLook({ objects: [EXPIRED, OLD, FRESH], record });
         folder.failures.set("read snapshot", code);
         await runAt(0);
         expect(backup.status.failure?.code).to.equal(isReported ? code : undefined);
