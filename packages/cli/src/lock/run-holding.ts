@@ -57,7 +57,7 @@ export async function runHolding(
     hasHandledLoss = true;
     noteStall();
     // The signal is sent first, because writing to a terminal or a pipe may block.
-    if (!child.isTerminating) child.terminate();
+    child.terminate();
     child.hurry();
     moveDeadline();
     context.err.write(`lock ${JSON.stringify(name)} is lost: sending SIGTERM to ${child.program}\n`);

@@ -65,8 +65,7 @@ export class Sweeper {
       for (let next = await garbage.next(); next.done !== true; next = await garbage.next()) {
         const id = next.value;
         await this.#remove(id, signal).catch((error: unknown) => {
-          // A refusal with a delay will pass, so it is no fault of this stream.
-          if (signal.aborted || !isLasting(error) || (error as RaftKvError).retryAfterMs) throw error;
+          if (signal.aborted || !isLasting(error)) throw error;
           // One stream must not block the others. The next sweeper tries it again.
           warn(`the deleted or expired stream ${id} could not be removed`, error);
         });
@@ -126,6 +125,7 @@ function codeOf(error: unknown): string | null {
 /** Returns true for a failure that needs an operator. */
 function isLasting(error: unknown): boolean {
   if (!(error instanceof RaftKvError)) return true;
-  const { code, outcomeKnown, retryable } = error;
+  const { code, outcomeKnown, retryable, retryAfterMs } = error;
+  if (retryAfterMs !== null) return false;
   return !retryable && outcomeKnown && !["CLOSED", "COMPACTED", "LEASE_NOT_FOUND"].includes(code);
 }

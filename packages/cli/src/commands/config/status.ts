@@ -52,7 +52,8 @@ async function status(context: Context, argv: StatusArguments): Promise<ExitCode
   };
   const { failed, good, lack, revision, ...rollout } = await withClient(context, argv, async (client) => {
     const look = await (argv.wait ? awaitRollout(client, watched, onLook) : lookAt(client, watched));
-    const served = look.copies.find(({ isNewest, state }) => !isNewest && state === "up");
+    const outdated = look.copies.filter(({ isNewest, state }) => !isNewest && state === "up");
+    const [served] = outdated.toSorted((one, other) => other.revision - one.revision);
     const good =
       look.failed === null || served === undefined
         ? null

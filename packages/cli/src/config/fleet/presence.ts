@@ -13,6 +13,8 @@ export interface Report {
   readonly revision: number;
   /** A copy that has "failed" keeps trying. One that has "exited" is left to its supervisor. */
   readonly state: "starting" | "up" | "failed" | "exited";
+  /** Whether a copy that has exited had stayed up. One that cannot even start may be on a broken machine. */
+  readonly wasUp?: boolean;
   readonly why?: string | undefined;
 }
 
@@ -60,16 +62,17 @@ export class Presence {
   async leave(crash: string | null): Promise<void> {
     if (this.#last === null) return;
     const { client, registration, value } = this.#last;
-    await (await registration)?.close();
+    const last = reportIn(value);
     const report = async (): Promise<void> => {
       const lease = await client.lease({ ttlSeconds: EXITED_TTL_SECONDS });
       lease.stop();
-      await client.put(this.#key, JSON.stringify({ ...reportIn(value), state: "exited", why: crash }), {
+      await client.put(this.#key, JSON.stringify({ ...last, state: "exited", why: crash, wasUp: last?.state === "up" }), {
         lease,
       });
     };
     // The copy exits with the program's code in any case.
     if (crash !== null) await report().catch(() => undefined);
+    await (await registration)?.close();
   }
 
   /**

@@ -117,7 +117,7 @@ export class Turn {
     const { lock, newest } = this.#taker;
     const { entries } = await client.getRange({ prefix: lock + COPIES }, { signal });
     const reports = entries.map((kv) => reportIn(kv.text()));
-    const hasCrashed = reports.some((one) => one?.state === "exited" && one.digest === newest().digest);
+    const hasCrashed = reports.some((one) => one?.wasUp === true && one.digest === newest().digest);
     return hasCrashed || (await client.get(this.#mark, { signal })) !== null;
   }
 
