@@ -66,9 +66,13 @@ export class Presence {
     const report = async (): Promise<void> => {
       const lease = await client.lease({ ttlSeconds: EXITED_TTL_SECONDS });
       lease.stop();
-      await client.put(this.#key, JSON.stringify({ ...last, state: "exited", why: crash, wasUp: last?.state === "up" }), {
-        lease,
-      });
+      await client.put(
+        this.#key,
+        JSON.stringify({ ...last, state: "exited", why: crash, wasUp: last?.state === "up" }),
+        {
+          lease,
+        },
+      );
     };
     // The copy exits with the program's code in any case.
     if (crash !== null) await report().catch(() => undefined);

@@ -32,7 +32,11 @@ export async function checkRestores(
     const timeMs = random.pick([from.timeMs, ...times]) + random.pick([-1, 0, 0, 30]);
     if (timeMs < from.timeMs || timeMs >= to.timeMs) continue;
     const sinceMs = timeMs - driver.machine.wallMs(0);
-    checkMoment(ledger, await backup.restore(new Date(timeMs), look), { timeMs, sinceMs });
+    checkMoment(ledger, await backup.restore(new Date(timeMs), look), {
+      timeMs,
+      sinceMs,
+      endIndex: to.index,
+    });
   }
 }
 
@@ -55,13 +59,15 @@ async function revisionOf(store: Store, { steps }: Ledger): Promise<number> {
 function checkMoment(
   { stamps }: Ledger,
   revision: number,
-  { sinceMs, timeMs }: { readonly timeMs: number; readonly sinceMs: number },
+  { endIndex, sinceMs, timeMs }: Readonly<Record<"timeMs" | "sinceMs" | "endIndex", number>>,
 ): void {
   const all = [...stamps.byRevision.values()];
   const may = (one: Stamped | undefined, beLater: boolean): boolean => {
     if (one === undefined || one.author === null) return true;
     const stampMs = timeOf(one);
     if (stampMs !== null && stampMs > timeMs === beLater) return true;
+    // The last upload before a gap cannot know of a write that had its stamp by then, but was not yet applied.
+    if (beLater && one.step.index > endIndex && one.step.atMs > sinceMs) return true;
     if (sureTimeOf(one, one.step) !== null) return false;
     return beLater
       ? (one.agreement?.step.atMs ?? Infinity) > sinceMs - CLOCK_TOLERANCE_MS
