@@ -62,7 +62,8 @@ export class Presence {
   async leave(crash: string | null): Promise<void> {
     if (this.#last === null) return;
     const { client, registration, value } = this.#last;
-    const last = reportIn(value);
+    // A registration leaves the key to a younger lease only once it has had it (C24).
+    const [last, own] = [reportIn(value), await registration];
     const report = async (): Promise<void> => {
       const lease = await client.lease({ ttlSeconds: EXITED_TTL_SECONDS });
       lease.stop();
@@ -76,7 +77,7 @@ export class Presence {
     };
     // The copy exits with the program's code in any case.
     if (crash !== null) await report().catch(() => undefined);
-    await (await registration)?.close();
+    await own?.close();
   }
 
   /**
