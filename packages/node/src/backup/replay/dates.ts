@@ -57,6 +57,8 @@ export class Dates {
   readonly #lastKnown: number;
   readonly #logTimeMs: number;
   readonly #isDated: boolean;
+  /** Whether the position is undated, but an origin follows in its own term. */
+  #isDatedLater = false;
   #undated: Run | null = null;
   #next: Parameters<typeof isPast>[1] | null = null;
 
@@ -95,7 +97,7 @@ export class Dates {
   }
 
   async #read(batches: AsyncIterable<Batch>, term: number, through: Omit<Mark, "revision">): Promise<void> {
-    let logTimeMs = this.#logTimeMs;
+    let [logTimeMs, termFirst] = [this.#logTimeMs, 0];
     for await (const { frames, object } of batches) {
       for (const frame of frames) {
         const { command, stampMs = 0 } = frame.kind === "command" ? decode(frame.body) : {};
@@ -104,10 +106,15 @@ export class Dates {
         if (frame.term !== term || command?.kind === "calendar") {
           this.#undated ??= { first: frame.index, fromMs: logTimeMs, uploads: [], isInTerm: true };
           this.#undated.isInTerm &&= frame.term === term;
+          if (frame.term !== term) termFirst = frame.index;
           term = frame.term;
         }
         if (command?.kind === "calendar" && command.originMs !== 0) {
-          this.#eras.push({ ...(this.#undated as Run), originMs: command.originMs, toMs: logTimeMs });
+          const run = this.#undated as Run;
+          // An origin dates its own term better than a new leader's uploads do, whose clock no majority has confirmed.
+          const uploads = run.uploads.filter(({ index }) => run.isInTerm || index < termFirst);
+          this.#isDatedLater ||= !this.#isDated && termFirst === 0;
+          this.#eras.push({ ...run, uploads, originMs: command.originMs, toMs: logTimeMs });
           this.#undated = null;
         } else if (this.#undated === null) (this.#eras.at(-1) as { toMs: number }).toMs = logTimeMs;
       }
@@ -127,6 +134,8 @@ export class Dates {
     const isTooLate = (reading: Reading): boolean =>
       this.#logTimeMs + reading(this.#lastKnown) > timeMs + CLOCK_NOISE_MS;
     if (this.#lastKnown !== -1 && readings.some(isTooLate)) return null;
+    // A lone leader's clock may have dated the snapshot too early.
+    if (this.#isDatedLater && (this.timeMs ?? 0) > timeMs + CLOCK_NOISE_MS / 2) return null;
     return readings
       .map((reading) => this.#stopBy(reading, timeMs))
       .sort((a, b) => a.index - b.index || a.logTimeMs - b.logTimeMs || 0);

@@ -57,7 +57,7 @@ export class Copy {
     if (this.machine.process !== null) return;
     const process = this.machine.spawn((error) => this.#cluster.world.fail(error));
     process.resources.add({ processEnded: () => (this.isServing = false) });
-    this.#restarter = null;
+    [this.#restarter, this.#exit] = [null, () => undefined];
     process.post(() => void this.#wrap().then(() => process.kill()));
   }
 
