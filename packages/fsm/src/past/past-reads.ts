@@ -113,6 +113,10 @@ export class PastReads {
     return this.#state.origins.agreed.map(({ originMs }) => originMs);
   }
 
+  isUndated(revision: number): boolean {
+    return this.#state.origins.isWaiting(revision);
+  }
+
   momentOf(timeMs: number, viewer: Viewer): Promise<Moment | AmbiguousTime> {
     return this.#store.readPast((past) => momentOf(past, this.#state.origins, timeMs, viewer));
   }

@@ -54,6 +54,11 @@ export class Origins {
     return this.#eras.findLast(({ first }) => first <= revision)?.originMs ?? 0;
   }
 
+  /** Returns whether a revision was written in a lapse that has not ended yet. */
+  isWaiting(revision: number): boolean {
+    return this.#eras.findLast(({ first }) => first <= revision)?.originMs === 0;
+  }
+
   isApproximate(revision: number): boolean {
     const era = this.#eras.findLast(({ first }) => first <= revision);
     return era === undefined || era.originMs === 0 || era.isApproximate;

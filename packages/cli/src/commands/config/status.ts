@@ -53,11 +53,9 @@ async function status(context: Context, argv: StatusArguments): Promise<ExitCode
   const { failed, good, lack, revision, ...rollout } = await withClient(context, argv, async (client) => {
     const look = await (argv.wait ? awaitRollout(client, watched, onLook) : lookAt(client, watched));
     const outdated = look.copies.filter(({ isNewest, state }) => !isNewest && state === "up");
-    const [served] = outdated.toSorted((one, other) => other.revision - one.revision);
+    const digests = outdated.map(({ digest }) => digest);
     const good =
-      look.failed === null || served === undefined
-        ? null
-        : await lastRevisionWith(client, prefix, served.digest);
+      look.failed === null || digests.length === 0 ? null : await lastRevisionWith(client, prefix, digests);
     return { ...look, good, revision: await revisionOf(client, prefix, look.settings) };
   });
   const copies = rollout.copies.map((copy) => ({

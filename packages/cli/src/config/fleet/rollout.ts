@@ -126,15 +126,15 @@ export async function revisionOf(client: Client, prefix: string, settings: Setti
   return find().catch(() => null);
 }
 
-/** Returns the last revision with the settings of this digest, or null if the recent history has none. */
+/** Returns the last revision with the settings of one of these digests, or null if the recent history has none. */
 export async function lastRevisionWith(
   client: Client,
   prefix: string,
-  digest: string,
+  digests: readonly string[],
 ): Promise<number | null> {
   const find = async (): Promise<number | null> => {
     for (const { revision } of (await client.history({ prefix }, { fold: true })).entries)
-      if ((await readSettings(client, prefix, { revision: revision - 1 })).digest === digest)
+      if (digests.includes((await readSettings(client, prefix, { revision: revision - 1 })).digest))
         return revision - 1;
     return null;
   };

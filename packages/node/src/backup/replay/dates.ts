@@ -3,7 +3,7 @@
 // Entries carry *log time*, a replicated clock that is not a date. A `calendar` command sets the *origin*, and log time
 // plus the origin is the date. While no origin is in force, as at the start of a term, entries are *undated*. They are
 // dated by the next origin, as in the history (B8, F16), and that origin may be in a later object.
-import { CLOCK_NOISE_MS, decode, readingsOf } from "@raftkv/fsm";
+import { CALENDAR_FORMAT, CLOCK_NOISE_MS, decode, readingsOf } from "@raftkv/fsm";
 import type { Era, Reading } from "@raftkv/fsm";
 import type { Frame } from "raft-ts";
 import type { Mark } from "../format/names.js";
@@ -57,13 +57,18 @@ export class Dates {
   readonly #lastKnown: number;
   readonly #logTimeMs: number;
   readonly #isDated: boolean;
-  /** Whether the position is undated, but an origin follows in its own term. */
+  /** Without a calendar a term may stay undated for days, in which a full disk may have stopped log time. */
+  readonly #hasCalendar: boolean;
+  readonly #hasUndatedChange: boolean;
+  /** Whether the position's last change is undated, but an origin follows in its own term. */
   #isDatedLater = false;
   #undated: Run | null = null;
   #next: Parameters<typeof isPast>[1] | null = null;
 
-  private constructor({ machine: { calendar, logTimeMs, past }, index }: Replay) {
+  private constructor({ machine: { calendar, logTimeMs, past, settings }, index, store }: Replay) {
     this.#logTimeMs = logTimeMs;
+    this.#hasCalendar = settings.logFormat >= CALENDAR_FORMAT;
+    this.#hasUndatedChange = past.isUndated(store.revision);
     this.lastRead = { index, timeMs: 0 };
     this.#isDated = calendar.isCurrent && calendar.originMs !== 0;
     const earlier = { first: 0, fromMs: -Infinity, toMs: -Infinity, uploads: [], isInTerm: false };
@@ -112,8 +117,10 @@ export class Dates {
         if (command?.kind === "calendar" && command.originMs !== 0) {
           const run = this.#undated as Run;
           // An origin dates its own term better than a new leader's uploads do, whose clock no majority has confirmed.
-          const uploads = run.uploads.filter(({ index }) => run.isInTerm || index < termFirst);
-          this.#isDatedLater ||= !this.#isDated && termFirst === 0;
+          const uploads = run.uploads.filter(
+            ({ index }) => !this.#hasCalendar || run.isInTerm || index < termFirst,
+          );
+          this.#isDatedLater ||= this.#hasCalendar && this.#hasUndatedChange && termFirst === 0;
           this.#eras.push({ ...run, uploads, originMs: command.originMs, toMs: logTimeMs });
           this.#undated = null;
         } else if (this.#undated === null) (this.#eras.at(-1) as { toMs: number }).toMs = logTimeMs;

@@ -35,7 +35,7 @@ export async function checkRestores(
     checkMoment(ledger, await backup.restore(new Date(timeMs), look), {
       timeMs,
       sinceMs,
-      endIndex: to.index,
+      endIndex: to === periods.at(-1)?.to ? Infinity : to.index,
     });
   }
 }
@@ -66,7 +66,7 @@ function checkMoment(
     if (one === undefined || one.author === null) return true;
     const stampMs = timeOf(one);
     if (stampMs !== null && stampMs > timeMs === beLater) return true;
-    // The last upload before a gap cannot know of a write that had its stamp by then, but was not yet applied.
+    // A write in a gap may have had its stamp by the wanted time, but nobody had applied it then.
     if (beLater && one.step.index > endIndex && one.step.atMs > sinceMs) return true;
     if (sureTimeOf(one, one.step) !== null) return false;
     return beLater
