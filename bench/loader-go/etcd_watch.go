@@ -38,7 +38,7 @@ func watchFanOut(r *run) {
 	}
 	w := r.newWorker(0)
 	for !r.stopped() {
-		value := w.nextValue()
+		value := append([]byte{}, w.nextValue()...)
 		binary.LittleEndian.PutUint64(value, uint64(time.Now().UnixMicro()))
 		asked, release := r.context()
 		if err := w.conn.put(asked, watchPrefix+keyOf(w.random.Intn(r.job.Keys)), value); err != nil {
@@ -50,14 +50,14 @@ func watchFanOut(r *run) {
 	watchers.Wait()
 }
 
-// watchedOpenLoop runs an open loop with one watch on each key.
-func watchedOpenLoop(r *run) {
+// whileWatchingKeys runs a load with one watch on each key.
+func whileWatchingKeys(r *run, load func(*run)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var received int64
 	for i := 0; i < r.job.Keys; i++ {
 		client := r.pool.at(i, r.job.Connections).(*etcdConnection).client
-		events := client.Watch(ctx, keyOf(i), clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+		events := client.Watch(ctx, keyOf(r.job.FirstKey+i), clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 		<-events
 		go func() {
 			for answer := range events {
@@ -68,7 +68,7 @@ func watchedOpenLoop(r *run) {
 			}
 		}()
 	}
-	openLoop(r)
+	load(r)
 	if atomic.LoadInt64(&received) == 0 {
 		fail(errors.New("the watches received no event"))
 	}
@@ -76,5 +76,6 @@ func watchedOpenLoop(r *run) {
 
 func init() {
 	modes["watch"] = watchFanOut
-	modes["open-watched"] = watchedOpenLoop
+	modes["open-watched"] = func(r *run) { whileWatchingKeys(r, openLoop) }
+	modes["closed-watched"] = func(r *run) { whileWatchingKeys(r, closedLoop) }
 }

@@ -26,6 +26,7 @@ type Job struct {
 	TimeoutMs        int     `json:"timeoutMs"`
 	AfterMarkSeconds float64 `json:"afterMarkSeconds"`
 	OpsPerBatch      int     `json:"opsPerBatch"`
+	RangeKeys        int     `json:"rangeKeys"`
 
 	Mark float64 `json:"mark"`
 	Stop bool    `json:"stop"`

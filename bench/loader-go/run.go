@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"math/rand"
 	"sync"
@@ -22,12 +21,10 @@ const (
 	probeEvery = 10 * time.Millisecond
 )
 
-// worker is one simulated client, with its own random generator and value buffer.
+// worker is one simulated client, with its own random generator.
 type worker struct {
 	index  int
 	random *rand.Rand
-	value  []byte
-	count  uint64
 	conn   connection
 	run    *run
 }
@@ -36,22 +33,24 @@ type worker struct {
 type operation func(ctx context.Context, w *worker) error
 
 type run struct {
-	job        Job
-	pool       *pool
-	latencies  histogram
-	operations int64
-	errors     sync.Map
-	stopping   chan struct{}
-	stopOnce   sync.Once
-	measuring  int32
-	nextKey    int64
-	outage     *outage
-	lag        histogram
-	due        chan time.Time
+	job          Job
+	pool         *pool
+	latencies    histogram
+	operations   int64
+	byConnection []int64
+	errors       sync.Map
+	stopping     chan struct{}
+	stopOnce     sync.Once
+	measuring    int32
+	nextKey      int64
+	outage       *outage
+	lag          histogram
+	due          chan time.Time
 }
 
 func newRun(job Job, pool *pool) *run {
 	r := &run{job: job, pool: pool, stopping: make(chan struct{}), due: make(chan time.Time, openMax)}
+	r.byConnection = make([]int64, job.Connections)
 	if job.Mode == "outage" {
 		r.outage = newOutage(job.Clients)
 	}
@@ -71,21 +70,24 @@ func (r *run) stopped() bool {
 
 func (r *run) newWorker(index int) *worker {
 	random := rand.New(rand.NewSource(time.Now().UnixNano() + int64(index)))
-	value := make([]byte, r.job.ValueBytes)
-	random.Read(value)
-	return &worker{index: index, random: random, value: value, conn: r.pool.at(index, r.job.Connections), run: r}
+	return &worker{index: index, random: random, conn: r.pool.at(index, r.job.Connections), run: r}
 }
 
-// nextValue returns a unique value, so that no layer can deduplicate writes. The next call overwrites the buffer.
+// All values are cut from these random bytes, one after another. Snappy looks back only 64 KiB.
+var values = make([]byte, 8<<20)
+var taken int64
+
+func init() { rand.New(rand.NewSource(time.Now().UnixNano())).Read(values) }
+
+// nextValue returns a value that does not compress, alone or with its neighbours. The caller must not change it.
 func (w *worker) nextValue() []byte {
-	w.count++
-	if len(w.value) >= 8 {
-		binary.LittleEndian.PutUint64(w.value, w.count<<16|uint64(w.index))
-	}
-	return w.value
+	size := int64(w.run.job.ValueBytes)
+	// The odd length makes the values of a lap differ from those of the laps before.
+	from := atomic.AddInt64(&taken, size) % (int64(len(values)) - size - 1)
+	return values[from : from+size]
 }
 
-func (w *worker) randomKey() string { return keyOf(w.random.Intn(w.run.job.Keys)) }
+func (w *worker) randomKey() string { return keyOf(w.run.job.FirstKey + w.random.Intn(w.run.job.Keys)) }
 
 func keyOf(number int) string {
 	key := []byte("bench/00000000")
@@ -140,6 +142,7 @@ func (r *run) execute() {
 	r.lag.reset()
 	r.errors.Range(func(code, _ interface{}) bool { r.errors.Delete(code); return true })
 	atomic.StoreInt64(&r.operations, 0)
+	r.takeByConnection()
 	atomic.StoreInt32(&r.measuring, 1)
 	report(map[string]string{"kind": "measuring"})
 	begin, cpu := time.Now(), cpuSeconds()
@@ -152,6 +155,7 @@ func (r *run) execute() {
 	result := map[string]interface{}{
 		"kind": "result", "seconds": time.Since(begin).Seconds(), "operations": atomic.LoadInt64(&r.operations),
 		"latencies": r.latencies.pairs(), "sendLag": r.lag.pairs(), "cpuSeconds": cpuSeconds() - cpu,
+		"byConnection": r.takeByConnection(),
 	}
 	errors := map[string]int64{}
 	r.errors.Range(func(code, count interface{}) bool {
@@ -169,6 +173,15 @@ func (r *run) execute() {
 		result["outage"] = r.outage.result()
 	}
 	report(result)
+}
+
+// takeByConnection returns each connection's operations since the last call.
+func (r *run) takeByConnection() []int64 {
+	counts := make([]int64, len(r.byConnection))
+	for i := range counts {
+		counts[i] = atomic.SwapInt64(&r.byConnection[i], 0)
+	}
+	return counts
 }
 
 func after(seconds float64) <-chan time.Time {
@@ -213,6 +226,7 @@ func closedLoop(r *run) {
 					continue
 				}
 				r.done(begin, 1)
+				atomic.AddInt64(&r.byConnection[w.index%r.job.Connections], 1)
 				if r.outage != nil {
 					r.outage.acknowledged(w.index, begin)
 				}

@@ -7,13 +7,13 @@ const parseBenchOptions = (args: readonly string[]) => readOptions(OPTIONS, with
 
 describe("Options of the benchmark", () => {
   it("name workloads by their beginnings, in the order of the registry", () => {
-    const options = parseBenchOptions(["--workloads", "mixed,put-64,get"]);
+    const options = parseBenchOptions(["--workloads", "range,put-64,serializable"]);
     expect(options.workloads.map(({ name }) => name)).to.deep.equal([
       "put-64",
-      "get-1",
-      "get-64",
-      "get-256",
-      "mixed",
+      "serializable-get-1",
+      "serializable-get-64",
+      "serializable-get-256",
+      "range",
     ]);
   });
 
@@ -27,11 +27,12 @@ describe("Options of the benchmark", () => {
     expect(parseBenchOptions([]).connections).to.deep.equal({
       raftkv: 2,
       etcd: 2,
+      grpc: 2,
       echo: 2,
       before: 2,
     });
-    expect(of("4")).to.deep.equal({ raftkv: 4, etcd: 4, echo: 4, before: 4 });
-    expect(of("16,etcd=8")).to.deep.equal({ raftkv: 16, etcd: 8, echo: 16, before: 16 });
+    expect(of("4")).to.deep.equal({ raftkv: 4, etcd: 4, grpc: 4, echo: 4, before: 4 });
+    expect(of("16,etcd=8")).to.deep.equal({ raftkv: 16, etcd: 8, grpc: 16, echo: 16, before: 16 });
     expect(of("etcd=8,16")).to.deep.equal(of("16,etcd=8"));
     for (const list of ["0", "zookeeper=2", "etcd=", "etcd=x", "etcd=1=2"])
       expect(() => of(list), list).to.throw(UsageError);

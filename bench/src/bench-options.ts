@@ -7,7 +7,7 @@ import type { Workload } from "./workloads/workload.js";
 
 const CONNECTIONS_MAX = 1_024;
 /** Two connections were close to the best choice between 1 and 32 for every side. */
-const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, echo: 2, before: 2 };
+const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, grpc: 2, echo: 2, before: 2 };
 const SIDE_NAMES = Object.keys(CONNECTIONS) as SideName[];
 
 /** The range workload reads 1,000 keys at a time. */
@@ -22,7 +22,11 @@ Workloads: ${WORKLOADS.map(({ name }) => name).join(", ")}`;
 export const QUICK = "--rounds 1 --seconds 1 --warmup 0.3 --warmup-fresh 0.5 --keys 5000";
 
 export const OPTIONS = {
-  peers: someOf("the other sides (echo is bare sockets without a log)", ["etcd", "echo"]),
+  peers: someOf(
+    "the other sides (grpc is raftkv through etcd's API, echo is bare sockets without a log)",
+    ["etcd", "grpc", "echo"],
+    ["etcd", "echo"],
+  ),
   before: option.text("a built checkout to compare with", null),
   etcdApi: option.flag("etcd's Go client loads raftkv and etcd, over all endpoints"),
   workloads: option.parsed("names or prefixes, such as put or put-64", "all", workloadsOf),
@@ -38,6 +42,12 @@ export const OPTIONS = {
   ),
   keys: option.integer("distinct keys", 100_000, KEYS_MIN, 1e9),
   connections: option.parsed("the maximum: N for all sides, or SIDE=N for one", "2", connectionsOf),
+  eachConnections: option.parsed(
+    "runs each workload with each of these numbers of connections",
+    "none",
+    (list, flag) =>
+      list === "none" ? [] : list.split(",").map((one) => numberIn(1, CONNECTIONS_MAX)(one, flag)),
+  ),
   loaders: option.integer("processes that generate raftkv's load", 1, 1, 16),
   nodes: option.integer("nodes of each side", 3, 1, 9),
   openRate: option.number("puts a second of the open loop (default: half of etcd's best)", null, 1, 1e7),
@@ -65,7 +75,9 @@ function workloadsOf(list: string): Workload[] {
   if (list === "all") return [...WORKLOADS];
   const wanted = list.split(",");
   const isNamed = (workload: Workload, name: string): boolean =>
-    workload.name === name || workload.name.startsWith(`${name}-`);
+    WORKLOADS.some((each) => each.name === name)
+      ? workload.name === name
+      : workload.name.startsWith(`${name}-`);
   for (const name of wanted) {
     if (WORKLOADS.some((workload) => isNamed(workload, name))) continue;
     const all = WORKLOADS.map((workload) => workload.name).join(", ");

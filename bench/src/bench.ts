@@ -22,22 +22,30 @@ import { earlierBuild } from "./sides/earlier-build.js";
 import { throughEtcdApi } from "./sides/etcd-api.js";
 import { SIDES } from "./sides/index.js";
 import type { RunningSide, Side, SideName } from "./sides/side.js";
+import { overConnections } from "./workloads/closed.js";
 import type { Workload, WorkloadContext } from "./workloads/workload.js";
 
-const DISK_SECONDS = 1;
+const DISK_SECONDS = 0.2;
 const FILL_CLIENTS = 256;
+/** A fill of large values has fewer clients, so that its puts do not time out. */
+const FILL_BYTES = 4 * 1024 * 1024;
 const AGAIN_SECONDS = 1;
 
 async function main(options: BenchOptions, signal: AbortSignal): Promise<number> {
   // etcd runs first, because the open loop's rate is half of etcd's best rate.
-  const wanted = (["etcd", "raftkv", "echo"] as const).filter(
+  const wanted = (["etcd", "raftkv", "grpc", "echo"] as const).filter(
     (name) => name === "raftkv" || options.peers.includes(name),
   );
   const named = wanted.map((name) => SIDES[name]);
   const before = options.before === null ? [] : [await earlierBuild(options.before)];
-  const sides = await installedSides([...(options.etcdApi ? named.map(throughEtcdApi) : named), ...before]);
+  const sides = await installedSides(
+    [...named, ...before].map((side) => (options.etcdApi ? throughEtcdApi(side) : side)),
+  );
+  const workloads = options.workloads.flatMap((workload) =>
+    overConnections(workload, options.eachConnections),
+  );
   const results = await withFolder(options.directory, (folder) =>
-    new Bench(options, sides, folder, signal).run(),
+    new Bench({ ...options, workloads }, sides, folder, signal).run(),
   );
   await tell(results, options);
   return results.measurements.length > 0 ? 0 : EXIT_FAILED;
@@ -50,7 +58,8 @@ interface Contender {
   readonly loaders: LoaderGroup;
   /** The leader when the loader started, or null if unknown. etcd's loader connects only to this node. */
   readonly leader: string | null;
-  hasKeys: boolean;
+  /** The first key of each set of keys that has been filled. */
+  readonly filled: Set<number>;
 }
 
 /**
@@ -108,13 +117,15 @@ class Bench {
       }),
       workloads: workloads.map((workload) => {
         const { countsMemory, curve, name, title, unit } = workload;
+        const { clients, operation, valueBytes } = workload.job(this.#context("raftkv"));
         return {
           name,
           title,
           unit,
           curve,
           countsMemory,
-          clients: workload.job(this.#context("raftkv")).clients,
+          clients,
+          putBytes: operation === "put" ? valueBytes : null,
         };
       }),
       measurements: this.#measurements,
@@ -142,7 +153,13 @@ class Bench {
     const count = side.name === "raftkv" ? this.#options.loaders : 1;
     await withSide(side, options, (running) =>
       withLoaders(running.loader, { count, signal: this.#signal }, async (loaders) => {
-        const contender = { side, running, loaders, leader: await leaderOf(running), hasKeys: false };
+        const contender = {
+          side,
+          running,
+          loaders,
+          leader: await leaderOf(running),
+          filled: new Set<number>(),
+        };
         await this.#warmUp(contender);
         await this.#withAll(others, [...started, contender], body);
       }),
@@ -174,18 +191,13 @@ class Bench {
   }
 
   async #prepare(contender: Contender, workload: Workload): Promise<void> {
-    const { side, running, loaders } = contender;
-    if (workload.name === "open") this.#openRate ??= this.#halfOfBest(side);
-    if (!workload.needsKeys || contender.hasKeys) return;
-    const connections = this.#options.connections[side.name];
-    const shape = {
-      mode: "fill",
-      clients: FILL_CLIENTS,
-      keys: this.#options.keys,
-      warmupSeconds: 0,
-    } as const;
-    await measureJob(running, loaders, { ...JOB_DEFAULTS, ...shape, connections }, this.#progress);
-    contender.hasKeys = true;
+    const { filled, side, running, loaders } = contender;
+    const job = workload.job(this.#context(side.name));
+    if (job.mode === "open") this.#openRate ??= this.#halfOfBest(side);
+    if (!workload.needsKeys || filled.has(job.firstKey)) return;
+    const clients = Math.min(FILL_CLIENTS, FILL_BYTES / job.valueBytes);
+    await measureJob(running, loaders, { ...job, mode: "fill", clients, warmupSeconds: 0 }, this.#progress);
+    filled.add(job.firstKey);
   }
 
   async #measure(

@@ -19,9 +19,13 @@ export const PROFILE = option.named(
   option.text("a folder for CPU profiles of raftkv's nodes, which slow them", null),
 );
 
-/** A list of `names`, or "none". All of them are the default. */
-export function someOf<T extends string>(about: string, names: readonly T[]): Option<readonly T[]> {
-  return option.parsed(`${about}, or none`, names.join(","), (text, flag) =>
+/** A list of `names`, or "none". */
+export function someOf<T extends string>(
+  about: string,
+  names: readonly T[],
+  fallback = names,
+): Option<readonly T[]> {
+  return option.parsed(`${about}, or none`, fallback.join(","), (text, flag) =>
     text === "" || text === "none" ? [] : text.split(",").map((name) => among(names, name, flag)),
   );
 }

@@ -9,6 +9,7 @@ const RESULT: JobResult = {
   latencies: [],
   sendLag: [],
   errors: {},
+  byConnection: [],
   cpuSeconds: 0,
 };
 const use = (fsyncs: readonly number[] | null) => ({

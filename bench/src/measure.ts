@@ -69,10 +69,16 @@ export function toMeasurement(
     percentiles: percentilesOf(result),
     sendLagMicros: lag.percentile(99),
     errors: result.errors,
+    share: shareOf(result.byConnection),
     loaderCpuSeconds: result.cpuSeconds,
     servers,
     synced: isSynced(job, result, servers),
   };
+}
+
+function shareOf(byConnection: readonly number[]): number | null {
+  const most = Math.max(0, ...byConnection);
+  return byConnection.length < 2 || most === 0 ? null : Math.min(...byConnection) / most;
 }
 
 /**

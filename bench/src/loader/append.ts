@@ -5,14 +5,11 @@ import type { Run } from "./run.js";
 import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 
-/** The maximum number of batches in flight. */
-const PIPELINE_SIZE = 16;
-
 /** Sends one ordered sequence of atomic batches. */
 export async function appendLoop(run: Run): Promise<void> {
   const target = run.targets[0] as Target;
   const caller = new Caller(run.job, target, 0);
-  const appender = clientOf(target).appender({ pipelineSize: PIPELINE_SIZE });
+  const appender = clientOf(target).appender({ pipelineSize: run.job.pipelineSize });
   while (!run.isStopping) {
     const begin = performance.now();
     await appender.append(batchOf(caller), (_result, error) => {
@@ -28,5 +25,5 @@ export async function appendLoop(run: Run): Promise<void> {
 function batchOf(caller: Caller): Operation[] {
   const keys = new Set<string>();
   while (keys.size < caller.job.opsPerBatch) keys.add(caller.randomKey());
-  return [...keys].map((key) => put(key, Buffer.from(caller.nextValue())));
+  return [...keys].map((key) => put(key, caller.nextValue()));
 }

@@ -2,8 +2,11 @@ import { randomBytes } from "node:crypto";
 import type { Job } from "./protocol.js";
 import type { Target } from "./target.js";
 
-const COUNTER_BYTES = 8;
-const COUNTERS_APART = 65_536;
+/** All values are cut from this many random bytes, one after another. Snappy looks back only 64 KiB. */
+const POOL_BYTES = 8 * 1024 * 1024;
+const pool = randomBytes(POOL_BYTES);
+let taken = 0;
+let laps = 0;
 
 /** At most this many key strings are cached. */
 const KEPT_KEYS = 1_048_576;
@@ -21,41 +24,36 @@ export function keyOf(number: number): string {
   return key;
 }
 
-/** One simulated client, with its connection and its value buffer. */
+/** One simulated client, with its connection. */
 export class Caller {
   readonly job: Job;
   readonly target: Target;
   readonly index: number;
-  readonly #value: Buffer;
-  #others: Buffer[] | null = null;
-  #count = 0;
 
   constructor(job: Job, target: Target, index: number) {
     this.job = job;
     this.target = target;
     this.index = index;
-    this.#value = randomBytes(job.valueBytes);
   }
 
   randomKey(): string {
-    return keyOf(Math.floor(Math.random() * this.job.keys));
+    return keyOf(this.job.firstKey + Math.floor(Math.random() * this.job.keys));
   }
 
-  /**
-   * Returns a unique value, so that no layer can deduplicate writes. The next call overwrites the same buffer, so a
-   * caller with several puts in flight must copy the value.
-   */
+  /** Returns a value that does not compress, alone or with its neighbours. The caller must not change it. */
   nextValue(): Uint8Array {
-    this.#count += 1;
-    const value = this.#value;
-    if (value.length >= COUNTER_BYTES) value.writeDoubleLE(this.#count + this.index / COUNTERS_APART);
-    return value;
+    const { valueBytes } = this.job;
+    if (taken + valueBytes > POOL_BYTES) {
+      // Each lap starts one byte later, so that its values differ from those of the laps before.
+      laps += 1;
+      taken = laps % (POOL_BYTES - valueBytes);
+    }
+    taken += valueBytes;
+    return pool.subarray(taken - valueBytes, taken);
   }
 
-  /** Returns the values of one batch. As with `nextValue`, the buffers are reused. */
+  /** Returns the values of one batch. */
   nextValues(): Uint8Array[] {
-    const { opsPerBatch, valueBytes } = this.job;
-    this.#others ??= Array.from({ length: opsPerBatch - 1 }, () => randomBytes(valueBytes));
-    return [this.nextValue(), ...this.#others];
+    return Array.from({ length: this.job.opsPerBatch }, () => this.nextValue());
   }
 }

@@ -36,6 +36,7 @@ describe("A job over several loader processes", () => {
       sendLag: [],
       errors: { TIMEOUT: 1 },
       cpuSeconds: 0.5,
+      byConnection: [operations],
     });
     expect(merged([part(10, 1), part(20, 2)])).to.deep.equal({
       seconds: 2,
@@ -44,6 +45,7 @@ describe("A job over several loader processes", () => {
       sendLag: [],
       errors: { TIMEOUT: 2 },
       cpuSeconds: 1,
+      byConnection: [10, 20],
     });
   });
 });

@@ -103,6 +103,7 @@ export function merged(results: readonly JobResult[]): JobResult {
     latencies: pairsOf(({ latencies }) => latencies),
     sendLag: pairsOf(({ sendLag }) => sendLag),
     errors,
+    byConnection: results.flatMap(({ byConnection }) => byConnection),
     cpuSeconds: results.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0),
   };
   if (outages.length === 0) return total;

@@ -1,10 +1,10 @@
-// The loader process for raftkv and the echo server: `main.js raftkv|echo HOST:PORT,… [USER PASSWORD-FILE]`. It
+// The loader process for raftkv and the echo server: `main.js KIND HOST:PORT,… [USER PASSWORD-FILE]`. It
 // exchanges the messages of protocol.ts on standard input and output.
 import { createInterface } from "node:readline";
 import type { Control, Job, Report } from "./protocol.js";
 import { Run } from "./run.js";
 import { connectTarget } from "./target.js";
-import type { Target, TargetKind } from "./target.js";
+import type { Target } from "./target.js";
 
 const [kind = "raftkv", endpoints = "", ...login] = process.argv.slice(2);
 const targets: Target[] = [];
@@ -18,7 +18,7 @@ function report(line: Report): void {
 /** Connections are reused by later jobs, so that connecting is not measured. */
 async function start(job: Job): Promise<void> {
   while (targets.length < job.connections) {
-    targets.push(await connectTarget(kind as TargetKind, endpoints.split(","), job.timeoutMs, login));
+    targets.push(await connectTarget(kind, endpoints.split(","), job.timeoutMs, login));
   }
   const run = new Run(job, targets.slice(0, job.connections), report);
   present.run = run;

@@ -21,6 +21,7 @@ type Mode = (run: Run) => Promise<void>;
 
 export const MODES: Record<Job["mode"], Mode> = {
   closed: (run) => (run.job.operation === "append" ? appendLoop(run) : closedLoop(run)),
+  "closed-watched": (run) => whileWatchingKeys(run, closedLoop),
   outage: outageLoop,
   fill,
   open: openLoop,
@@ -47,12 +48,14 @@ function callersOf({ job, targets }: Run): Caller[] {
 async function closedLoop(run: Run): Promise<void> {
   const perform = performOf(run);
   const call = async (caller: Caller): Promise<void> => {
+    const connection = caller.index % run.job.connections;
     while (!run.isStopping) {
       const begin = performance.now();
       const epoch = run.outage === null ? 0 : epochMicros();
       try {
         await perform(caller);
         run.done(begin);
+        (run.byConnection[connection] as number) += 1;
         run.outage?.acknowledged(caller.index, epoch);
       } catch (error) {
         await run.failed(error);

@@ -8,7 +8,6 @@ import { clientOf } from "./target.js";
 export type Perform = (caller: Caller) => Promise<unknown>;
 
 const MIXED_WRITES = 0.1;
-const RANGE_KEYS = 1_000;
 
 /** The operations that a closed or an open loop can repeat. */
 export const OPERATIONS: Partial<Record<Operation, Perform>> = {
@@ -22,9 +21,10 @@ export const OPERATIONS: Partial<Record<Operation, Perform>> = {
   "stream-append": appendToStream,
   increment: ({ target }) => clientOf(target).increment("counter"),
   range: async ({ job, target }) => {
-    const from = Math.floor(Math.random() * (job.keys - RANGE_KEYS + 1));
-    const range = { start: keyOf(from), end: keyOf(from + RANGE_KEYS) };
+    const { firstKey, keys, rangeKeys } = job;
+    const from = firstKey + Math.floor(Math.random() * (keys - rangeKeys + 1));
+    const range = { start: keyOf(from), end: keyOf(from + rangeKeys) };
     const { entries } = await clientOf(target).getRange(range);
-    if (entries.length !== RANGE_KEYS) throw new Error(`${entries.length} keys where ${RANGE_KEYS} are`);
+    if (entries.length !== rangeKeys) throw new Error(`${entries.length} keys where ${rangeKeys} are`);
   },
 };

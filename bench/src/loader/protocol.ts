@@ -3,7 +3,8 @@
  */
 export interface Job {
   /**
-   * - `closed`: each client waits for a response before its next request.
+   * - `closed`: each client waits for a response before its next request. `closed-watched` also keeps a watch on
+   *   each key.
    * - `fill`: every key is put once.
    * - `open`: requests are sent at a fixed rate. `open-watched` also keeps a watch on each key.
    * - `outage`: a closed loop that measures the gaps after the mark.
@@ -13,6 +14,7 @@ export interface Job {
    */
   readonly mode:
     | "closed"
+    | "closed-watched"
     | "fill"
     | "open"
     | "open-watched"
@@ -25,7 +27,7 @@ export interface Job {
   readonly clients: number;
   readonly connections: number;
   readonly valueBytes: number;
-  /** The number of distinct keys. They are picked at random, except that `fill` goes through them from `firstKey`. */
+  /** The number of distinct keys from `firstKey` on. They are picked at random, except that `fill` goes through them. */
   readonly keys: number;
   readonly firstKey: number;
   readonly warmupSeconds: number;
@@ -36,6 +38,9 @@ export interface Job {
   /** The time for which an outage job continues after the mark. */
   readonly afterMarkSeconds: number;
   readonly opsPerBatch: number;
+  /** The maximum number of batches that the appender has in flight. */
+  readonly pipelineSize: number;
+  readonly rangeKeys: number;
   /** The prefix of the streams' names. Each append picks one of `streams` streams at random. */
   readonly stream: string;
   readonly streams: number;
@@ -73,6 +78,8 @@ export interface JobResult {
   readonly sendLag: LatencyPairs;
   readonly errors: Readonly<Record<string, number>>;
   readonly cpuSeconds: number;
+  /** The operations of each connection. Only closed loops count them. */
+  readonly byConnection: readonly number[];
   readonly outage?: Outage;
 }
 
@@ -103,6 +110,8 @@ export const JOB_DEFAULTS: Job = {
   timeoutMs: 5_000,
   afterMarkSeconds: 0,
   opsPerBatch: 1,
+  pipelineSize: 16,
+  rangeKeys: 1_000,
   stream: "stream",
   streams: 1,
   ttlSeconds: 0,

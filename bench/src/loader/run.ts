@@ -1,5 +1,4 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { RaftKvError } from "@raftkv/client";
 import { Latencies } from "./latencies.js";
 import { MODES } from "./modes.js";
 import { OutageWatch } from "./outage.js";
@@ -21,6 +20,7 @@ export class Run {
   readonly #latencies = new Latencies();
   readonly sendLag = new Latencies();
   readonly #errors = new Map<string, number>();
+  readonly byConnection: number[];
   isStopping = false;
   #operations = 0;
   /** Returns the number of an open loop's requests that are due but still queued. */
@@ -29,6 +29,7 @@ export class Run {
   constructor(job: Job, targets: readonly Target[], report: (report: Report) => void) {
     this.job = job;
     this.targets = targets;
+    this.byConnection = targets.map(() => 0);
     this.#report = report;
     const recovered = (at: number): void => report({ kind: "recovered", at: Math.round(at) });
     this.outage = job.mode === "outage" ? new OutageWatch(job.clients, recovered) : null;
@@ -49,10 +50,11 @@ export class Run {
     this.#latencies.record((performance.now() - begin) * 1000);
   }
 
-  /** Counts a failed request. Any error other than a RaftKvError is a bug and is rethrown. */
+  /** Counts a failed request. An error without a code is a bug and is rethrown. */
   failed(error: unknown): Promise<void> {
-    if (!(error instanceof RaftKvError)) throw error;
-    this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
+    const { code } = error as { code?: unknown };
+    if (typeof code !== "string") throw error;
+    this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
     return delay(AFTER_ERROR_MS);
   }
 
@@ -68,6 +70,7 @@ export class Run {
     this.sendLag.reset();
     this.#errors.clear();
     this.#operations = 0;
+    this.byConnection.fill(0);
     this.#report({ kind: "measuring" });
     const begin = performance.now();
     const cpu = process.cpuUsage();
@@ -82,6 +85,7 @@ export class Run {
       operations: this.#operations,
       latencies: this.#latencies.pairs(),
       sendLag: this.sendLag.pairs(),
+      byConnection: [...this.byConnection],
       errors: Object.fromEntries(this.#errors),
       cpuSeconds: (user + system) / MICROS_PER_SECOND,
     };

@@ -1,6 +1,5 @@
 import { readFileSync } from "node:fs";
-import { connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
+import type { Client, connect } from "@raftkv/client";
 import { connectEcho } from "../echo/client.js";
 
 /** A connection to the system under load. */
@@ -19,17 +18,17 @@ export function clientOf({ client }: Target): Client {
   return client;
 }
 
-export type TargetKind = "raftkv" | "echo";
-
+/** `kind` is `raftkv`, `echo`, or the URL of another build's client. */
 export async function connectTarget(
-  kind: TargetKind,
+  kind: string,
   endpoints: readonly string[],
   timeoutMs: number,
   [user, passwordFile]: readonly string[] = [],
 ): Promise<Target> {
   if (kind === "echo") return connectEcho(endpoints[0] as string);
   const login = user === undefined ? {} : { user, password: readFileSync(passwordFile ?? "") };
-  const client = await connect({ endpoints, timeoutMs, ...login });
+  const library = (await import(kind === "raftkv" ? "@raftkv/client" : kind)) as { connect: typeof connect };
+  const client = await library.connect({ endpoints, timeoutMs, ...login });
   return {
     client,
     put: (key, value) => client.put(key, value),

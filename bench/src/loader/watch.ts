@@ -42,10 +42,13 @@ export async function watchFanOut(run: Run): Promise<void> {
 
 /** Runs `load` with one watch on each key. @throws {Error} the watches received no event. */
 export async function whileWatchingKeys(run: Run, load: (run: Run) => Promise<void>): Promise<void> {
-  const { connections, keys } = run.job;
+  const { connections, firstKey, keys } = run.job;
   const ending = new AbortController();
   const watches = Array.from({ length: keys }, (_, i) =>
-    clientOf(run.targets[i % connections] as Target).watch({ prefix: keyOf(i) }, { signal: ending.signal }),
+    clientOf(run.targets[i % connections] as Target).watch(
+      { prefix: keyOf(firstKey + i) },
+      { signal: ending.signal },
+    ),
   );
   await Promise.all(watches.map(({ started }) => started));
   let events = 0;

@@ -7,6 +7,7 @@ const MARGIN = { left: 78, right: 26, top: 30, bottom: 28 } as const;
 const COLORS: Readonly<Record<SideName, string>> = {
   raftkv: "#2f7ed8",
   etcd: "#d8642f",
+  grpc: "#2a9d8f",
   echo: "#8a8a8a",
   before: "#8a5fc8",
 };

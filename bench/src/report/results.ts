@@ -46,6 +46,8 @@ export interface Measurement {
   /** The 99th percentile of an open loop's delay in sending. */
   readonly sendLagMicros: number;
   readonly errors: Readonly<Record<string, number>>;
+  /** The operations of the slowest connection divided by those of the fastest, or null if there is no such pair. */
+  readonly share: number | null;
   readonly loaderCpuSeconds: number;
   readonly servers: ServerUse;
   /** The result of `isSynced`, or null if the side counts no syncs or the workload is not one of puts. */
@@ -57,6 +59,8 @@ export interface WorkloadResult {
   readonly title: string;
   readonly unit: string;
   readonly clients: number;
+  /** The size of the values, or null if the workload is not one of puts. */
+  readonly putBytes: number | null;
   readonly curve: { readonly name: string; readonly clients: number } | null;
   readonly countsMemory: boolean;
 }

@@ -11,6 +11,7 @@ export interface Cell {
   readonly sendLagMicros: number;
   /** The CPU time of all servers together, per operation. */
   readonly serverMicros: number;
+  readonly share: number | null;
   readonly loaderMicros: number;
   readonly writtenBytes: number;
   /** The syncs of all servers together, per operation, or null if the side does not count them. */
@@ -50,6 +51,7 @@ export function cellOf(results: Results, workload: string, side: SideName): Cell
     percentiles: first.percentiles.map(([percent]) => [percent, over((each) => percentile(each, percent))]),
     sendLagMicros: over(({ sendLagMicros }) => sendLagMicros),
     serverMicros: perOperation(({ servers }) => servers.cpuSeconds * 1e6),
+    share: first.share === null ? null : over(({ share }) => share ?? 0),
     loaderMicros: perOperation(({ loaderCpuSeconds }) => loaderCpuSeconds * 1e6),
     writtenBytes: perOperation(({ servers }) => servers.writtenBytes),
     fsyncs: counted
@@ -74,16 +76,21 @@ export interface Ratio {
   readonly highest: number;
 }
 
-/** Compares the throughput of raftkv with that of `other`. Returns null if either side lacks the workload. */
-export function ratioTo(results: Results, workload: string, other: SideName): Ratio | null {
-  const rates = (side: SideName): Map<number, number> =>
+/** Compares the throughput of `side` with that of `other`. Returns null if either side lacks the workload. */
+export function ratioTo(
+  results: Results,
+  workload: string,
+  other: SideName,
+  side: SideName = "raftkv",
+): Ratio | null {
+  const rates = (name: SideName): Map<number, number> =>
     new Map(
       results.measurements
-        .filter((each) => each.workload === workload && each.side === side)
+        .filter((each) => each.workload === workload && each.side === name)
         .map(({ round, perSecond }) => [round, perSecond]),
     );
   const theirs = rates(other);
-  const own = rates("raftkv");
+  const own = rates(side);
   const ratios = [...own].flatMap(([round, ownRate]) => {
     const rate = theirs.get(round) ?? 0;
     return rate === 0 ? [] : [ownRate / rate];

@@ -18,6 +18,7 @@ const measurement = (round: number, side: "raftkv" | "etcd", perSecond: number):
   ],
   sendLagMicros: 0,
   errors: {},
+  share: null,
   loaderCpuSeconds: 0.1,
   servers: {
     cpuSeconds: 1,
@@ -42,7 +43,15 @@ const RESULTS: Results = {
     { name: "raftkv", title: "raftkv", ...side },
   ],
   workloads: [
-    { name: "put-64", title: "put, 64 clients", unit: "puts", clients: 64, curve: null, countsMemory: true },
+    {
+      name: "put-64",
+      title: "put, 64 clients",
+      unit: "puts",
+      clients: 64,
+      curve: null,
+      putBytes: 256,
+      countsMemory: true,
+    },
   ],
   measurements: [10, 1_000, 400].flatMap((rate, index) => [
     measurement(index + 1, "etcd", rate),

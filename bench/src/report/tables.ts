@@ -1,5 +1,6 @@
 import { mebibytes, millis, rate, times } from "./format.js";
 import { memoryOf, median, othersOf, ratioTo, rowsOf, titleOf } from "./summary.js";
+import type { SideName } from "../sides/side.js";
 import type { Results } from "./results.js";
 import type { Cell, Ratio } from "./summary.js";
 
@@ -14,16 +15,18 @@ const NONE = "–";
 /** Shows each side's throughput, and raftkv's ratio to each other side with its range over the rounds. */
 export function speedTable(results: Results): Table {
   const names = results.sides.map(({ name }) => name);
-  const others = othersOf(results);
+  const pairs = othersOf(results).map((name): [SideName, SideName] =>
+    name === "grpc" && names.includes("etcd") ? [name, "etcd"] : ["raftkv", name],
+  );
   const head = [
     "workload",
     ...names.map((name) => titleOf(results, name)),
-    ...others.map((name) => `raftkv : ${name}`),
+    ...pairs.map((pair) => pair.join(" : ")),
   ];
   const rows = rowsOf(results).map(({ workload, cells }) => [
     workload.title,
     ...names.map((name) => speedOf(cells.get(name))),
-    ...others.map((name) => ratioCell(ratioTo(results, workload.name, name))),
+    ...pairs.map(([side, other]) => ratioCell(ratioTo(results, workload.name, other, side))),
   ]);
   return { title: "Operations a second, medians of the rounds", head, rows };
 }
@@ -43,10 +46,15 @@ export function latencyTable(results: Results): Table {
     workload.title,
     ...names.map((name) => {
       const cell = cells.get(name);
-      return cell === undefined ? NONE : `${millis(cell.p50)} / ${millis(cell.p99)}`;
+      if (cell === undefined) return NONE;
+      return `${millis(cell.p50)} / ${millis(cell.p99)}${cell.share === null ? "" : ` (${cell.share.toFixed(2)})`}`;
     }),
   ]);
-  return { title: "Latency in milliseconds, p50 / p99", head, rows };
+  return {
+    title: "Latency in milliseconds, p50 / p99 (the slowest connection's operations : the fastest one's)",
+    head,
+    rows,
+  };
 }
 
 export function ratioCell(ratio: Ratio | null): string {
@@ -64,6 +72,7 @@ export function costTable(results: Results): Table {
     "CPU µs, servers",
     "CPU µs, load",
     "bytes written (whole machine)",
+    "of a byte put, each node",
     "fsyncs",
     "synced",
     "event-loop lag ms",
@@ -75,6 +84,9 @@ export function costTable(results: Results): Table {
       cell.serverMicros.toFixed(1),
       cell.loaderMicros.toFixed(1),
       Math.round(cell.writtenBytes).toLocaleString("en-US"),
+      workload.putBytes === null
+        ? NONE
+        : (cell.writtenBytes / workload.putBytes / Number(results.settings["nodes"])).toFixed(1),
       cell.fsyncs === null ? NONE : cell.fsyncs.toFixed(3),
       cell.synced === null ? NONE : cell.synced ? "yes" : "NO",
       cell.lagMicros === null ? NONE : millis(cell.lagMicros),

@@ -1,22 +1,41 @@
 import { etcd, etcdLoader, missingForEtcdLoader } from "./etcd.js";
-import type { Side } from "./side.js";
+import { raftkv } from "./raftkv.js";
+import type { RunningSide, Side } from "./side.js";
+
+const TITLE = "raftkv by gRPC";
+
+/** This side is loaded exactly as etcd is: each of etcd's Go clients has one connection, to the leader. */
+export const grpc: Side = {
+  ...withGoClient(raftkv, async (running) => [await running.leader()]),
+  name: "grpc",
+  title: TITLE,
+};
 
 /**
- * Returns the side with etcd's Go client as its loader, which spreads its calls over all endpoints. A side without
- * etcd's API is returned unchanged.
+ * Returns the side with etcd's Go client as its loader, which spreads its calls over all endpoints. The echo has no
+ * such API, and is returned unchanged.
  */
 export function throughEtcdApi(side: Side): Side {
-  if (side.name !== "raftkv" && side.name !== "etcd") return side;
+  if (side.name === "echo") return side;
+  const title = side.name === "raftkv" ? TITLE : side.title;
+  return { ...withGoClient(side, (running) => Promise.resolve([...running.pids().keys()])), title };
+}
+
+function withGoClient(side: Side, called: (running: RunningSide) => Promise<string[]>): Side {
   return {
     ...side,
-    title: side.name === "raftkv" ? "raftkv by gRPC" : side.title,
     can: (job) => etcd.can(job),
     missing: () => side.missing() ?? missingForEtcdLoader(),
     prepare: () => etcd.prepare(),
     start: async (options) => {
       const running = await side.start(options);
       const loaderOf = (names: readonly string[]) => etcdLoader(names.map((name) => running.address(name)));
-      return { ...running, loaderOf, loader: loaderOf([...running.pids().keys()]) };
+      try {
+        return { ...running, loaderOf, loader: loaderOf(await called(running)) };
+      } catch (error) {
+        await running.stop();
+        throw error;
+      }
     },
   };
 }

@@ -10,10 +10,18 @@ import type { RunningSide, Side, StartOptions } from "./side.js";
 
 const START_LIMIT_MS = 30_000;
 /** A long run would exceed the default quota of 2 GiB. The quota does not affect speed. */
-const QUOTA_BYTES = 8 * 1024 ** 3;
+const QUOTA_BYTES = 32 * 1024 ** 3;
 /** Only the log's syncs are counted. The backend's syncs are left out, as are LevelDB's for raftkv. */
 const FSYNCS = ["etcd_disk_wal_fsync_duration_seconds_count"];
-const MODES: readonly Job["mode"][] = ["closed", "fill", "open", "open-watched", "outage", "watch"];
+const MODES: readonly Job["mode"][] = [
+  "closed",
+  "closed-watched",
+  "fill",
+  "open",
+  "open-watched",
+  "outage",
+  "watch",
+];
 
 let loaderProgram = "";
 

@@ -25,7 +25,7 @@ const PROBE_TIMEOUT_MS = 1_000;
 const COUNTERS = ["raftkv_wal_fsyncs_total", "nodejs_eventloop_lag_max_seconds"];
 /** Node.js samples the event loop at this interval, and includes the interval in the delay that it reports. */
 const LOOK_MICROS = 10_000;
-const LOADER = fileURLToPath(new URL("../loader/main.js", import.meta.url));
+export const LOADER = fileURLToPath(new URL("../loader/main.js", import.meta.url));
 const PROFILER = new URL("../profile/hook.js", import.meta.url).href;
 
 export const raftkv: Side = {

@@ -1,7 +1,7 @@
 import type { Job } from "../loader/protocol.js";
 import type { LoaderCommand } from "../loader/process.js";
 
-export type SideName = "raftkv" | "etcd" | "echo" | "before";
+export type SideName = "raftkv" | "etcd" | "grpc" | "echo" | "before";
 
 export interface StartOptions {
   /** An existing, empty directory for everything that the servers write. */

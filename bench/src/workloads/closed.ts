@@ -23,3 +23,15 @@ export function overClients(
     job: (context) => closedJob(context, clients, shape),
   }));
 }
+
+/** Returns a copy of the workload for each number of connections. Without numbers, it returns the workload itself. */
+export function overConnections(workload: Workload, counts: readonly number[]): Workload[] {
+  if (counts.length === 0) return [workload];
+  return counts.map((connectionsMax) => ({
+    ...workload,
+    name: `${workload.name}@${connectionsMax}`,
+    title: `${workload.title}, ${connectionsMax} connection${connectionsMax === 1 ? "" : "s"}`,
+    curve: null,
+    job: (context) => workload.job({ ...context, connectionsMax }),
+  }));
+}

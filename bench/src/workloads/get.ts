@@ -1,4 +1,5 @@
 import { overClients } from "./closed.js";
+import { overSizes } from "./sizes.js";
 import type { Workload } from "./workload.js";
 
 const CLIENTS = [1, 64, 256];
@@ -9,6 +10,7 @@ export const gets: readonly Workload[] = [
     { name: "get", title: "linearizable get", unit: "gets", needsKeys: true, countsMemory: false },
     { operation: "get" },
   ),
+  ...overSizes("get", "linearizable get"),
   ...overClients(
     CLIENTS,
     {

@@ -1,8 +1,6 @@
-import { closedJob, overClients } from "./closed.js";
+import { overClients } from "./closed.js";
+import { overSizes } from "./sizes.js";
 import type { Workload } from "./workload.js";
-
-const LARGE_BYTES = 4096;
-const LARGE_CLIENTS = 64;
 
 export const puts: readonly Workload[] = [
   ...overClients(
@@ -10,13 +8,5 @@ export const puts: readonly Workload[] = [
     { name: "put", title: "put", unit: "puts", needsKeys: false, countsMemory: true },
     { operation: "put" },
   ),
-  {
-    name: "put-4k",
-    title: `put of 4 KiB, ${LARGE_CLIENTS} clients`,
-    unit: "puts",
-    needsKeys: false,
-    countsMemory: true,
-    curve: null,
-    job: (context) => closedJob(context, LARGE_CLIENTS, { operation: "put", valueBytes: LARGE_BYTES }),
-  },
+  ...overSizes("put", "put"),
 ];
