@@ -13,7 +13,7 @@ const NODE_MODULES = ["server/node.js", "embed/child.js", "commands/node.js", "m
   join(CLI, path),
 );
 /** These libraries have native code or are optional, so they are loaded from node_modules. */
-const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate"];
+const EXTERNAL = ["level", "bufferutil", "utf-8-validate"];
 /** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */
 const LAYOUT_LIBRARIES = ["cliui", "string-width"];
 const OUR_MODULE = /\/packages\/[^/]+\/dist\//;

@@ -17,6 +17,8 @@ export const NOT_SIMULATED = [
   "node/src/settings/certificates.ts",
   "node/src/settings/certificate-end.ts",
   // The real process around a node
+  "raft/src/wal/file-lock.ts",
+  "node/src/base/platform.ts",
   "node/src/run-node.ts",
   "node/src/compiler-flags.ts",
   "node/src/garbage-collector.ts",

@@ -13,9 +13,13 @@ if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(beforeC
   require("node:child_process").spawnSync(process.execPath, [beforeCommand], { stdio: ["ignore", 2, 2] });
 
 /** Reports a missing or broken build. Node.js would exit with 1, which raftkv reserves for a negative answer. */
-function failToLoad(/** @type {unknown} */ error) {
-  console.error(error);
+async function failToLoad(/** @type {unknown} */ error) {
   process.exitCode = 70;
+  // On a machine without native builds, LevelDB may fail first, but the file lock's error says what to do.
+  const cause = await import("@raftkv/node/internal/platform").catch((thrown) => thrown);
+  if (cause.code !== "UNSUPPORTED_PLATFORM") return console.error(error);
+  console.error(`error: ${cause.message} (${cause.code})`);
+  process.exitCode = 2;
 }
 
 // Tests that patch modules as they load need the separate modules.
@@ -24,6 +28,6 @@ else {
   try {
     require("./load-bundle.cjs").runBundle(process.argv[2] ?? "");
   } catch (error) {
-    failToLoad(error);
+    void failToLoad(error);
   }
 }

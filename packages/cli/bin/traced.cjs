@@ -10,6 +10,6 @@ module.exports = [
   () => require("../dist/embed/child.js"),
   () => require("level"),
   path.join(__dirname, "../dist/bundle"),
-  // This library computes the path of its native code in a way that no tracer follows.
+  // The path of the file lock's native code is computed in a way that no tracer follows.
   path.join(path.dirname(require.resolve("fs-native-extensions")), "prebuilds"),
 ];

@@ -1,6 +1,7 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
 import { EXIT, exitCodeOf } from "./base/errors.js";
+import { checkPlatform } from "./base/platform.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
@@ -26,6 +27,8 @@ interface Parent {
  * @throws the errors of `startNode`.
  */
 export async function runNode(options: StartOptions, parts: NodeParts = {}, parent?: Parent): Promise<never> {
+  // The preparation of the process already fails on Windows, so the check of `startNode` would come too late.
+  checkPlatform();
   const collector = tuneCollector(memoryBytesOf(options));
   neverWaitForStandardError();
   // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).

@@ -9,6 +9,7 @@ import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
 import { Timings } from "./base/timings.js";
+import { checkPlatform } from "./base/platform.js";
 import { isLogDamage } from "./base/errors.js";
 import { finishRetiring, markIfRecoverable, retireDamagedServer } from "./damaged-log.js";
 import { Node } from "./node.js";
@@ -32,6 +33,7 @@ export async function startNode(
   parts: NodeParts = {},
   mayHaveCluster = false,
 ): Promise<Node> {
+  checkPlatform();
   const unresolved = withDefaults(givenOptions);
   // Such a node waits for a running cluster to call it before it forms one, so that no second cluster arises (R33).
   const listensFirst = unresolved.auto === true || mayHaveCluster;

@@ -29,6 +29,7 @@ const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
   DAMAGED: EXIT.dataDamaged,
   FOREIGN_DATA: EXIT.usage,
   NOT_MOUNTED: EXIT.notYet,
+  UNSUPPORTED_PLATFORM: EXIT.usage,
   EACCES: EXIT.usage,
   ENOTDIR: EXIT.usage,
   EROFS: EXIT.usage,

@@ -56,7 +56,7 @@ function holderOf(path: string): string {
 export async function withClusterLock<T>(directory: string, body: () => Promise<T> | T): Promise<T> {
   const path = join(directory, LOCK_FILE);
   // This is a native module, so only commands that change a cluster load it.
-  const { tryLock } = await import("fs-native-extensions");
+  const { tryLock } = await import("@raftkv/node/internal/platform");
   let fd: number | null = null;
   const locked = await waitUntil(
     () => {

@@ -2,11 +2,17 @@ import { constants } from "node:os";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { requireCluster, requireNode } from "../cluster-dir/directory.js";
-import { signalNode, waitUntilGone } from "../cluster-dir/running.js";
+import { runningNodes, signalNode, waitUntilGone } from "../cluster-dir/running.js";
+import { waitUntil } from "../cluster-dir/wait.js";
+import { probeStatus } from "../connect/probe.js";
+import type { Environment } from "./node-environment.js";
+import { readNodeOptions } from "./spawn.js";
+import { tlsOfNodes } from "./start.js";
 
 /** The signals that terminate a node. After sending one, `killNode` waits for the process to exit. */
 const DEADLY: readonly NodeJS.Signals[] = ["SIGKILL", "SIGTERM", "SIGINT", "SIGQUIT", "SIGABRT"];
 const GONE_LIMIT_MS = 10_000;
+const ELECTION_LIMIT_MS = 10_000;
 
 export function parseSignal(text: string): NodeJS.Signals {
   const names = Object.keys(constants.signals) as NodeJS.Signals[];
@@ -16,6 +22,33 @@ export function parseSignal(text: string): NodeJS.Signals {
   );
   if (found !== undefined) return found;
   throw usageError(`--signal is "${text}", but must be a signal, as in SIGKILL, SIGTERM, SIGSTOP or SIGCONT`);
+}
+
+/** Returns the leader's name, and waits for an election if there is none. @throws {CliError} NOT_RUNNING or NO_CLUSTER. */
+export async function findLeader(directory: string, env: Environment): Promise<string> {
+  const state = requireCluster(directory);
+  const tls = tlsOfNodes(await readNodeOptions(directory, state, requireNode(state, "n1"), env), env);
+  let leader: string | undefined;
+  const isSettled = async (): Promise<boolean> => {
+    const nodes = runningNodes(directory, state);
+    const answers = await Promise.all(
+      nodes.map(({ client }) => probeStatus(client, { timeoutMs: 1_000, tls })),
+    );
+    const leaders = answers.flatMap((answer) =>
+      answer.ok && answer.value.role === "leader" ? answer.value : [],
+    );
+    // A leader that was paused may not know yet of its successor.
+    const [latest] = leaders.toSorted((one, other) => other.term - one.term);
+    leader = nodes.find(({ pid }) => pid === latest?.pid)?.name;
+    return leader !== undefined || nodes.length === 0;
+  };
+  await waitUntil(isSettled, { limitMs: ELECTION_LIMIT_MS, everyMs: 100 });
+  if (leader !== undefined) return leader;
+  throw new CliError(
+    "NOT_RUNNING",
+    EXIT.refused,
+    "no running node says that it leads: name a node, such as n1",
+  );
 }
 
 /**

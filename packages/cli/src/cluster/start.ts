@@ -353,7 +353,7 @@ export async function startNode(
 }
 
 /** Returns the TLS settings for probing the started nodes, or null. Throws USAGE if a client certificate is missing. */
-function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
+export function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
   if (clientCertificates === null) return null;
   const tls = findTls(NO_TLS_FLAGS, { env, cwd: process.cwd() });
   if (clientCertificates.ca !== null && tls?.cert === undefined)

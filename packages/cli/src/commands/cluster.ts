@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import { DEFAULT_DIRECTORY, findCluster, requireCluster } from "../cluster-dir/directory.js";
-import { killNode, parseSignal } from "../cluster/kill.js";
+import { findLeader, killNode, parseSignal } from "../cluster/kill.js";
 import { isRunning } from "../cluster-dir/running.js";
 import { startNode } from "../cluster/start.js";
 import { stopNodes } from "../cluster/stop.js";
@@ -178,7 +178,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "send a node a signal",
       (command) =>
         command
-          .positional("node", NODE_ARGUMENT)
+          .positional("node", { ...NODE_ARGUMENT, describe: `${NODE_ARGUMENT.describe}, or "leader"` })
           .option("signal", {
             type: "string",
             requiresArg: true,
@@ -187,12 +187,14 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           })
           .option("dir", directoryOption)
           .option("json", jsonOption)
-          .example("$0 cluster kill n2", "simulate a crash, and wait for the process to exit")
+          .example("$0 cluster kill leader", "simulate a crash, and wait for the process to exit")
           .example("$0 cluster kill n2 --signal SIGSTOP", "pause the node; SIGCONT resumes it"),
       chosen.runs(async (context, argv) => {
-        const name = unescapeText(argv.node);
         const signal = parseSignal(unescapeText(argv.signal));
-        const pid = await killNode(findDirectory(context, argv.dir), name, signal);
+        const directory = findDirectory(context, argv.dir);
+        const name =
+          argv.node === "leader" ? await findLeader(directory, context.env) : unescapeText(argv.node);
+        const pid = await killNode(directory, name, signal);
         if (argv.json) sayJson(context, { name, pid, signal });
         else say(context, `sent ${signal} to ${name}, pid ${pid}`);
         return EXIT.done;

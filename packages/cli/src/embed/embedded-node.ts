@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/client";
 import type { Client, ConnectOptions, RequestOptions } from "@raftkv/client";
 import { connectOnly } from "@raftkv/client/internal";
+import { requireSupportedPlatform } from "@raftkv/node/internal/platform";
 import { probeVoting } from "../connect/probe.js";
 import type { Tls } from "../connect/tls.js";
 import type { Log } from "./node-process.js";
@@ -20,6 +21,7 @@ const TAKEOVER_MS = 10_000;
 
 /** Implements `embedNode`. `program` is the path of the `raftkv` command. */
 export async function start(program: string, options: EmbedOptions): Promise<EmbeddedNode> {
+  requireSupportedPlatform();
   const env = { ...process.env };
   const plan = readOptions(options, env);
   const { logger = standardError(plan.name), onState } = options;

@@ -1,6 +1,6 @@
 import { closeSync } from "node:fs";
 import { join } from "node:path";
-import { tryLock } from "fs-native-extensions";
+import { tryLock } from "@raftkv/node/internal/platform";
 import { normalAddress } from "../base/address.js";
 import { tryOpenLocked } from "../cluster-dir/lock.js";
 import { makeDirectory } from "../cluster-dir/make-directory.js";

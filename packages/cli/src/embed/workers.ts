@@ -1,6 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
-import { tryLock } from "fs-native-extensions";
+import { tryLock } from "@raftkv/node/internal/platform";
 
 /**
  * Tracks the service's processes that could run the node. Each holds a shared lock on one file, so a process that

@@ -24,7 +24,7 @@ function paths(): readonly string[] {
 /**
  * Runs a member of a cluster as a child process of this service. Resolves when the node listens, when it will be
  * started again, or when another process of the service runs it. It never waits for the other members.
- * @throws an error whose `code` is BAD_CONFIGURATION, NOT_INSTALLED or NODE_FAILED.
+ * @throws an error whose `code` is BAD_CONFIGURATION, NOT_INSTALLED, UNSUPPORTED_PLATFORM or NODE_FAILED.
  */
 export async function embedNode(options: EmbedOptions): Promise<EmbeddedNode> {
   const [program = "", implementation = ""] = paths();

@@ -1,4 +1,6 @@
 // This module is `raftkv/node`. It adds etcd's API and the console to the protocols that a node serves.
+// oxlint-disable-next-line import/no-unassigned-import -- on an unsupported machine, this throws a clearer error than LevelDB
+import "@raftkv/node/internal/platform";
 import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
 import * as plain from "@raftkv/node";

@@ -61,6 +61,31 @@ describe("the bundled command", () => {
     expect(output.match(/LOADED.*/g)).to.deep.equal(["LOADED ws"]);
   });
 
+  const ALPINE = `const fs = require("fs"), { existsSync } = fs;
+    fs.existsSync = (path) => (path === "/etc/alpine-release" && !Error().stack.includes("node-gyp-build")) || existsSync(path);`;
+  for (const [platform, imitation, exit, says] of [
+    ["Alpine", ALPINE, 0, /a can start/],
+    ["Bun", "process.versions.bun = '1'", 0, /UNSUPPORTED_PLATFORM.*Bun.*Node\.js/],
+    ["Deno", "process.versions.deno = '2'", 2, /^error: .*Deno.*Node\.js.*\(UNSUPPORTED_PLATFORM\)\n$/],
+    [
+      "PowerPC",
+      "Object.defineProperty(process, 'arch', { value: 'ppc64' })",
+      2,
+      /^error: .*ppc64.*\(UNSUPPORTED_PLATFORM\)\n$/,
+    ],
+  ] as const) {
+    it(`says whether a node can run on ${platform}`, async () => {
+      const addresses =
+        "--listen-client 127.0.0.1:1 --listen-peer 127.0.0.1:2 --initial-cluster a=127.0.0.1:2";
+      const [code, output] = await run(
+        `node start --check --name a --data-dir a --init ${addresses}`,
+        preloading(imitation),
+      );
+      expect(output).to.match(says);
+      expect(code).to.equal(exit);
+    });
+  }
+
   it("restarts a bare `node start` once, with a node's options and the same pid", async function () {
     if (!("execve" in process)) this.skip();
     const env = preloading(

@@ -88,7 +88,7 @@ describe("a new cluster of real processes", () => {
 
   it("loses nothing when its leader is killed, and the node comes back equal to the others", async () => {
     const leader = (await here.rows()).find((row) => row.role === "leader")?.name ?? "";
-    const killed = await here.must(`cluster kill ${leader}`);
+    const killed = await here.must("cluster kill leader");
     expect(killed.out.toString()).to.match(new RegExp(`^sent SIGKILL to ${leader}, pid \\d+\n$`));
     expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
     await here.must("kv put after kill");

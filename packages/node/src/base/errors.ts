@@ -76,6 +76,7 @@ export class ListenError extends Error {
 const EXIT_CODES: Readonly<Record<string, number>> = {
   BAD_CONFIGURATION: EXIT.usage,
   BAD_FSM_SYNC_MODE: EXIT.usage,
+  UNSUPPORTED_PLATFORM: EXIT.usage,
   WAL_OPTION: EXIT.usage,
   LISTEN_FAILED: EXIT.usage,
   NO_DATA: EXIT.usage,

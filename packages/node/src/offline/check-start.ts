@@ -4,6 +4,7 @@ import { fileSystemSpace } from "@raftkv/store";
 import { Destination } from "../backup/destination.js";
 import { openConfigFile } from "../settings/config-file.js";
 import { warningsAboutName } from "../settings/given-path.js";
+import { checkPlatform } from "../base/platform.js";
 import { demandMounted, warningsAboutMounts } from "../data-dir/mount-marker.js";
 import type { FileSystemSpace } from "../data-dir/disk-space.js";
 import { fileSystemsOf } from "../data-dir/file-systems.js";
@@ -65,6 +66,7 @@ export async function checkStart(
   environment: Environment,
   statfsOf: Statfs = fileSystemSpace,
 ): Promise<StartReport> {
+  checkPlatform();
   warnOfUnknown("checkStart()", raw, SETTING_NAMES);
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);

@@ -1,6 +1,6 @@
 import { open } from "node:fs/promises";
-import { tryLock } from "fs-native-extensions";
 import { WalLockedError } from "./errors.js";
+import { tryLock } from "./file-lock.js";
 import type { DirectoryLock } from "./file-system.js";
 
 /**

@@ -12,8 +12,8 @@ import {
 import { link, mkdir, open, readdir, unlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
-import { tryLock } from "fs-native-extensions";
 import { lockDirectory } from "./directory-lock.js";
+import { tryLock } from "./file-lock.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
 import { queueMicrotask } from "../timers.js";

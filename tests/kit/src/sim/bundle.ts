@@ -12,10 +12,13 @@ export const PER_PROCESS = [
   "packages/store/src/read/scan-turns.ts",
   "packages/protocol/src/names/system-lookup.ts",
 ];
-/** The simulated location takes the place of this module, which chooses between a directory and S3. */
-const OPEN_LOCATION = {
-  file: "packages/node/src/backup/location/open-location.ts",
-  code: `import { BackupError } from "../errors.js";
+/** These modules are replaced as a whole. */
+const REPLACED: Readonly<Record<string, string>> = {
+  // A machine runs one process at a time, so every lock on a file is granted.
+  "packages/raft/src/wal/file-lock.ts":
+    "export const tryLock = () => true, requireSupportedPlatform = () => {};",
+  // The simulated location takes the place of a directory or S3.
+  "packages/node/src/backup/location/open-location.ts": `import { BackupError } from "../errors.js";
     export const openLocation = (url) => __simulator.bucket().open(url, (code, text) => new BackupError(code, text));`,
 };
 
@@ -116,7 +119,7 @@ function fromSources(entry: string, patches: readonly Patch[]): Plugin {
       if (id === "\0entry") return entry;
       if (!id.endsWith(".ts")) return null;
       const file = relative(ROOT, id);
-      if (file === OPEN_LOCATION.file) return OPEN_LOCATION.code;
+      if (file in REPLACED) return REPLACED[file];
       let code = readFileSync(id, "utf8").replaceAll("import.meta.url", JSON.stringify(pathToFileURL(id)));
       for (const patch of patches) {
         if (patch.file !== file) continue;

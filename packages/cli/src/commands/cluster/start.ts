@@ -190,6 +190,7 @@ async function startAndSupervise(
 
 /** Starts the cluster and prints its addresses. Unless detached, supervises it until a signal stops it. */
 export async function runCluster(context: Context, options: ClusterStartOptions): Promise<number> {
+  (await import("@raftkv/node/internal/platform")).checkPlatform();
   const stop = listenForStop();
   try {
     return await startAndSupervise(context, options, stop);

@@ -83,7 +83,8 @@ function atomicFile(path: string, requireWritable: () => void): SnapshotTarget {
         // A file of that name may have appeared during the download.
         requireWritable();
         await rename(temporary, path);
-        await withOpen(dirname(path), "r", (directory) => directory.sync());
+        // Windows cannot sync a directory.
+        if (process.platform !== "win32") await withOpen(dirname(path), "r", (directory) => directory.sync());
         return result;
       }),
   };

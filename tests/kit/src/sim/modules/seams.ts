@@ -65,8 +65,6 @@ export const STAND_INS: Readonly<Record<string, object>> = {
   "node:timers": timers,
   "node:timers/promises": timers.promises,
   "node:tls": { Server: Unused, TLSSocket: Unused, connect: Unused },
-  // A machine runs one process at a time, so every lock on a file is granted.
-  "fs-native-extensions": { tryLock: () => true },
   level: { Level },
   pino,
   ws,
