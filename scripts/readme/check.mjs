@@ -7,10 +7,10 @@ import { followContrib } from "./contrib.mjs";
 import { followReadme, readmeBlocks } from "./readme.mjs";
 
 const PAGES = {
-  async readme(folder, check) {
+  async readme(folder, check, withChaos) {
     const blocks = readmeBlocks();
     const shell = { cwd: await repositoryIn(join(folder, "raftkv")), env: userEnvironment() };
-    await followReadme(blocks, { shell, folder, check });
+    await followReadme(blocks, { shell, folder, check, withChaos });
   },
   async contrib(folder, check) {
     await followContrib({ context: await copyCheckout(join(folder, "context")), folder, check });
@@ -32,8 +32,9 @@ export async function checkReadme(args) {
   };
   try {
     await refuseBusyPorts();
+    // CI names a page, and has no time for the README's chaos tests. Its long tier has shorter ones.
     for (const name of args.length > 0 ? args : Object.keys(PAGES))
-      await inTemporaryFolder((folder) => PAGES[name](folder, check));
+      await inTemporaryFolder((folder) => PAGES[name](folder, check, args.length === 0));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     totals.failed.push({ title: "npm run check readme", error: error.message });

@@ -1,16 +1,17 @@
 // Follows README.md and docs/getting-started.md block by block, as a reader would. A `shell` is `{ cwd, env }`.
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Failure, Skipped, newProject, step } from "../package/steps.mjs";
 import { namedBlocks, runBlock, shellLine, whileRunning } from "./blocks.mjs";
 
-/** `.ci/run` runs this block itself, once. */
+/** `.ci/run` runs this command itself, once. */
 export const TEST_COMMAND = "npm test";
 
 const PAGES = ["README.md", "docs/getting-started.md"];
 const BLOCKS = {
-  raftkv: ["start", "hello", "runHello", "test"],
-  "Kill a node": ["kill", "restart", "etcdctl", "demo"],
+  raftkv: ["firstScreen", "tests"],
+  "The library": ["hello", "runHello"],
+  "Kill a node": ["start", "kill", "restart", "etcdctl", "demo"],
   "Install raftkv in your project": ["pack", "fromTarball", "fromGit"],
   "Write a program": ["program", "inProject"],
 };
@@ -27,16 +28,22 @@ export function readPages() {
 /** @throws {Failure} the pages have a block that is not run, or lack one that is. */
 export function readmeBlocks(text = readPages()) {
   const blocks = namedBlocks(PAGES.join(" with "), text, BLOCKS);
-  if (blocks.test.trim() !== TEST_COMMAND)
-    throw new Failure(`README.md tests with \`${blocks.test.trim()}\`, and .ci/run with \`${TEST_COMMAND}\``);
-  return blocks;
+  const [test, ...chaos] = blocks.tests.split("\n");
+  if (test !== TEST_COMMAND)
+    throw new Failure(`README.md tests with \`${test}\`, and .ci/run with \`${TEST_COMMAND}\``);
+  return { ...blocks, chaos: chaos.join("\n") };
 }
 
 /** Runs the commands for a project that has raftkv installed. The get and the program each print the value. */
-export async function useInProject(blocks, shell) {
+export function useInProject(blocks, shell) {
   writeFileSync(join(shell.cwd, "app.mjs"), blocks.program);
+  return runWithCluster(blocks.inProject, shell);
+}
+
+/** Runs commands that start a cluster in the background, print the value twice, and stop the cluster. */
+async function runWithCluster(commands, shell) {
   try {
-    await runBlock(blocks.inProject, { ...shell, expected: /^hello\s*hello$/m });
+    await runBlock(commands, { ...shell, expected: /^hello\s*hello$/m });
   } catch (error) {
     await step(["npx", "raftkv", "cluster", "stop"], { ...shell, isCleanUp: true }).catch(() => undefined);
     throw error;
@@ -44,7 +51,7 @@ export async function useInProject(blocks, shell) {
 }
 
 /** Follows the README in the fresh clone `shell.cwd`. `check(title, work)` runs one part and records its result. */
-export async function followReadme(blocks, { shell, folder, check }) {
+export async function followReadme(blocks, { shell, folder, check, withChaos = true }) {
   const clone = shell.cwd;
   const install = async (name, block) => {
     const project = { ...newProject(join(folder, name)), env: shell.env };
@@ -58,8 +65,6 @@ export async function followReadme(blocks, { shell, folder, check }) {
       await runBlock(blocks.kill, { ...shell, expected: HELLO });
       await runBlock(blocks.restart, shell);
       await printed(/The cluster is up/);
-      writeFileSync(join(clone, "hello.mjs"), blocks.hello);
-      await runBlock(blocks.runHello, { ...shell, expected: HELLO });
       await check("etcdctl", async () => {
         await step(["etcdctl", "version"], shell).catch(() => {
           throw new Skipped("etcdctl is not installed");
@@ -68,6 +73,12 @@ export async function followReadme(blocks, { shell, folder, check }) {
       });
     }),
   );
+  await check("the README's first screen, and its program", () => {
+    rmSync(join(clone, ".raftkv"), { recursive: true, force: true });
+    writeFileSync(join(clone, "hello.mjs"), blocks.hello);
+    return runWithCluster(blocks.firstScreen + blocks.runHello, shell);
+  });
+  if (withChaos) await check("the chaos tests", () => runBlock(blocks.chaos, shell));
   // The demo must ignore the cluster that its user has chosen.
   await check("the demo", () => runBlock(`export RAFTKV_CLIENT_DIR=/nowhere\n${blocks.demo}`, shell));
   await check("a project with the tarball", async () => {

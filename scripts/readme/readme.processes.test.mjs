@@ -55,7 +55,7 @@ describe("the check of the README", () => {
   });
 
   it("fails when a get ends well and does not print the value", async () => {
-    expect(await failuresOf(README.replaceAll("get greeting", "get other"))).to.have.length(3);
+    expect(await failuresOf(README.replaceAll("get greeting", "get other"))).to.have.length(4);
   });
 
   it("notices a block that it does not run, however that is fenced", () => {
