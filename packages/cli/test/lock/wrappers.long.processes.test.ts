@@ -100,10 +100,12 @@ describe("the commands that run a program", () => {
       await run.pid("server");
       run.child.kill("SIGTERM");
       await until("the key goes", async () => !(await isListed()));
-      await sleep(500);
-      expect(heard(run)).to.deep.equal([]);
+      // Signals are passed on in order, so a premature SIGTERM would arrive before this one.
+      run.child.kill("SIGHUP");
+      await run.printed(/got SIGHUP/);
+      expect(heard(run)).to.deep.equal(["got SIGHUP"]);
       run.child.kill("SIGTERM");
-      expect([await run.ended(), heard(run)]).to.deep.equal([0, ["got SIGTERM", "drained"]]);
+      expect([await run.ended(), heard(run)]).to.deep.equal([0, ["got SIGHUP", "got SIGTERM", "drained"]]);
     });
 
     it("keeps the key through fewer than --failures failed or late checks", async () => {
@@ -216,7 +218,7 @@ describe("the commands that run a program", () => {
   });
 
   describe("under nohup", () => {
-    const job = ["sh", "-c", `echo job=$$; ${UNTIL_GO}; exit 6`];
+    const job = ["sh", "-c", `trap 'exit 6' USR1; echo job=$$; ${UNTIL_GO}`];
     for (const [trace, script] of Object.entries({
       "the shell's $_": '_=/usr/bin/nohup exec nohup "$@"',
       "an input that cannot be read": 'exec nohup "$@" 0>/dev/null',
@@ -226,8 +228,11 @@ describe("the commands that run a program", () => {
         const run = start(["sh", "-c", script, "sh", ...wrapper("lock", key), ...job]);
         await run.pid("job");
         process.kill(-(run.child.pid ?? NaN), "SIGHUP");
-        await sleep(500);
-        writeFileSync(join(run.dir, "go"), "");
+        // `lock` handles its signals in order, so the job gets this one only after SIGHUP has had its effect.
+        process.kill(
+          script.includes("raftkv=") ? await run.pid("raftkv") : (run.child.pid ?? NaN),
+          "SIGUSR1",
+        );
         expect(await run.ended()).to.equal(6);
       });
 
