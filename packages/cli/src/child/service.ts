@@ -20,7 +20,7 @@ export class Service {
   #present: ReadonlySet<string> | null = null;
   #halfTimeMs = Infinity;
   #mainIsShell = false;
-  /** Those of them that had a handler for SIGTERM. Any other that still lives has not had the signal. */
+  /** These processes of `#present` had a handler for SIGTERM. A living process without one has not had the signal. */
   #catching: ReadonlySet<string> = new Set();
   /** These orphans may be handling a signal already, and so get no SIGTERM in the first half of the grace period. */
   #spared: ReadonlySet<string> = new Set();

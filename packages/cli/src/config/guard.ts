@@ -10,7 +10,11 @@ import type { Change, Plan } from "./plan.js";
 import { idOf, isOfQueue, keyOf } from "./stored.js";
 import type { Stored } from "./stored.js";
 
-/** More parts would take the room of the writes, and are rather the work of another release. */
+/**
+ * The compares avoid at most this many busy ranges, and beyond that none. Each range adds a compare, which counts
+ * towards `--max-txn-operations` as the writes do. More ranges also suggest that another release is writing,
+ * which the compares must notice.
+ */
 const BUSY_PARTS_MAX = 100;
 /** This matches a stream's name with its zero byte, or a lock's name with the digits that its lease ids share. */
 const STREAM_OR_LOCK = /^[^\0]*\0|^.*\/0[\da-f]{6}(?=[\da-f]{7}$)/s;

@@ -61,7 +61,7 @@ describe("etcd's watches at a large deletion (F6)", () => {
       for (const key of ["a/later", "idle", "other"])
         await client.compact((await client.put(key, "")).revision);
 
-      // What is held for these watches is not offered to a new one.
+      // The node keeps the compacted history for these watches, but a new watch cannot start in it.
       const late = openStream(cluster);
       await late.create({ ...WITH_PREVIOUS, start_revision: revision });
       expect(await late.next()).to.include({ canceled: true, compact_revision: revision + 3 });

@@ -86,7 +86,10 @@ export class Sharing {
     return label === null ? null : clientHolder(label);
   }
 
-  /** Returns why the current entry may not create one more, or null. `pending` counts those that it creates besides. */
+  /**
+   * Returns why the current entry may not create one more, or null.
+   * `pending` is the number that this entry has already created.
+   */
   refuseOneMore(kind: HeldKind, pending = 0): Refused | null {
     const { settings, users } = this.#state;
     const { user } = this.sender;

@@ -11,7 +11,7 @@ interface Probe {
   isRunning: boolean;
   /** The ticks since the last probe began. Ticks are counted because a paused process is no sign of a hung disk. */
   ticks: number;
-  /** What had been applied when the last probe began. */
+  /** The node had applied the log up to this index when the last probe began. */
   appliedIndex: number;
 }
 

@@ -1,5 +1,5 @@
-// What is left of a cluster that has lost its majority, and the one walk through it (R37). The look without --yes and
-// the recovery take the same walk, so the recovery keeps what the look has promised.
+// This module reads the data that survives when a cluster has lost its majority (R37). The preview without --yes and
+// the recovery both read it here, so the recovery keeps what the preview has promised.
 import { SnapshotFileParser } from "@raftkv/store";
 import type { Checkpoint } from "@raftkv/store";
 import type { Frame } from "raft-ts";

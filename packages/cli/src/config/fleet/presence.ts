@@ -6,7 +6,7 @@ import { COPIES } from "./keys.js";
 /** A crash holds a release up for this long. It may have another cause, and a supervisor brings a lasting one back. */
 const EXITED_TTL_SECONDS = 60;
 
-/** What a copy says of itself, as the JSON value of its registration. */
+/** A copy reports its state in this form, as the JSON value of its registration. */
 export interface Report {
   readonly prefix: string;
   readonly digest: string;

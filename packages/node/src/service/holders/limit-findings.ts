@@ -61,7 +61,7 @@ export function limitFindings(
       const who = holder === null ? "whom `raftkv top --clients` shows to root" : JSON.stringify(holder);
       const largest = held === 0 ? "" : `, and the largest holder, ${who}, has ${held}`;
       const old =
-        unowned === 0 ? "" : `. Of all these, ${unowned} have no owner, as none has from before 0.6.0`;
+        unowned === 0 ? "" : `. Of all these, ${unowned} were created before 0.6.0, and so have no owner`;
       const refused = used < limit ? "" : ". Those who hold many are refused more";
       findings.set(title, {
         level: used < limit ? "warn" : "bad",

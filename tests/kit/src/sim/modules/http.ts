@@ -49,7 +49,7 @@ class ServerResponse extends Writable {
 
   setHeader(): void {}
 
-  /** Of the headers, only `retry-after` is sent. */
+  /** The simulated response sends no header except `retry-after`. */
   writeHead(status: number, headers?: Readonly<Record<string, unknown>>): this {
     const wait = headers?.["retry-after"];
     this.#headers = typeof wait === "string" ? `retry-after: ${wait}\r\n` : "";

@@ -5,7 +5,7 @@ import { pause } from "@raftkv/kit/sim";
 /** The leases outlast every event, because a lost lease rightly ends a hold and costs a job an attempt. */
 export const LONG = { ttlSeconds: 120 };
 
-/** What a running call shows to the driver, which is another process. */
+/** A running call shows its progress here to the driver, which is another process. */
 export interface Life {
   /** The highest tick that the call has seen, or for a call that sees none, Infinity while it has what it wants. */
   reached: number;

@@ -16,7 +16,7 @@ export class Team {
   readonly cluster: SimulatedCluster;
   readonly root: Client;
   readonly process: SimulatedCluster["driver"];
-  /** What the team's password function returns. */
+  /** The team's password function returns this value. */
   password = "first";
   readonly #shared: Shared;
   readonly #lives = new Map<CallName, Life>();
