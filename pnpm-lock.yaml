@@ -207,6 +207,9 @@ importers:
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../tests/kit
+      '@raftkv/power-loss':
+        specifier: workspace:*
+        version: link:../tests/power-loss
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6

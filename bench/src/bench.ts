@@ -8,6 +8,7 @@ import type { LoaderGroup } from "./loader/group.js";
 import { JOB_DEFAULTS } from "./loader/protocol.js";
 import { describeThisRun, measureDiskSyncs } from "./machine.js";
 import { measureJob, toMeasurement } from "./measure.js";
+import { untilCalm } from "./meters/processes.js";
 import { summarizeProfiles } from "./profile/summary.js";
 import { Progress } from "./progress.js";
 import { saveResults } from "./report/files.js";
@@ -29,7 +30,7 @@ const DISK_SECONDS = 0.2;
 const FILL_CLIENTS = 256;
 /** A fill of large values has fewer clients, so that its puts do not time out. */
 const FILL_BYTES = 4 * 1024 * 1024;
-const AGAIN_SECONDS = 1;
+const AGAIN_SECONDS = 0.5;
 
 async function main(options: BenchOptions, signal: AbortSignal): Promise<number> {
   // etcd runs first, because the open loop's rate is half of etcd's best rate.
@@ -220,6 +221,7 @@ class Bench {
       );
     } else {
       const measured = await measureJob(running, loaders, job, this.#progress);
+      await untilCalm([...running.pids().values()]);
       const found = toMeasurement(measured, job, { round, side: side.name, workload: workload.name });
       this.#measurements.push(found);
       const p99 = found.percentiles.find(([percent]) => percent === 99)?.[1] ?? 0;

@@ -48,7 +48,9 @@ export async function runTrial(
   const leader = await running.leader();
   running.signal(leader, SIGNALS[harm]);
   loaders.control({ mark: Math.round(epochMicros()) });
-  const { outage } = await result;
+  // Killing a loader whose client hangs fails the job.
+  const timer = setTimeout(() => loaders.kill(), afterSeconds * 1000 + timeoutMs + HEALED_LIMIT_MS);
+  const { outage } = await result.finally(() => clearTimeout(timer));
   if (outage === undefined) throw new Error("the loader told nothing of the outage");
   if (harm === "stop") running.signal(leader, "SIGCONT");
   else await running.restart(leader);

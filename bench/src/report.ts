@@ -1,112 +1,175 @@
-// `npm run bench report`: runs the benchmarks behind docs/performance.md, and writes their tables into the page.
+// `npm run bench report`: runs the benchmarks behind docs/performance.md, and writes the page's tables, its chart and the README's figures.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { UsageError, option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { runCommand } from "./command.js";
-import type { DistanceResults } from "./report/distance-table.js";
-import type { FailoverResults } from "./report/failover-table.js";
+import { EXIT_FAILED, runCommand } from "./command.js";
 import { loadResults } from "./report/files.js";
-import type { LargeResults } from "./report/large-table.js";
-import type { LightResults } from "./report/light-table.js";
-import {
-  distanceSection,
-  failoverSection,
-  heavySection,
-  largeSection,
-  lightSection,
-  machineSection,
-  queueSection,
-  withSection,
-} from "./report/page.js";
-import type { PartResults } from "./report/page.js";
-import type { Results } from "./report/results.js";
+import { CHART, SECTIONS, withSection } from "./report/page.js";
+import type { PageResults } from "./report/page.js";
+import { readmeSection } from "./report/readme.js";
+import { sizesChart } from "./report/sizes-chart.js";
 
-const HEAVY =
-  "--workloads put-1,put-256,get-1,get-256 --keys 20000 --rounds 3 --seconds 5 --warmup 4 --warmup-fresh 20";
+const SIDES = "--peers etcd,grpc --keys 20000 --warmup-fresh 8";
+const OTHER_LOADS = "put-1,put-256,get-1,get-64,get-4k,get-16k,get-256k,range-100,range-16k,watch";
 
-/** The runs behind the page. `name` is the benchmark's name for `npm run bench`. */
+/** The runs behind the page. `name` is the benchmark's name for `npm run bench`, and `minutes` is its time on two cores. */
 const RUNS = {
-  light: { name: "light", script: "light/main.js", args: "--rounds 3" },
-  heavy: { name: "compare", script: "bench.js", args: `${HEAVY} --peers etcd,echo` },
-  "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --peers etcd --etcd-api` },
-  failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
-  large: { name: "large", script: "large/main.js", args: "--rounds 3 --memory 512MiB" },
-  distance: { name: "distance", script: "distance/main.js", args: "--rounds 3" },
-  queue: { name: "queue", script: "queue/main.js", args: "--parts bullmq --warmup 8" },
+  sizes: {
+    name: "compare",
+    script: "bench.js",
+    minutes: 6,
+    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 1,4,16 --rounds 3 --seconds 2 --warmup 0.5`,
+  },
+  heavy: {
+    name: "compare",
+    script: "bench.js",
+    minutes: 4,
+    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 3 --seconds 1 --warmup 1.5`,
+  },
+  design: {
+    name: "design",
+    script: "by-turns/design.js",
+    minutes: 3,
+    args: "--rounds 3 --seconds 1.5 --warmup 4",
+  },
+  light: {
+    name: "light",
+    script: "light/main.js",
+    minutes: 4,
+    args: "--rounds 3 --warm-rounds 0 --only kubernetes,idle,start",
+  },
+  failover: {
+    name: "failover",
+    script: "failover.js",
+    minutes: 1,
+    args: "--harms kill,stop --times 3 --after 3.5",
+  },
+  large: { name: "large", script: "large/main.js", minutes: 4, args: "--rounds 3 --keys 1000000" },
+  distance: {
+    name: "distance",
+    script: "distance/main.js",
+    minutes: 2,
+    args: "--rounds 3 --only gets,catch-up",
+  },
+  queue: {
+    name: "queue",
+    script: "queue/main.js",
+    minutes: 1,
+    args: "--parts bullmq --rounds 3 --seconds 2 --warmup 6",
+  },
 };
 type RunName = keyof typeof RUNS;
 
 const RUN_NAMES = Object.keys(RUNS) as RunName[];
+/** A run that takes this many times its usual time is interrupted. */
+const PATIENCE = 3;
+const CLEAN_UP_LIMIT_MS = 60_000;
 
-const OPTIONS = {
-  measure: option.list("first makes these runs", [], [...RUN_NAMES, "all", "none"]),
-  node: option.text("Node.js programs for the light loads (default: the one that runs this)", null),
-  from: option.text("where the results are", "bench/results"),
-  doc: option.text("the page", "docs/performance.md"),
+/** The file of each result, without `.json`. */
+const FILES: Readonly<Record<keyof PageResults, string>> = {
+  sizes: "sizes/results",
+  heavy: "results",
+  sync: "design-sync",
+  cut: "design-cut",
+  appender: "design-appender",
+  log: "design-log",
+  light: "light",
+  failover: "failover",
+  large: "large",
+  distance: "distance",
+  queue: "queue-bullmq",
 };
 
-const ABOUT = `Writes the tables of docs/performance.md from saved results. A table without results stays as it is.
+const OPTIONS = {
+  measure: option.list(
+    "first makes these runs; etcd-api is another name for heavy",
+    [],
+    [...RUN_NAMES, "etcd-api", "all", "none"],
+  ),
+  node: option.text("Node.js programs for the light loads (default: the one that runs this)", null),
+  from: option.text("where the results are", "bench/results"),
+  doc: option.text("the page; the chart goes beside it", "docs/performance.md"),
+  readme: option.text(
+    "the page that gets the summary (default: README.md in the folder above the page)",
+    null,
+  ),
+};
 
-The runs use the etcd and kube-apiserver on the PATH:
+const ABOUT = `Writes the tables and the chart of docs/performance.md, and the README's figures, from saved results. A table without
+results stays as it is. A run that fails does not stop the others, and --measure can repeat it alone.
+
+The runs use the etcd, kube-apiserver and redis-server on the PATH:
 ${Object.entries(RUNS)
-  .map(([run, { name, args }]) => `  ${run.padEnd(10)}npm run bench ${name} -- ${args}`)
+  .map(
+    ([run, { name, minutes, args }]) => `  ${run.padEnd(10)}${minutes} min  npm run bench ${name} -- ${args}`,
+  )
   .join("\n")}`;
 
-async function main(
-  { measure, node, from, doc }: Values<typeof OPTIONS>,
-  signal: AbortSignal,
-): Promise<number> {
-  for (const run of RUN_NAMES.filter((name) => measure.includes(name) || measure.includes("all"))) {
+async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
+  const { measure, node, from } = options;
+  const wanted = measure.map((name) => (name === "etcd-api" ? "heavy" : name));
+  const failed: RunName[] = [];
+  for (const run of RUN_NAMES.filter((name) => wanted.includes(name) || wanted.includes("all"))) {
     const more = run === "light" && node !== null ? ["--node", node] : [];
-    await execute(run, [...more, "--out", from], signal);
+    const beganMs = performance.now();
+    const isDone = await execute(run, [...more, "--out", run === "sizes" ? join(from, run) : from], signal);
+    signal.throwIfAborted();
+    if (!isDone) failed.push(run);
+    const seconds = Math.round((performance.now() - beganMs) / 1000);
+    process.stderr.write(`The run "${run}" ${isDone ? "took" : "failed after"} ${seconds} s.\n`);
   }
-  const sections = sectionsOf(from);
-  let page = readFileSync(doc, "utf8");
-  for (const [name, text] of sections) page = withSection(page, name, text);
-  writeFileSync(doc, page);
-  process.stdout.write(`${doc} has new sections: ${[...sections.keys()].join(", ")}\n`);
-  return 0;
+  const problems = writePages(options);
+  if (failed.length > 0) problems.push(`some runs failed; --measure ${failed.join(",")} repeats them`);
+  for (const problem of problems) process.stderr.write(`error: ${problem}\n`);
+  return problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
 /** Waits for the benchmark's exit even after Ctrl-C, because the benchmark has clusters to remove. */
-async function execute(run: RunName, more: readonly string[], signal: AbortSignal): Promise<void> {
-  const { args, script } = RUNS[run];
+async function execute(run: RunName, more: readonly string[], signal: AbortSignal): Promise<boolean> {
+  const { args, minutes, script } = RUNS[run];
   const path = fileURLToPath(new URL(script, import.meta.url));
   const child = spawn(process.execPath, [path, ...args.split(" "), ...more], { stdio: "inherit" });
-  signal.addEventListener("abort", () => child.kill("SIGINT"), { once: true });
+  const interrupt = (): boolean => child.kill("SIGINT");
+  signal.addEventListener("abort", interrupt, { once: true });
+  const limitMs = PATIENCE * minutes * 60_000;
+  // A second interrupt ends a benchmark without its clean-up.
+  const timers = [limitMs, limitMs + CLEAN_UP_LIMIT_MS].map((ms) => setTimeout(interrupt, ms));
   const [code] = (await once(child, "exit")) as [number | null];
-  if (code !== 0) throw new Error(`the run "${run}" failed; --measure can repeat it and the runs after it`);
+  for (const timer of timers) clearTimeout(timer);
+  return code === 0;
 }
 
-function sectionsOf(directory: string): Map<string, string> {
-  const light = loadResults(directory, "light") as LightResults | null;
-  const heavy = loadResults(directory, "results") as Results | null;
-  const etcdApi = loadResults(directory, "etcd-api") as Results | null;
-  const failover = loadResults(directory, "failover") as FailoverResults | null;
-  const large = loadResults(directory, "large") as LargeResults | null;
-  const distance = loadResults(directory, "distance") as DistanceResults | null;
-  const queue = loadResults(directory, "queue-bullmq") as PartResults | null;
-  const runs = [light, heavy, etcdApi, failover, large, distance, queue].filter((run) => run !== null);
-  const [first] = runs;
-  if (first === undefined) throw new UsageError(`${directory} holds no results; --measure all makes them`);
-  const commits = new Set(runs.map(({ commit }) => commit));
-  if (commits.size > 1)
-    process.stderr.write(`warning: the results come from different builds: ${[...commits].join(", ")}\n`);
-  const manifest = readFileSync(new URL("../package.json", import.meta.url), "utf8");
-  const { version } = JSON.parse(manifest) as { version: string };
-  const sections = new Map<string, string>();
-  // The line about the machine describes the whole page, so it changes only together with every table.
-  if (light && heavy && failover) sections.set("machine", machineSection(first, version));
-  if (light) sections.set("light", lightSection(light));
-  if (heavy) sections.set("heavy", heavySection(heavy, etcdApi));
-  if (failover) sections.set("failover", failoverSection(failover));
-  if (large) sections.set("large", largeSection(large));
-  if (distance) sections.set("distance", distanceSection(distance));
-  if (queue) sections.set("queue", queueSection(queue));
-  return sections;
+/** Writes every section that has results, and returns the reasons why others could not be written. */
+function writePages({ doc, from, readme }: Values<typeof OPTIONS>): string[] {
+  const loaded = Object.entries(FILES).map(([name, file]) => [name, loadResults(from, file)]);
+  const results = Object.fromEntries(loaded) as PageResults;
+  const names = Object.keys(FILES) as (keyof PageResults)[];
+  const builds = names.flatMap((name) => results[name]?.commit ?? []);
+  if (builds.length === 0) throw new UsageError(`${from} holds no results; --measure all makes them`);
+  if (new Set(builds).size > 1 || builds.length < names.length) {
+    const list = names.map((name) => `${name} ${results[name]?.commit ?? "missing"}`).join(", ");
+    process.stderr.write(`warning: the results do not all come from one build: ${list}\n`);
+  }
+  const problems: string[] = [];
+  const write = (path: string, name: string, textOf: () => string | null): void => {
+    try {
+      const text = textOf();
+      if (text === null) return;
+      writeFileSync(path, withSection(readFileSync(path, "utf8"), name, text));
+      process.stdout.write(`${path} has a new section "${name}".\n`);
+    } catch (error) {
+      problems.push(`${path}, section "${name}": ${(error as Error).message}`);
+    }
+  };
+  for (const [name, section] of Object.entries(SECTIONS)) write(doc, name, () => section(results));
+  const [chart, summary] = [join(dirname(doc), CHART), readme ?? join(dirname(doc), "../README.md")];
+  if (results.sizes !== null) writeFileSync(chart, sizesChart(results.sizes));
+  write(summary, "speed", () => readmeSection(results, relative(dirname(summary), chart)));
+  return problems;
 }
 
 await runCommand({ name: "bench report", about: ABOUT, options: OPTIONS, run: main });

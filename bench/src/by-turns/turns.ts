@@ -4,8 +4,9 @@ import type { Job } from "../loader/protocol.js";
 import { measureJob, percentilesOf } from "../measure.js";
 import type { Measured } from "../measure.js";
 import type { Progress } from "../progress.js";
-import { millis, rate, times } from "../report/format.js";
-import { median, percentile } from "../report/summary.js";
+import { millis, rate } from "../report/format.js";
+import { median, percentile, ratioOf } from "../report/summary.js";
+import { ratioCell } from "../report/tables.js";
 import type { Table } from "../report/tables.js";
 import { inTurns, withFolder, withLoaders } from "../running.js";
 import type { RunningSide, Side } from "../sides/side.js";
@@ -40,10 +41,18 @@ export class Turns {
     this.signal = signal;
   }
 
-  withCluster<T>(side: Side, body: (cluster: Cluster) => Promise<T>): Promise<T> {
+  withCluster<T>(
+    side: Side | ((folder: string) => Side),
+    body: (cluster: Cluster) => Promise<T>,
+  ): Promise<T> {
     const { signal } = this;
     return withFolder(this.options.directory, async (folder) => {
-      const running = await side.start({ directory: folder, nodes: NODES, signal, profileDirectory: null });
+      const running = await (typeof side === "function" ? side(folder) : side).start({
+        directory: folder,
+        nodes: NODES,
+        signal,
+        profileDirectory: null,
+      });
       try {
         return await withLoaders(running.loader, { count: 1, signal }, (loaders) =>
           body({ running, loaders, folder }),
@@ -66,7 +75,7 @@ export class Turns {
 
   /**
    * Returns a table of medians, which counts records rather than batches. The last column compares each row with the
-   * first row within the same round, because the machine's speed changes between rounds.
+   * first row. Its range is of ratios within a round, because the machine's speed changes between rounds.
    */
   async compare(title: string, lines: readonly Line[]): Promise<Table> {
     const found = new Map(lines.map((line) => [line, [] as Measured[]]));
@@ -81,10 +90,7 @@ export class Turns {
     }
     const figures = [...found].map(([line, rounds]) => figuresOf(line, rounds));
     const base = figures[0]?.rates ?? [];
-    const rows = figures.map(({ cells, rates }) => [
-      ...cells,
-      times(median(rates.map((perSecond, round) => perSecond / (base[round] ?? 1)))),
-    ]);
+    const rows = figures.map(({ cells, rates }) => [...cells, ratioCell(ratioOf(rates, base))]);
     const head = [
       "load",
       "a second",

@@ -15,7 +15,8 @@ import type { Places, Store } from "./stores.js";
 import { Trial } from "./trial.js";
 
 const ABOUT = `Fills three fresh members with keys of 256 bytes, in random order. It then measures random gets, a restart after kill -9,
-the replacement of a wiped member from the transfer's start, and \`snapshot save\`. etcd takes turns with raftkv at the first size.`;
+the replacement of a wiped member from the transfer's start, and \`snapshot save\`. At the first size, etcd takes turns with raftkv,
+and all rounds use the same fill.`;
 
 const OPTIONS = {
   keys: integers("the sizes", "1000000,10000000", 1_000, 1e9),
@@ -33,7 +34,8 @@ interface Turn {
   readonly storeAt: (places: Places) => Store;
 }
 
-function turnsOf({ keys: [first = 0, ...larger], memory, peers, rounds }: Values<typeof OPTIONS>): Turn[] {
+/** Returns the clusters of each size, which run at the same time. */
+function turnsOf({ keys: [first = 0, ...larger], memory, peers }: Values<typeof OPTIONS>): Turn[][] {
   const raftkv = (keys: number, limit: string | null): Turn => ({
     title: limit === null ? "raftkv" : `raftkv in ${limit}`,
     keys,
@@ -49,26 +51,38 @@ function turnsOf({ keys: [first = 0, ...larger], memory, peers, rounds }: Values
       keys: first,
       storeAt: (places) => etcdStore(places, "etcd"),
     });
-  return [
-    ...Array.from({ length: rounds }, (_, round) => inTurns(sides, round)).flat(),
-    ...larger.map((keys) => raftkv(keys, memory)),
-  ];
+  return [sides, ...larger.map((keys) => [raftkv(keys, memory)])];
 }
 
 async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
   const origin = describeThisRun();
-  const turns = turnsOf(options);
-  const progress = new Progress(turns.length);
+  const sizes = turnsOf(options).map((turns, at) => ({ turns, rounds: at === 0 ? options.rounds : 1 }));
+  const progress = new Progress(
+    sizes.reduce((sum, { rounds, turns }) => sum + turns.length * (1 + rounds), 0),
+  );
   const samples: LargeSample[] = [];
-  try {
-    for (const { keys, storeAt, title } of turns) {
-      progress.begin(`${title}, ${keys.toLocaleString("en-US")} keys`);
-      const figures = await withFolder(options.directory, (directory) =>
-        Trial.run(storeAt, keys, { directory, progress, signal }),
+  const begin = ({ keys, title }: Turn): void =>
+    progress.begin(`${title}, ${keys.toLocaleString("en-US")} keys`);
+  const measure = async ([next, ...rest]: Turn[], filled: [Turn, Trial][], rounds: number): Promise<void> => {
+    if (next !== undefined) {
+      begin(next);
+      return withFolder(options.directory, (directory) =>
+        Trial.with(next.storeAt, next.keys, { directory, progress, signal }, (trial) => {
+          progress.done();
+          return measure(rest, [...filled, [next, trial]], rounds);
+        }),
       );
-      samples.push({ title, keys, figures });
-      progress.done();
     }
+    for (let round = 0; round < rounds; round += 1) {
+      for (const [turn, trial] of inTurns(filled, round)) {
+        begin(turn);
+        samples.push({ title: turn.title, keys: turn.keys, figures: await trial.measure() });
+        progress.done();
+      }
+    }
+  };
+  try {
+    for (const { rounds, turns } of sizes) await measure(turns, [], rounds);
   } finally {
     progress.stop();
   }

@@ -37,6 +37,9 @@ export interface Store {
 }
 
 const run = promisify(execFile);
+const CALL_LIMIT_MS = 60_000;
+const POLL_LIMIT_MS = 100;
+const SAVE_LIMIT_MS = 600_000;
 /** A fill keeps both cores busy, which must not cause an election. */
 const ELECTION_MS = "2000";
 
@@ -44,7 +47,7 @@ export const flagsOf = (settings: Readonly<Record<string, string>>): string[] =>
   Object.entries(settings).map(([key, value]) => `--${key}=${value}`);
 
 const isOk = async (url: string): Promise<boolean> => {
-  const response = await fetch(url);
+  const response = await fetch(url, { signal: AbortSignal.timeout(CALL_LIMIT_MS) });
   await response.arrayBuffer();
   return response.ok;
 };
@@ -90,7 +93,7 @@ export function raftkvStore({ client, directory, peer }: Places, flags: readonly
     isVoting: (name) => isOk(`http://${client(name)}/voting`),
     save: async (file) => {
       const env = { ...plainEnvironment(), RAFTKV_ENDPOINTS: endpoints.join() };
-      await run(process.execPath, [raftkv, "snapshot", "save", file], { env });
+      await run(process.execPath, [raftkv, "snapshot", "save", file], { env, timeout: SAVE_LIMIT_MS });
     },
     close: async () => (await connecting)?.close(),
   };
@@ -108,7 +111,12 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
   const ids = new Map<Name, string>();
   let leader: Name = "n1";
   const base64 = (bytes: string | Buffer): string => Buffer.from(bytes).toString("base64");
-  const call = async (name: Name, path: string, body: object = {}, limitMs = 60_000): Promise<EtcdAnswer> => {
+  const call = async (
+    name: Name,
+    path: string,
+    body: object = {},
+    limitMs = CALL_LIMIT_MS,
+  ): Promise<EtcdAnswer> => {
     const response = await fetch(`http://${client(name)}/v3/${path}`, {
       method: "POST",
       body: JSON.stringify(body),
@@ -118,9 +126,9 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
     if (!response.ok) throw new Error(answer.message);
     return answer;
   };
-  const isServing = async (name: Name): Promise<boolean> => {
+  const isServing = async (name: Name, limitMs = 400): Promise<boolean> => {
     // A member never answers a request that it has taken while it received a snapshot.
-    ids.set(name, (await call(name, "kv/range", { key: base64("x") }, 400)).header.member_id);
+    ids.set(name, (await call(name, "kv/range", { key: base64("x") }, limitMs)).header.member_id);
     return true;
   };
   return {
@@ -140,7 +148,7 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
         // The fill has few entries. With its default, etcd would replay them all instead of sending a snapshot.
         "snapshot-count": "5000",
         logger: "zap",
-        "log-level": "error",
+        "log-level": "info",
       }),
     ],
     isServing,
@@ -165,9 +173,17 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
       await call(leader, "cluster/member/add", { peerURLs: [`http://${peer(name)}`] });
     },
     isReceiving: () => true,
-    isVoting: isServing,
+    isVoting: async (name) => {
+      // A member votes once it has the snapshot. It serves only after its first proposal, which can take a timeout of 9 s.
+      const hasSnapshot = readFileSync(join(directory, `${name}.log`), "utf8").includes('"applied snapshot"');
+      // After a snapshot, etcd 3.7 refuses that proposal as "too many requests" until another entry arrives.
+      await call(leader, "kv/put", { key: base64("x") });
+      return hasSnapshot || isServing(name, POLL_LIMIT_MS);
+    },
     save: async (file) => {
-      await run("etcdctl", ["--endpoints", client(leader), "snapshot", "save", file]);
+      await run("etcdctl", ["--endpoints", client(leader), "snapshot", "save", file], {
+        timeout: SAVE_LIMIT_MS,
+      });
     },
     close: () => Promise.resolve(),
   };

@@ -16,9 +16,11 @@ const KEYS_PER_TXN = 100;
 const WRITERS = 8;
 const READERS = 32;
 const GETS = 64_000;
-const LIMIT_MS = 1_800_000;
+/** A step may take a minute, and this much longer for each key. */
+const LIMIT_MS = 60_000;
+const LIMIT_MS_PER_KEY = 0.06;
 /** The stores finish what the last step has left, such as a checkpoint, before the next step is timed. */
-const SETTLE_MS = 6_000;
+const SETTLE_MS = 3_000;
 
 /** The multiplier is odd, so the keys are distinct and arrive in no order. */
 const keyOf = (number: number): string =>
@@ -30,45 +32,65 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - fromMs) / 1000;
 }
 
-/** Fills three fresh members, and times a restart, a replacement and a backup. */
+/** Three filled members, on which each round times a restart, a replacement and a backup. */
 export class Trial {
   readonly #store: Store;
+  readonly #keys: number;
   readonly #directory: string;
   readonly #servers: Servers;
   readonly #progress: Progress;
   readonly #signal: AbortSignal;
 
-  private constructor(store: Store, directory: string, progress: Progress, signal: AbortSignal) {
+  private constructor(
+    store: Store,
+    keys: number,
+    directory: string,
+    progress: Progress,
+    signal: AbortSignal,
+  ) {
     this.#store = store;
+    this.#keys = keys;
     this.#directory = directory;
     this.#servers = new Servers(directory);
     this.#progress = progress;
     this.#signal = signal;
   }
 
-  static async run(
+  static async with(
     storeAt: (places: Places) => Store,
     keys: number,
     { directory, progress, signal }: { directory: string; progress: Progress; signal: AbortSignal },
-  ): Promise<LargeFigures> {
+    body: (trial: Trial) => Promise<void>,
+  ): Promise<void> {
     const ports = await freePorts(2 * NAMES.length);
     const at = (offset: number) => (name: Name) => `127.0.0.1:${ports[2 * NAMES.indexOf(name) + offset]}`;
-    const trial = new Trial(storeAt({ directory, client: at(0), peer: at(1) }), directory, progress, signal);
+    const trial = new Trial(
+      storeAt({ directory, client: at(0), peer: at(1) }),
+      keys,
+      directory,
+      progress,
+      signal,
+    );
     try {
-      return await trial.#measure(keys);
+      await trial.#start();
+      await body(trial);
     } finally {
       await trial.#store.close();
       await trial.#servers.stop();
     }
   }
 
-  async #measure(keys: number): Promise<LargeFigures> {
+  async #start(): Promise<void> {
     const store = this.#store;
     for (const name of NAMES) this.#servers.start(name, ...store.command(name, false));
     for (const name of NAMES) await this.#until(`${name}'s start`, () => store.isServing(name));
     await store.leader();
-    await this.#fill(keys);
+    await this.#fill(this.#keys);
     await this.#settle();
+  }
+
+  async measure(): Promise<LargeFigures> {
+    const [store, keys] = [this.#store, this.#keys];
     const getMicros = await this.#getMicros(keys);
     const [memory, peak] = [this.#largest(ownBytes), this.#largest(peakBytes)];
     const leader = await store.leader();
@@ -84,14 +106,16 @@ export class Trial {
     await this.#servers.kill(name);
     for (const lost of [name, `${name}.log`]) await rm(join(this.#directory, lost), { recursive: true });
     const forget = (): Promise<boolean> => store.forget(name).then(() => true);
-    await waitFor("the member's removal", forget, { limitMs: LIMIT_MS, signal: this.#signal });
+    await this.#wait("the member's removal", forget);
     this.#servers.start(name, ...store.command(name, true));
     await this.#until("the transfer's start", () => Promise.resolve(store.isReceiving(name)));
     const replace = await secondsOf(() => this.#until("the replacement", () => store.isVoting(name)));
     await this.#settle();
 
     this.#progress.detail("saving");
-    const save = await secondsOf(() => store.save(join(this.#directory, "saved")));
+    const saved = join(this.#directory, "saved");
+    const save = await secondsOf(() => store.save(saved));
+    await rm(saved);
     const count = await store.count();
     if (count !== keys) throw new Error(`${count} of ${keys} keys are left`);
     return { replace, save, restart, memory, peak: Math.max(peak, this.#largest(peakBytes)), getMicros };
@@ -148,6 +172,11 @@ export class Trial {
       this.#servers.requireAlive();
       return isSo();
     };
-    return waitFor(what, check, { limitMs: LIMIT_MS, everyMs: 100, signal: this.#signal });
+    return this.#wait(what, check);
+  }
+
+  #wait(what: string, isSo: () => Promise<boolean>): Promise<void> {
+    const limitMs = LIMIT_MS + LIMIT_MS_PER_KEY * this.#keys;
+    return waitFor(what, isSo, { limitMs, everyMs: 100, signal: this.#signal });
   }
 }

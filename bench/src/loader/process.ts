@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import type { Control, Job, JobResult, Report } from "./protocol.js";
 
 const WORDS_MAX = 2_000;
+const CLOSE_LIMIT_MS = 5_000;
 
 export interface LoaderCommand {
   readonly command: string;
@@ -93,7 +94,9 @@ export class LoaderProcess {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const gone = new Promise((resolve) => this.#child.once("close", resolve));
     this.#child.stdin?.end();
+    const timer = setTimeout(() => this.kill(), CLOSE_LIMIT_MS);
     await gone;
+    clearTimeout(timer);
   }
 
   /** Kills the loader, which rejects a pending `run`. */

@@ -1,6 +1,11 @@
 import { execFile, execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+
+const CALM_LOOK_MS = 100;
+const CALM_SHARE = 0.25;
+const CALM_LIMIT_MS = 3_000;
 
 export interface ProcessUse {
   /** User and system time since the process started. */
@@ -21,6 +26,17 @@ export function readProcessUse(pid: number): ProcessUse | null {
     };
   } catch {
     return null;
+  }
+}
+
+/** Waits until the processes have finished their background work, which would otherwise slow down the next side. */
+export async function untilCalm(pids: readonly number[]): Promise<void> {
+  const usedMs = (): number =>
+    1000 * pids.reduce((sum, pid) => sum + (readProcessUse(pid)?.cpuSeconds ?? 0), 0);
+  for (let waitedMs = 0; waitedMs < CALM_LIMIT_MS; waitedMs += CALM_LOOK_MS) {
+    const beforeMs = usedMs();
+    await delay(CALM_LOOK_MS);
+    if (usedMs() - beforeMs < CALM_SHARE * CALM_LOOK_MS) return;
   }
 }
 

@@ -4,10 +4,10 @@ import { escapeHtml } from "./html-text.js";
 const WIDTH = 520;
 const HEIGHT = 300;
 const MARGIN = { left: 78, right: 26, top: 30, bottom: 28 } as const;
-const COLORS: Readonly<Record<SideName, string>> = {
+export const COLORS: Readonly<Record<SideName, string>> = {
   raftkv: "#2f7ed8",
   etcd: "#d8642f",
-  grpc: "#2a9d8f",
+  grpc: "#7fbfe8",
   echo: "#8a8a8a",
   before: "#8a5fc8",
 };

@@ -7,7 +7,7 @@ const TITLES = {
   replace: "replace a wiped member, s",
   save: "`snapshot save`, s",
   restart: "restart after kill -9, s",
-  memory: "memory after the fill, MiB",
+  memory: "largest member, MiB",
   peak: "peak with mapped files, MiB",
   getMicros: "random get: CPU, µs",
 } as const;
@@ -27,7 +27,7 @@ export interface LargeResults extends Origin {
   readonly samples: readonly LargeSample[];
 }
 
-/** Each store and size gets a column, and each but the first a ratio to the column before it. */
+/** Each store and size gets a column, and each but the first a ratio to the first. */
 export function largeTable({ samples }: LargeResults): Table {
   const columnOf = ({ keys, title }: LargeSample): string => `${title}, ${keys.toLocaleString("en-US")} keys`;
   const columns = [...new Set(samples.map(columnOf))];
@@ -36,13 +36,13 @@ export function largeTable({ samples }: LargeResults): Table {
       samples.flatMap((sample) => (columnOf(sample) === column ? (sample.figures[figure] ?? []) : [])),
     );
     return values.flatMap((own, at) => {
-      const before = values[at - 1];
+      const before = at === 0 ? undefined : values[0];
       if (before === undefined) return [spread(own)];
       return [spread(own), own.length > 0 && before.length > 0 ? times(median(own) / median(before)) : ""];
     });
   };
   return {
-    title: "Large data, lower is better: median (range), and the ratio to the column before",
+    title: "Large data, lower is better: median (range), and the ratio to the first column",
     head: ["measure", ...columns.flatMap((column, at) => (at === 0 ? [column] : [column, "ratio"]))],
     rows: (Object.keys(TITLES) as Figure[]).map((figure) => [TITLES[figure], ...rowOf(figure)]),
   };

@@ -1,4 +1,5 @@
 // The generated sections of docs/performance.md.
+import { readFileSync } from "node:fs";
 import { UsageError } from "@raftkv/kit";
 import { distanceTable } from "./distance-table.js";
 import type { DistanceResults } from "./distance-table.js";
@@ -11,7 +12,9 @@ import { lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
-import { cellOf, memoryOf, ratioTo, rowsOf } from "./summary.js";
+import { CHART_TITLE } from "./sizes-chart.js";
+import { memoryOf, ratioTo, rowsOf } from "./summary.js";
+import type { Cell, Row } from "./summary.js";
 import { ratioCell, speedOf } from "./tables.js";
 import type { Table } from "./tables.js";
 
@@ -21,80 +24,118 @@ export interface PartResults extends Origin {
   readonly tables: readonly Table[];
 }
 
-export function machineSection({ at, machine }: Origin, version: string): string {
+/** The results behind the page. Null stands for a run that has not been made. */
+export interface PageResults {
+  readonly sizes: Results | null;
+  readonly heavy: Results | null;
+  readonly sync: PartResults | null;
+  readonly cut: PartResults | null;
+  readonly appender: PartResults | null;
+  readonly log: PartResults | null;
+  readonly light: LightResults | null;
+  readonly failover: FailoverResults | null;
+  readonly large: LargeResults | null;
+  readonly distance: DistanceResults | null;
+  readonly queue: PartResults | null;
+}
+
+export const CHART = "speed.svg";
+
+/** Each section's text, or null if it has no results. */
+export const SECTIONS: Readonly<Record<string, (results: PageResults) => string | null>> = {
+  machine: ({ sizes }) => sizes && machineSection(sizes),
+  sizes: ({ sizes }) => sizes && sizesSection(sizes),
+  heavy: ({ heavy }) => heavy && heavySection(heavy),
+  sync: ({ sync }) => sync && partSection(sync),
+  cut: ({ cut }) => cut && partSection(cut),
+  appender: ({ appender }) => appender && partSection(appender),
+  log: ({ log }) => log && partSection(log),
+  light: ({ light }) => light && lightSection(light),
+  failover: ({ failover }) => failover && failoverSection(failover),
+  large: ({ large }) =>
+    large &&
+    `${markdownTable(largeTable(large))}\nMedians of the rounds, with their range. Each ratio is to etcd.`,
+  distance: ({ distance }) =>
+    distance && `${markdownTable(distanceTable(distance))}\n${roundsSentence(distance.rounds)}`,
+  queue: ({ queue }) => queue && partSection(queue),
+};
+
+function machineSection({ at, machine, sides }: Results): string {
+  const manifest = readFileSync(new URL("../../package.json", import.meta.url), "utf8");
+  const { version } = JSON.parse(manifest) as { version: string };
+  const etcd = sides.find(({ name }) => name === "etcd")?.version ?? "no etcd";
   const { cores, cpu, kernel, memoryBytes } = machine;
   const linux = /^\d+\.\d+/.exec(kernel)?.[0] ?? kernel;
   const memory = Math.round(memoryBytes / 1024 ** 3);
-  return `Measured on ${at.slice(0, 10)} with raftkv ${version}: ${cores} × ${cpu}, ${memory} GiB, Linux ${linux}, and Node.js ${machine.node}${machine.nodeBuild === undefined ? "" : ` (${machine.nodeBuild})`}.`;
+  return `Measured on ${at.slice(0, 10)} with raftkv ${version} and ${etcd}: ${cores} × ${cpu}, ${memory} GiB, Linux ${linux}, and Node.js ${machine.node}${machine.nodeBuild === undefined ? "" : ` (${machine.nodeBuild})`}.`;
 }
 
 /** @throws {UsageError} the run is not fit for the page. */
-export function lightSection(results: LightResults): string {
+function lightSection(results: LightResults): string {
   const { failures, kubernetes, quick, rounds, samples } = results;
   const warmRounds = new Set(samples.filter(({ figures }) => "warmCpu" in figures).map(({ round }) => round))
     .size;
   if (quick) throw new UsageError("light.json comes from a run with --quick");
   if (failures.length > 0) throw new UsageError(`light.json records a failure: ${failures[0]}`);
-  const fifth = rounds === 1 ? "" : ` The fifth run was measured in ${warmRounds} of them.`;
+  const fifth =
+    warmRounds === 0 || rounds === 1 ? "" : ` The fifth run was measured in ${warmRounds} of them.`;
   const note = `${roundsSentence(rounds)}${fifth}${kubernetes === null ? "" : ` ${kubernetes}.`}`;
   return `${markdownTable(lightTable(results))}\n${note}`;
 }
 
-/** Puts the run through raftkv's own client and the run through etcd's API into one table. */
-export function heavySection(native: Results, etcdApi: Results | null): string {
-  const rows = (results: Results, suffix: string): string[][] =>
-    rowsOf(results).map(({ workload, cells }) => {
-      const both = [cells.get("etcd"), cells.get("raftkv")];
-      return [
-        `${workload.title}${suffix}`,
-        ...both.map(speedOf),
-        ratioCell(ratioTo(results, workload.name, "etcd")),
-        ...both.map((cell) => (cell === undefined ? "" : millis(cell.p99))),
-      ];
-    });
+/** Returns one figure of etcd, of raftkv through its client, and of raftkv through etcd's API. */
+function ofEachSide({ cells }: Row, figure: (cell: Cell) => string): string {
+  const sides = (["etcd", "raftkv", "grpc"] as const).map((side) => cells.get(side));
+  return sides.map((cell) => (cell === undefined ? "–" : figure(cell))).join(" / ");
+}
+
+export function heavySection(results: Results): string {
   const table = markdownTable({
-    head: ["operations a second", "etcd", "raftkv", "ratio", "etcd's p99, ms", "raftkv's p99, ms"],
-    rows: [...rows(native, ""), ...(etcdApi === null ? [] : rows(etcdApi, ", etcd's API"))],
+    head: ["operations a second", "etcd", "our client", "ratio", "etcd's API", "ratio", "p99, ms"],
+    rows: rowsOf(results).map((row) => [
+      row.workload.title,
+      speedOf(row.cells.get("etcd")),
+      ...(["raftkv", "grpc"] as const).flatMap((side) => [
+        speedOf(row.cells.get(side)),
+        ratioCell(ratioTo(results, row.workload.name, "etcd", side)),
+      ]),
+      ofEachSide(row, ({ p99 }) => millis(p99)),
+    ]),
   });
-  const { rounds, seconds } = native.settings;
-  const [own, theirs] = [memoryOf(native, "raftkv"), memoryOf(native, "etcd")].map(mebibytes);
-  return (
-    `${table}\nEach load ran ${rounds} times for ${seconds} s. The figures are medians, and the parentheses show the lowest and highest ratio. ${versionsOf(native)}\n` +
-    `During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.${echoSentence(native)}`
-  );
+  const { rounds, seconds } = results.settings;
+  const [own, theirs] = [memoryOf(results, "raftkv"), memoryOf(results, "etcd")].map(mebibytes);
+  return `${table}\nMedians of ${rounds} rounds of ${seconds} s. During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.`;
 }
 
-export function failoverSection(results: FailoverResults): string {
-  return `${markdownTable(failoverTable(results))}\nMilliseconds: median (range). ${versionsOf(results)}`;
+function sizesSection(results: Results): string {
+  const nodes = Number(results.settings["nodes"]);
+  const costs = markdownTable({
+    head: [
+      "etcd / our client / etcd's API",
+      "slowest connection : fastest",
+      "bytes that a node writes for a byte put",
+    ],
+    rows: rowsOf(results).map((row) => [
+      row.workload.title,
+      ofEachSide(row, ({ share }) => share?.toFixed(2) ?? "–"),
+      ofEachSide(row, ({ writtenBytes }) =>
+        (writtenBytes / nodes / (row.workload.putBytes ?? NaN)).toFixed(1),
+      ),
+    ]),
+  });
+  return `![${CHART_TITLE}](${CHART})\n\n${heavySection(results)}\n\n${costs.trimEnd()}`;
 }
 
-export function largeSection(results: LargeResults): string {
-  return `${markdownTable(largeTable(results))}\nMedians, with their range; a figure without one was measured once. Each ratio is to the column before it. Node.js ${results.node}.`;
+function failoverSection(results: FailoverResults): string {
+  return `${markdownTable(failoverTable(results))}\nMilliseconds: median (range).`;
 }
 
-export function distanceSection(results: DistanceResults): string {
-  return `${markdownTable(distanceTable(results))}\n${roundsSentence(results.rounds)} ${results.versions.join(", ")}.`;
-}
-
-export function queueSection({ machine, rounds, tables }: PartResults): string {
-  return `${tables.map(markdownTable).join("\n")}\nMedians of ${rounds} rounds. Node.js ${machine.node}.`;
+function partSection({ rounds, tables }: PartResults): string {
+  return `${tables.map(markdownTable).join("\n")}\nMedians of ${rounds} rounds.`;
 }
 
 function roundsSentence(rounds: number): string {
   return rounds === 1 ? "Measured in one round." : `Medians of ${rounds} rounds, with their range.`;
-}
-
-function echoSentence(results: Results): string {
-  const [echo, share] = [cellOf(results, "put-256", "echo"), ratioTo(results, "put-256", "echo")];
-  if (echo === null || share === null) return "";
-  return `\nThree processes that only echo the puts of 256 clients answer ${speedOf(echo)} a second. raftkv reaches ${share.ofMedians.toFixed(2)} of that.`;
-}
-
-function versionsOf({ sides }: Results | FailoverResults): string {
-  return `${sides
-    .filter(({ name }) => name !== "echo")
-    .map(({ version }) => version)
-    .join(", ")}.`;
 }
 
 /** Replaces the text between `<!-- NAME:begin -->` and `<!-- NAME:end -->`. @throws {UsageError} a mark is missing. */

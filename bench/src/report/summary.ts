@@ -83,21 +83,24 @@ export function ratioTo(
   other: SideName,
   side: SideName = "raftkv",
 ): Ratio | null {
-  const rates = (name: SideName): Map<number, number> =>
-    new Map(
-      results.measurements
-        .filter((each) => each.workload === workload && each.side === name)
-        .map(({ round, perSecond }) => [round, perSecond]),
-    );
-  const theirs = rates(other);
-  const own = rates(side);
-  const ratios = [...own].flatMap(([round, ownRate]) => {
-    const rate = theirs.get(round) ?? 0;
-    return rate === 0 ? [] : [ownRate / rate];
-  });
+  const rates = (name: SideName): number[] =>
+    results.measurements
+      .filter((each) => each.workload === workload && each.side === name)
+      .map(({ perSecond }) => perSecond);
+  return ratioOf(rates(side), rates(other));
+}
+
+/** Compares two lists of figures, which have one figure for each round. Returns null if there is no such pair. */
+export function ratioOf(own: readonly number[], theirs: readonly number[]): Ratio | null {
+  const ratios = own.flatMap((figure, round) =>
+    (theirs[round] ?? 0) > 0 ? [figure / (theirs[round] as number)] : [],
+  );
   if (ratios.length === 0) return null;
-  const ofMedians = median([...own.values()]) / median([...theirs.values()]);
-  return { ofMedians, lowest: Math.min(...ratios), highest: Math.max(...ratios) };
+  return {
+    ofMedians: median(own) / median(theirs),
+    lowest: Math.min(...ratios),
+    highest: Math.max(...ratios),
+  };
 }
 
 /** Returns the largest VmRSS of any of the side's nodes during the puts, or 0 if no puts were measured. */

@@ -5,7 +5,7 @@ import { RESULTS_FORMAT } from "./results.js";
 import type { Measurement, Results } from "./results.js";
 import { memoryTable, speedTable } from "./tables.js";
 
-const measurement = (round: number, side: "raftkv" | "etcd", perSecond: number): Measurement => ({
+const measurement = (round: number, side: Measurement["side"], perSecond: number): Measurement => ({
   round,
   side,
   workload: "put-64",
@@ -78,7 +78,7 @@ describe("Tables of the benchmark", () => {
       measurement(index + 1, "raftkv", raftkv),
     ]);
     const [row] = speedTable({ ...RESULTS, measurements }).rows;
-    expect(row).to.deep.equal(["put, 64 clients", "1,000 NOT SYNCED", "4,000", "4.00 × (4.0 to 6.0)"]);
+    expect(row).to.deep.equal(["put, 64 clients", "1,000 NOT SYNCED", "4,000", "4.00 × (4.00 to 6.00)"]);
   });
 
   it("show the largest node of any round", () => {
@@ -93,13 +93,16 @@ describe("Tables of the benchmark", () => {
 });
 
 describe("The performance page", () => {
-  it("shows the native run and the run through etcd's API in one table, each with its own ratio", () => {
-    const measurements = [measurement(1, "etcd", 100), measurement(1, "raftkv", 200)];
-    const lines = heavySection(RESULTS, { ...RESULTS, measurements }).split("\n");
-    expect(lines.slice(2, 4)).to.deep.equal([
-      "| put, 64 clients | 400 NOT SYNCED | 2,000 | 5.00 × | 5.00 | 5.00 |",
-      "| put, 64 clients, etcd's API | 100 NOT SYNCED | 200 | 2.00 × | 5.00 | 5.00 |",
-    ]);
+  it("shows our client and etcd's API in one row, each with its ratio to etcd", () => {
+    const measurements = [
+      measurement(1, "etcd", 100),
+      measurement(1, "raftkv", 500),
+      measurement(1, "grpc", 50),
+    ];
+    const sides = [...RESULTS.sides, { name: "grpc", title: "grpc", ...side } as const];
+    expect(heavySection({ ...RESULTS, sides, measurements }).split("\n")[2]).to.equal(
+      "| put, 64 clients | 100 NOT SYNCED | 500 | 5.00 × | 50.0 NOT SYNCED | 0.50 × | 5.00 / 5.00 / 5.00 |",
+    );
   });
 
   it("changes only between the marks of a section, and rejects a page without them", () => {

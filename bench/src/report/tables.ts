@@ -60,7 +60,7 @@ export function latencyTable(results: Results): Table {
 export function ratioCell(ratio: Ratio | null): string {
   if (ratio === null) return NONE;
   const { highest, lowest } = ratio;
-  const spread = lowest === highest ? "" : ` (${lowest.toFixed(1)} to ${highest.toFixed(1)})`;
+  const spread = lowest === highest ? "" : ` (${lowest.toFixed(2)} to ${highest.toFixed(2)})`;
   return `${times(ratio.ofMedians)}${spread}`;
 }
 

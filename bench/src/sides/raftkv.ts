@@ -39,6 +39,16 @@ export const raftkv: Side = {
   start: (options) => startRaftkv(options, null),
 };
 
+/** Returns a side whose nodes have more variables in their environment. */
+export function raftkvWith(more: NodeJS.ProcessEnv): Side {
+  return { ...raftkv, start: (options) => startRaftkv(options, null, more) };
+}
+
+/** Returns the folder of the cluster that a side of raftkv has started in `directory`. */
+export function homeIn(directory: string): string {
+  return join(directory, "cluster");
+}
+
 /** A built checkout of raftkv, and the Node.js program that runs it. */
 export interface Build {
   readonly node: string;
@@ -76,10 +86,17 @@ export function plainEnvironment(): NodeJS.ProcessEnv {
 }
 
 /** Starts the nodes by the command of `build`, or from this process if `build` is null. */
-async function startRaftkv(options: StartOptions, build: Build | null): Promise<RunningSide> {
+async function startRaftkv(
+  options: StartOptions,
+  build: Build | null,
+  more: NodeJS.ProcessEnv = {},
+): Promise<RunningSide> {
   const { directory, nodes, signal, profileDirectory } = options;
-  const home = join(directory, "cluster");
-  const env = await withProfiler(build === null ? process.env : plainEnvironment(), profileDirectory);
+  const home = homeIn(directory);
+  const env = await withProfiler(
+    build === null ? { ...process.env, ...more } : plainEnvironment(),
+    profileDirectory,
+  );
   const slow: string[] = [];
   const stop = async (): Promise<void> => {
     if (readCluster(home) === null) return;

@@ -66,15 +66,10 @@ export class Servers {
     }
   }
 
+  /** The data is discarded anyway, and etcd needs seconds for a clean stop of all its members. */
   async stop(): Promise<void> {
-    const children = [...this.#servers.values()].map(({ child }) => child);
-    const gone = children.map(hasGone);
-    for (const child of children) child.kill("SIGTERM");
-    // A server that is frozen by SIGSTOP cannot handle SIGTERM.
-    for (const child of children) child.kill("SIGCONT");
-    const timer = setTimeout(this.#killAll, STOP_LIMIT_MS);
-    await Promise.all(gone);
-    clearTimeout(timer);
+    this.#killAll();
+    await Promise.all([...this.#servers.values()].map(({ child }) => hasGone(child)));
     process.off("exit", this.#killAll);
   }
 
@@ -89,9 +84,12 @@ export class Servers {
   }
 }
 
+/** Kills a process that does not exit in time. */
 async function hasGone(child: ChildProcess): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const timer = setTimeout(() => child.kill("SIGKILL"), STOP_LIMIT_MS);
   await new Promise((resolve) => child.once("exit", resolve));
+  clearTimeout(timer);
 }
 
 /**
