@@ -84,9 +84,13 @@ function restartSeconds(turns: Turns, mode: string, shim: string): Promise<numbe
     for (const name of names) await waitFor(`${name}'s restart`, () => running.isServing(name), limit);
     const seconds = (performance.now() - beganMs) / 1000;
     const client = await connect({ endpoints: addressesOf(running) });
-    const count = await client.count({ prefix: "bench/" }).finally(() => client.close());
-    if (count !== options.count)
-      throw new Error(`${count} of ${options.count} keys are left after the power cut`);
+    try {
+      const count = await client.count({ prefix: "bench/" });
+      if (count !== options.count)
+        throw new Error(`${count} of ${options.count} keys are left after the power cut`);
+    } finally {
+      await client.close();
+    }
     return seconds;
   });
 }
