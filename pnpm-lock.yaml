@@ -600,13 +600,25 @@ importers:
       '@raftkv/store':
         specifier: workspace:*
         version: link:../../packages/store
+      cli-progress:
+        specifier: ^3.12.0
+        version: 3.12.0
       raft-ts:
         specifier: workspace:*
         version: link:../../packages/raft
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
       yargs:
         specifier: ^18.2.0
         version: 18.2.0
     devDependencies:
+      '@types/cli-progress':
+        specifier: ^3.11.6
+        version: 3.11.6
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
       '@types/yargs':
         specifier: ^17.0.35
         version: 17.0.35
@@ -659,28 +671,9 @@ importers:
       '@raftkv/node':
         specifier: workspace:*
         version: link:../../packages/node
-      '@raftkv/protocol':
-        specifier: workspace:*
-        version: link:../../packages/protocol
       '@raftkv/store':
         specifier: workspace:*
         version: link:../../packages/store
-      cli-progress:
-        specifier: ^3.12.0
-        version: 3.12.0
-      raft-ts:
-        specifier: workspace:*
-        version: link:../../packages/raft
-      ws:
-        specifier: ^8.23.0
-        version: 8.23.0
-    devDependencies:
-      '@types/cli-progress':
-        specifier: ^3.11.6
-        version: 3.11.6
-      '@types/ws':
-        specifier: ^8.18.2
-        version: 8.18.2
 
   tests/sim:
     dependencies:
@@ -705,9 +698,6 @@ importers:
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../kit
-      '@raftkv/power-loss':
-        specifier: workspace:*
-        version: link:../power-loss
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol

@@ -13,11 +13,11 @@ if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(beforeC
   require("node:child_process").spawnSync(process.execPath, [beforeCommand], { stdio: ["ignore", 2, 2] });
 
 /** Reports a missing or broken build. Node.js would exit with 1, which raftkv reserves for a negative answer. */
-async function failToLoad(/** @type {unknown} */ error) {
+async function failToLoad(/** @type {unknown} */ failure) {
   process.exitCode = 70;
   // On a machine without native builds, LevelDB may fail first, but the file lock's error says what to do.
   const cause = await import("@raftkv/node/internal/platform").catch((thrown) => thrown);
-  if (cause.code !== "UNSUPPORTED_PLATFORM") return console.error(error);
+  if (cause.code !== "UNSUPPORTED_PLATFORM") return console.error(failure);
   console.error(`error: ${cause.message} (${cause.code})`);
   process.exitCode = 2;
 }

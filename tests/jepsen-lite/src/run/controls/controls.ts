@@ -1,6 +1,6 @@
 import { CONTROLS as DISK_CONTROLS, EARLY_LEASES } from "@raftkv/kit/harness/patches";
 import type { Control, Patch } from "@raftkv/kit/harness/patches";
-import type { Mode } from "@raftkv/power-loss/run";
+import type { Mode } from "../rounds/run.js";
 import type { RunVerdict } from "../verdict/verdict.js";
 
 /** A deliberate bug, and the run that must detect it. */

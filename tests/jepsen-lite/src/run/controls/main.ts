@@ -11,7 +11,7 @@ import { BROKEN_BUILDS } from "./controls.js";
 import type { BrokenBuild, JepsenRun, PowerLossRun } from "./controls.js";
 
 const JEPSEN = fileURLToPath(new URL("../../jepsen.js", import.meta.url));
-const POWER_LOSS = fileURLToPath(import.meta.resolve("@raftkv/power-loss/main"));
+const POWER_LOSS = fileURLToPath(new URL("../rounds/main.js", import.meta.url));
 
 const OPTIONS = {
   only: option.oneOf(

@@ -33,7 +33,7 @@ const SMALL_DISK = { RAFTKV_SPACE_RESERVE_BYTES: "48MiB", RAFTKV_WAL_SEGMENT_BYT
 const SHORT_SEGMENTS = { RAFTKV_WAL_SEGMENT_BYTES: String(32 * KIB) };
 
 /** Unless a nemesis damages stores on purpose, damage is a bug, and healing must not hide it. */
-const NO_HEALING = { RAFTKV_MAX_HEALINGS: "0" };
+export const NO_HEALING = { RAFTKV_MAX_HEALINGS: "0" };
 
 /** A run replaces a wiped member after a second instead of the default 30 s. */
 export const REPLACE_AFTER_MS = 1_000;

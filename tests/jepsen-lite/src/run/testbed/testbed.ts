@@ -6,7 +6,7 @@ import { AS_DEPLOYED, describeEnd, leaderAmong, planCluster } from "@raftkv/kit/
 import type { Ended, NodeProcesses } from "@raftkv/kit/cluster";
 import { PowerLossDisk } from "@raftkv/power-loss/disk";
 import type { SmallFileSystem } from "@raftkv/kit/harness/small-file-system";
-import type { Loss } from "@raftkv/power-loss/disk";
+import type { CutOptions, Loss } from "@raftkv/power-loss/disk";
 import { MemberChanges } from "./member-changes.js";
 import { WallClocks } from "./wall-clocks.js";
 import { Network } from "../network/network.js";
@@ -21,6 +21,11 @@ export interface TestbedOptions {
   readonly oneAddress?: boolean;
   /** Whether the nodes run with `--auto`. */
   readonly auto?: boolean;
+  /**
+   * A bare testbed has only its disks, which keep removed segments for `logOf`. Without proxies and clock hooks, its nodes
+   * leave more data unsynced. They are only ever killed, so any other exit is a finding.
+   */
+  readonly bare?: boolean;
   /** The compiled power-loss shim, or null for ordinary disks. */
   readonly shim: string | null;
   /** The file system for the data directories, or null to keep them in `dir`. The caller unmounts it. */
@@ -59,9 +64,11 @@ export class Testbed {
   readonly #disks = new Map<string, PowerLossDisk>();
   readonly #shim: string | null;
   readonly #small: SmallFileSystem | null;
+  readonly #isBare: boolean;
 
-  private constructor({ dir, disk, shim }: TestbedOptions, processes: NodeProcesses) {
+  private constructor({ bare = false, dir, disk, shim }: TestbedOptions, processes: NodeProcesses) {
     this.clocks = new WallClocks(dir);
+    this.#isBare = bare;
     this.#shim = shim;
     this.#small = disk;
     this.processes = processes;
@@ -70,11 +77,15 @@ export class Testbed {
   }
 
   static async start(options: TestbedOptions): Promise<Testbed> {
-    const { auto = false, dir, disk, env, nodes } = options;
+    const { auto = false, bare = false, dir, disk, env, nodes } = options;
     const later: { cluster: Testbed | null } = { cluster: null };
     const its = (): Testbed => {
       if (later.cluster === null) throw new Error("the network comes before the nodes");
       return later.cluster;
+    };
+    const proxied = {
+      peerAddress: (name: string) => its().network.peerAddress(name),
+      advertised: (name: string) => its().#front?.advertised(name) ?? its().network.clientAddress(name),
     };
     mkdirSync(dir, { recursive: true });
     const processes = await planCluster({
@@ -83,9 +94,13 @@ export class Testbed {
       auto,
       dir: disk === null ? dir : join(disk.path, "nodes"),
       env,
-      envOf: (name) => ({ ...its().#disks.get(name)?.env(), ...its().clocks.env(name, env["NODE_OPTIONS"]) }),
-      peerAddress: (name) => its().network.peerAddress(name),
-      advertised: (name) => its().#front?.advertised(name) ?? its().network.clientAddress(name),
+      envOf: (name) => ({
+        ...its()
+          .#disks.get(name)
+          ?.env(bare ? ".wal" : undefined),
+        ...(bare ? {} : its().clocks.env(name, env["NODE_OPTIONS"])),
+      }),
+      ...(bare ? {} : proxied),
       logOf: (name) => join(dir, `${name}.log`),
     });
     const cluster = new Testbed(options, processes);
@@ -129,9 +144,9 @@ export class Testbed {
     return this.names.map((name) => this.#front?.address ?? this.endpoint(name));
   }
 
-  /** Returns the node's proxied client address. */
+  /** Returns the node's client address, which is a proxy's unless the testbed is bare. */
   endpoint(name: string): string {
-    return this.network.clientAddress(name);
+    return this.#isBare ? this.processes.endpoint(name) : this.network.clientAddress(name);
   }
 
   running(name: string): boolean {
@@ -144,6 +159,13 @@ export class Testbed {
     if (this.running(name) || this.#without.has(name) || this.#closed) return;
     this.processes.spawn(name);
     void this.processes.ended(name).then((ended) => this.#note(name, ended));
+  }
+
+  /** Starts the members, which must all be down, and waits until they have settled. @throws {NodeFailure} if one exits. */
+  async startAll(): Promise<void> {
+    const settled = this.processes.start(...this.names);
+    for (const name of this.names) void this.processes.ended(name).then((ended) => this.#note(name, ended));
+    await settled;
   }
 
   /** Starts a node that should refuse to run, and returns how it exited. Returns null if it serves anyway. */
@@ -244,10 +266,14 @@ export class Testbed {
   }
 
   /** Discards a killed node's unsynced data, or with `random` a part of it. */
-  losePower(name: string, random: Random | null): Loss {
-    const disk = this.#disks.get(name);
-    if (disk === undefined) throw new Error(`the disk of ${name} does not lose power`);
-    return disk.cut(random);
+  losePower(name: string, random: Random | null, options?: CutOptions): Loss {
+    return this.#disk(name).cut(random, options);
+  }
+
+  /** Returns the directories that hold a node's current segments and its removed segments, in that order. */
+  logOf(name: string): readonly string[] {
+    const { aside, directory } = this.#disk(name);
+    return [join(directory, "wal"), aside];
   }
 
   /** Stops the node gracefully, or kills it after `GRACE_MS`. Returns false if it was not running. */
@@ -288,10 +314,16 @@ export class Testbed {
     await this.network.close();
   }
 
+  #disk(name: string): PowerLossDisk {
+    const disk = this.#disks.get(name);
+    if (disk === undefined) throw new Error(`the disk of ${name} does not lose power`);
+    return disk;
+  }
+
   async #place(name: string, beside: string | null): Promise<void> {
     const { processes } = this;
     if (this.#shim !== null) this.#disks.set(name, new PowerLossDisk(processes.dataDir(name), this.#shim));
-    if (this.network.has(name)) return;
+    if (this.#isBare || this.network.has(name)) return;
     const place = { client: processes.endpoint(name), peer: processes.peerEndpoint(name) };
     await this.network.add(name, place, beside);
   }
@@ -300,7 +332,7 @@ export class Testbed {
     const { code, signal } = ended;
     if (code === REMOVED_EXIT && this.#leaving.has(name)) return;
     // These exits are caused by the testbed. SIGTERM kills a node outright if it has only just started.
-    if (signal === "SIGKILL" || signal === "SIGTERM" || code === 0) return;
+    if (signal === "SIGKILL" || (!this.#isBare && (signal === "SIGTERM" || code === 0))) return;
     this.find(describeEnd(name, ended));
   }
 }

@@ -1,10 +1,11 @@
+// The entry point of `npm run power-loss`, which runs the testbed in rounds of load, power cut and check.
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { SingleBar } from "cli-progress";
 import { commandOf, log, option, runProgram, skipped } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { compileShim } from "./compile.js";
+import { compileShim } from "@raftkv/power-loss/compile";
 import { CONTROLS } from "@raftkv/kit/harness/patches";
 import type { Control } from "@raftkv/kit/harness/patches";
 import { run } from "./run.js";

@@ -4,14 +4,16 @@ import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { metricOf } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
-import { AS_DEPLOYED, NodeFailure, describeEnd, planCluster } from "@raftkv/kit/cluster";
+import { NodeFailure } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { NodeStatus } from "@raftkv/node";
-import { NodeDisks } from "./node-disks.js";
+import { NO_HEALING } from "../testbed/knobs.js";
+import { Testbed } from "../testbed/testbed.js";
+import { twoLeaders } from "../verdict/logs.js";
 import { replayLog } from "./replay/replay.js";
-import { allGenerators } from "./workload/all.js";
-import type { Depth, Load, Reach } from "./workload/generator.js";
-import { Wire } from "./workload/wire.js";
+import { allGenerators } from "./workloads/all.js";
+import type { Depth, Load, Reach } from "./workloads/generator.js";
+import { Wire } from "./workloads/wire.js";
 
 /** Limits the wait for acknowledged writes, so that a round stays short on a busy machine. */
 const ACKNOWLEDGED_MS_MAX = 3_000;
@@ -19,6 +21,8 @@ const ACKNOWLEDGED_MS_MAX = 3_000;
 const STARTS_CUT_MAX = 2;
 /** The time that a returning node needs to receive a snapshot. */
 const RECEIVES_MS_MAX = 1_500;
+/** The probability that a cut loses all unsynced changes rather than a random part of them. */
+const LOSES_ALL = 0.3;
 /** The timeout is generous because the machine may be busy. */
 const CLIENT_TIMEOUT_MS = 60_000;
 
@@ -54,36 +58,25 @@ export interface Round {
 export class Life {
   readonly #options: LifeOptions;
   readonly #nodes: NodeProcesses;
-  readonly #disks: NodeDisks;
+  readonly #cluster: Testbed;
   readonly #generators = allGenerators();
   #client: Client | null = null;
-  /** The node that was killed ahead of the others and is still down, if any. */
-  #away: string | null = null;
   /** The load awaits this promise before each operation. */
   #held: Promise<unknown> = Promise.resolve();
   #startedMs = { first: performance.now(), last: performance.now() };
 
-  private constructor(options: LifeOptions, nodes: NodeProcesses, disks: NodeDisks) {
+  private constructor(options: LifeOptions, cluster: Testbed) {
     this.#options = options;
-    this.#nodes = nodes;
-    this.#disks = disks;
+    this.#cluster = cluster;
+    this.#nodes = cluster.processes;
   }
 
   /** @throws {NodeFailure} if the cluster does not start. */
   static async begin(options: LifeOptions): Promise<Life> {
     const { dir, shim } = options;
-    // Healing is disabled, because it would hide a store that a power loss has damaged.
-    const env = { ...options.env, RAFTKV_MAX_HEALINGS: "0" };
-    const disks = new NodeDisks(shim);
-    const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, dir, env, envOf: (name) => disks.env(name) });
-    try {
-      for (const name of nodes.names) disks.add(name, nodes.dataDir(name));
-      await nodes.start();
-    } catch (error) {
-      await nodes.close();
-      throw error;
-    }
-    return new Life(options, nodes, disks);
+    // The leaders of all terms are read from the logs.
+    const env = { ...options.env, ...NO_HEALING, RAFTKV_LOG_LEVEL: "info" };
+    return new Life(options, await Testbed.start({ nodes: 3, dir, env, shim, bare: true, disk: null }));
   }
 
   get acknowledged(): number {
@@ -92,61 +85,51 @@ export class Life {
 
   /** Runs one round. Problems are returned rather than thrown. */
   async round(depth: Depth): Promise<Round> {
-    const { ordered, random } = this.#options;
+    const { dir, random } = this.#options;
     const wrong: string[] = [];
     let [cuts, snapshots] = [0, 0];
     try {
+      await this.#nodes.settled();
       snapshots += await this.#loadUntilKilled(random.below(this.#options.size.loadMs), wrong);
-      this.#disks.cut(this.#nodes.names, random, { ordered });
+      this.#cut(this.#nodes.names);
       cuts += 1;
       const first = performance.now();
       // Sometimes cut the power again during startup, so that the writes of recovery are lost as well.
       while (cuts <= STARTS_CUT_MAX && random.chance(0.2)) {
-        this.#nodes.spawnMissing();
+        this.#startMissing();
         await delay(random.below(1_200));
-        await this.#killAll();
-        this.#disks.cut(this.#nodes.names, random, { ordered });
+        await this.#nodes.killAll();
+        this.#cut(this.#nodes.names);
         cuts += 1;
       }
       this.#startedMs = { first, last: performance.now() };
-      await this.#nodes.start();
+      await this.#cluster.startAll();
       wrong.push(...(await this.#compare(depth)));
       snapshots += await this.#snapshotsInstalled();
     } catch (error) {
       if (!(error instanceof NodeFailure || error instanceof RaftKvError)) throw error;
-      // A client error only shows that no node answered, so also report the nodes that exited.
-      if (error instanceof RaftKvError) wrong.push(...(await this.#ownEnds()));
       wrong.push(error.message);
     }
-    return { cuts, snapshots, wrong };
+    const found = new Set([...this.#cluster.findings, ...wrong, ...twoLeaders(dir)]);
+    return { cuts, snapshots, wrong: [...found] };
   }
 
   /** Stops the nodes, and deletes their directories unless `keep` is set. */
   async end({ keep }: { readonly keep: boolean }): Promise<void> {
     await this.#client?.close();
-    await this.#nodes.close();
-    if (keep) return;
-    this.#disks.remove();
-    rmSync(this.#options.dir, { recursive: true, force: true });
+    await this.#cluster.close();
+    if (!keep) rmSync(this.#options.dir, { recursive: true, force: true });
   }
 
-  /** Kills all nodes at once. @throws {NodeFailure} if a node had already exited by itself. */
-  async #killAll(): Promise<void> {
-    const nodes = this.#nodes;
-    const gone = nodes.names.find((name) => nodes.hasEnded(name) && name !== this.#away);
-    this.#away = null;
-    await nodes.killAll();
-    if (gone !== undefined) throw new NodeFailure(describeEnd(gone, await nodes.ended(gone)));
+  /** Cuts the power of these nodes, which must already be dead. */
+  #cut(names: readonly string[]): void {
+    const { ordered, random } = this.#options;
+    const losesAll = random.chance(LOSES_ALL);
+    for (const name of names) this.#cluster.losePower(name, losesAll ? null : random.fork(), { ordered });
   }
 
-  /** Describes the nodes that exited without being killed. */
-  async #ownEnds(): Promise<string[]> {
-    const ends: string[] = [];
-    for (const name of this.#nodes.names.filter((one) => this.#nodes.hasEnded(one))) {
-      const ended = await this.#nodes.ended(name);
-      if (ended.signal !== "SIGKILL") ends.push(describeEnd(name, ended));
-    }
-    return ends;
+  #startMissing(): void {
+    for (const name of this.#cluster.names) this.#cluster.start(name);
   }
 
   /** Counts the snapshots that the running processes have installed. */
@@ -176,7 +159,7 @@ export class Life {
       const [snapshots] = await Promise.all([this.#fallBehind(forMs), ...moment]);
       return snapshots;
     } finally {
-      const killed = this.#killAll();
+      const killed = this.#nodes.killAll();
       load.stopped = true;
       // The requests in flight will never be answered.
       for (const wire of wires) wire.close();
@@ -190,20 +173,18 @@ export class Life {
    * needs a snapshot if the log was compacted in the meantime. Returns the number of snapshots installed.
    */
   async #fallBehind(forMs: number): Promise<number> {
-    const { ordered, random } = this.#options;
+    const { random } = this.#options;
     if (!random.chance(0.5)) return 0;
     const name = random.pick(this.#nodes.names);
     const [awayMs, backMs] = [
       random.below(forMs + 1),
       random.below(Math.min(RECEIVES_MS_MAX, this.#options.size.loadMs)),
     ];
-    this.#away = name;
     await this.#nodes.kill(name);
-    if (random.chance(0.5)) this.#disks.cut([name], random, { ordered });
+    if (random.chance(0.5)) this.#cut([name]);
     if (random.chance(0.3)) return 0;
     await delay(awayMs);
-    this.#away = null;
-    this.#nodes.spawnMissing();
+    this.#startMissing();
     // The cut may hit the node while it starts, while it receives or installs a snapshot, or afterwards.
     if (random.chance(0.7)) await this.#listens(name);
     await delay(backMs);
@@ -251,7 +232,7 @@ export class Life {
     const replica = random.pick(replicas);
     const { name, stateHash, stateHashIndex } = replica;
     const names = [name, ...this.#nodes.names.filter((other) => other !== name)];
-    const logs = names.map((one) => this.#disks.logOf(one));
+    const logs = names.map((one) => this.#cluster.logOf(one));
     const replayed = await replayLog(logs, stateHashIndex ?? 0, random.fork(), dir);
     if (replayed.hash === stateHash) return [];
     const { contents, revision, state } = replayed;

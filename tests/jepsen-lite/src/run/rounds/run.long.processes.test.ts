@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
-import { compileShim } from "./compile.js";
+import { compileShim } from "@raftkv/power-loss/compile";
 import type { Control } from "@raftkv/kit/harness/patches";
 import { run } from "./run.js";
 import type { Mode, RoundReport } from "./run.js";
