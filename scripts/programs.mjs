@@ -66,7 +66,8 @@ export const PROGRAMS = {
     whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", "tests/sim/dist/mutants-main.js"],
   },
   bench: {
-    compare: [40, "raftkv beside etcd and a bare echo server (the default)", bench("bench")],
+    compare: [55, "raftkv beside etcd and a bare echo server (the default)", bench("bench")],
+    design: [7, "what FSM_SYNC_MODE, the appender's pipeline and the log writer's modes gain", bench("by-turns/design")],
     light: [11, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
@@ -79,7 +80,7 @@ export const PROGRAMS = {
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     checker: [1, "the history checkers", bench("checker")],
-    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (1 h)", bench("report")],
+    report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (25 min)", bench("report")],
   },
 };
 

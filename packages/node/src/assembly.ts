@@ -173,7 +173,7 @@ export function assemble(
     traffic,
     timings,
     proposed: () => frontend.admission.proposed,
-    rangesWaiting: () => frontend.readPath.waiting,
+    rangesWaiting: () => frontend.address.scheduler.reads.waiting,
     tickMs: options.tickMs,
     backup,
     nameOf,

@@ -32,7 +32,6 @@ import type { NodeServiceOptions } from "./service/node-service.js";
 import { ReadPath } from "./service/reads/read-path.js";
 import { serviceLimits } from "./service/writes/validate.js";
 import { RootReset } from "./service/root-reset.js";
-import { RequestScheduler } from "./service/scheduling/request-scheduler.js";
 import type { Protocol } from "./service/service.js";
 import { Activity } from "./service/vitals/activity.js";
 import { LoadLedger } from "./service/vitals/load-ledger.js";
@@ -113,8 +112,7 @@ export class Frontend {
       onPage: this.#servePage,
       onLook: (nowMs) => this.#metricsListener?.look(nowMs),
     });
-    const { inflightBytes: bytes, inflightRequests: requests } = address.limits;
-    const scheduler = new RequestScheduler({ requests, bytes });
+    const { scheduler } = address;
     const readPath = new ReadPath({ waitingMax: limits.frameRequests, serving, whyNot, timings, onFailed });
     const budget = new WriteBudget(inflightBytesMax(options));
     const admission = new WriteAdmission({ budget, group, serving, space: frontend.clusterSpace });
@@ -167,10 +165,10 @@ export class Frontend {
     const laneTo = (member: string) => frontend.peers.forwardLane(member);
     this.forwarding = new Forwarding({
       admission,
-      serveRequests: forwardedRequests(dispatcher),
+      serveRequests: forwardedRequests(dispatcher, scheduler),
       serving,
       whyNot,
-      throttle: scheduler.throttle,
+      scheduler,
       laneTo,
       logFormatOf: (member) => formation.logFormatOf(formation.serverIdOf(member) ?? ""),
       onAnswered: () => this.#flushProtocols(),
@@ -244,6 +242,7 @@ export class Frontend {
       this.#metricsListener = new MetricsListener(address.limits, {
         areMetricsOpen: statusAccess === "anybody",
         lines: address.lines,
+        scheduler: address.scheduler,
         onTurnedAway: () => (address.refused += 1),
         onRequest: this.#servePage,
       });

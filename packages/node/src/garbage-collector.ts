@@ -12,6 +12,12 @@ import { isMemoryTight } from "./settings/memory-limit.js";
  */
 const GROWTH_FLAG = "--heap-growing-percent=300";
 
+/**
+ * V8 collects the young generation once its buffers reach twice this size, and the whole heap once all buffers have
+ * grown by 64 MiB. From Node.js 24 on the default is 32, so large values would cause only the costly kind.
+ */
+const YOUNG_BUFFERS_FLAG = "--scavenger-max-new-space-capacity-mb=8";
+
 const COLLECT_MS = 3 * 60_000;
 /** A busier node reaches V8's own threshold soon enough. */
 const UTILIZATION_MAX = 0.25;
@@ -24,6 +30,8 @@ const HEAP_BYTES_MAX = 96 * 1024 * 1024;
  */
 export function tuneCollector(memoryBytes: number, collectMs = COLLECT_MS): Periodic {
   if (!isMemoryTight(memoryBytes)) setFlagsFromString(GROWTH_FLAG);
+  // V8 prints an error for a flag that it does not know.
+  if (process.versions.v8.startsWith("13.")) setFlagsFromString(YOUNG_BUFFERS_FLAG);
   let collect: (() => void) | null = null;
   let before = performance.eventLoopUtilization();
   return new Periodic(() => {

@@ -20,6 +20,7 @@ export type { Work } from "./backup/replay/to-point.js";
 export { verify as verifyBackup } from "./backup/replay/verify.js";
 export { Replay } from "./backup/replay/replay.js";
 export { ElectionWait } from "./service/reads/election-wait.js";
+export type { ReadContext } from "./service/reads/read-path.js";
 export type { SocketClient } from "./service/connection.js";
 export { recover, recoveredIn, rejoin } from "./recovery/recover.js";
 export { positionText, withSurvey } from "./recovery/survey.js";

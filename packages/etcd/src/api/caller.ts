@@ -1,6 +1,7 @@
 import type { Command, CommandResult } from "@raftkv/fsm";
 import type { ResultOf } from "../wire/errors.js";
 import type { ServiceConnection, ServiceData, Read } from "@raftkv/node";
+import type { ReadContext } from "@raftkv/node/internal";
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { route } from "../calls/call.js";
@@ -18,7 +19,7 @@ export interface ReadSpec<Result> {
   /** The keys that the user must be allowed to read. If omitted, the read requires the root role. */
   readonly needs?: Read<Result>["needs"];
   /** Performs the read. The node runs it again if the leader's lease expired in the meantime (R19). */
-  run(data: ServiceData): Result | Promise<Result>;
+  run(data: ServiceData, context?: ReadContext): Result | Promise<Result>;
   discard?(result: Result): void;
   /** Estimates the size of the response that will be built from the result. */
   bytesOf?(result: Result): number;
@@ -92,7 +93,7 @@ export class Caller {
         linearizable: spec.linearizable,
         isLarge: spec.isLarge,
         deadlineMs: 0,
-        run: (data) => (this.#isCanceled ? SKIPPED : runCatching(spec, data)),
+        run: (data, context?: ReadContext) => (this.#isCanceled ? SKIPPED : runCatching(spec, data, context)),
         discard: (result) => {
           if (result !== SKIPPED && !(result instanceof StatusError)) spec.discard?.(result);
         },
@@ -138,9 +139,10 @@ export class Caller {
 function runCatching<Result>(
   spec: ReadSpec<Result>,
   data: ServiceData,
+  context?: ReadContext,
 ): Result | StatusError | Promise<Result | StatusError> {
   try {
-    const result = spec.run(data);
+    const result = spec.run(data, context);
     return result instanceof Promise ? result.catch(asResult) : result;
   } catch (error) {
     return asResult(error);

@@ -34,7 +34,7 @@ export interface Shared {
  * The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order.
  *
  * A call asks `admits` before it dispatches a request to its service. Dispatching stops while the services have marked
- * the connection as full (`setFull`), while the node's throttle holds it (`hold`), and while the client has too much
+ * the connection as full (`setFull`), while the node's scheduler holds it (`hold`), and while the client has too much
  * left to read (`backlogBytes`). A refused call joins `#waiting`. Once dispatching may go on, `wake` "pumps" the
  * waiting calls in order, which lets each dispatch its buffered requests.
  */
@@ -47,7 +47,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   readonly host: ProtocolHost;
   readonly kept: KeptAccount;
   context: unknown = null;
-  /** The node's throttle keeps its count for this connection here: an event-loop turn, and the bytes in that turn. */
+  /** The node's scheduler keeps its count for this connection here: an event-loop turn, and the bytes in that turn. */
   turn = 0;
   turnBytes = 0;
   /** A cached clock reading, updated when bytes arrive and when waiting calls are dispatched. */
@@ -97,7 +97,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     else this.#closeListeners.push(listener);
   }
 
-  /** Pauses or resumes dispatching. The node's throttle calls this. */
+  /** Pauses or resumes dispatching. The node's scheduler calls this. */
   hold(isHeld: boolean): void {
     this.isHeld = isHeld;
     this.wake();

@@ -4,7 +4,7 @@ import { headerValue } from "../http2/header-field.js";
 import type { RequestHead } from "../http2/request-head.js";
 import type { Stream, StreamListener } from "../http2/stream.js";
 import { decode } from "../wire/decode.js";
-import { encodeBorrowed } from "../wire/encode.js";
+import { encodeBorrowed, isBorrowed } from "../wire/encode.js";
 import { WireError } from "../wire/schema.js";
 import type { GrpcConnection } from "./grpc-connection.js";
 import type { LongReceiver } from "./long-messages.js";
@@ -122,7 +122,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     const bytes = encodeBorrowed(this.method.response, response, PREFIX_BYTES);
     bytes[0] = 0;
     bytes.writeUInt32BE(bytes.length - PREFIX_BYTES, 1);
-    return this.#writeBytes(bytes, true);
+    return this.#writeBytes(bytes, isBorrowed(bytes));
   }
 
   /** Starts a response message of `bytes` bytes. The returned function sends a piece, and says whether more fit. */
@@ -148,11 +148,11 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       this.connection.streams.end(this.#stream, trailersOf(status, this.#hasResponded));
   }
 
-  #writeBytes(bytes: Uint8Array, isBorrowed: boolean): boolean {
+  #writeBytes(bytes: Uint8Array, mustCopy: boolean): boolean {
     const { streams, host } = this.connection;
     if (!this.#hasResponded) streams.respond(this.#stream, RESPONSE_HEADERS);
     this.#hasResponded = true;
-    const hasRoom = streams.write(this.#stream, bytes, isBorrowed);
+    const hasRoom = streams.write(this.#stream, bytes, mustCopy);
     host.sent(bytes.length);
     return hasRoom;
   }

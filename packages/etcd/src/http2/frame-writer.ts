@@ -4,7 +4,8 @@ import { NO_TABLE } from "./header-encoder.js";
 
 const NOTHING = Buffer.alloc(0);
 const BUFFER_BYTES_MIN = 256;
-const BUFFER_BYTES_MAX = 128 * 1024;
+/** This much is written at once, so that the client works on the first of many events while the rest are made. */
+const BUFFER_BYTES_MAX = 32 * 1024;
 
 export interface FrameWriterEvents {
   /** Called when the first frame since the last `flush` is buffered. */
@@ -13,14 +14,16 @@ export interface FrameWriterEvents {
   onWritten(): void;
 }
 
-/** Buffers frames so that each event-loop turn needs only one write. An idle writer holds no buffer. */
+/** Buffers frames so that an event-loop turn usually needs only one write. An idle writer holds no buffer. */
 export class FrameWriter {
   /** After the client sets its header table size, the next header block must announce our size (RFC 7541, 4.2). */
   mustSendTableSize = false;
   readonly #socket: Writable;
   readonly #events: FrameWriterEvents;
-  #fullBuffers: Buffer[] = [];
+  #fullBuffers: Uint8Array[] = [];
   #fullBuffersBytes = 0;
+  /** The bytes that were written into own buffers since the last `flush`. */
+  #copiedBytes = 0;
   #buffer = NOTHING;
   #at = 0;
   #nextBufferBytes = BUFFER_BYTES_MIN;
@@ -38,6 +41,15 @@ export class FrameWriter {
   frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     const at = this.#begin(type, flags, streamId, payload.length);
     this.#buffer.set(payload, at);
+  }
+
+  /** Writes a DATA frame whose payload the caller will not change. */
+  uncopiedData(streamId: number, payload: Uint8Array): void {
+    const at = this.#begin(FRAME.data, 0, streamId, payload.length, 0);
+    this.#fullBuffers.push(this.#buffer.subarray(0, at), payload);
+    this.#fullBuffersBytes += at + payload.length;
+    this.#buffer = this.#buffer.subarray(at);
+    this.#at = 0;
   }
 
   /** Writes a frame whose payload is one 32-bit number. */
@@ -74,38 +86,40 @@ export class FrameWriter {
   }
 
   flush(): void {
-    if (this.#at === 0) return;
-    const fullBuffers = this.#fullBuffers;
-    const last = this.#buffer.subarray(0, this.#at);
-    const bytes = this.#fullBuffersBytes + this.#at;
-    this.#nextBufferBytes = Math.min(BUFFER_BYTES_MAX, BUFFER_BYTES_MIN + bytes);
+    const buffers = this.#fullBuffers;
+    const last = this.#at === 0 ? buffers.pop() : this.#buffer.subarray(0, this.#at);
+    if (last === undefined) return;
+    this.#nextBufferBytes = Math.min(BUFFER_BYTES_MAX, BUFFER_BYTES_MIN + this.#copiedBytes);
     this.#buffer = NOTHING;
     this.#at = 0;
     this.#fullBuffersBytes = 0;
-    if (fullBuffers.length > 0) this.#fullBuffers = [];
+    this.#copiedBytes = 0;
+    if (buffers.length > 0) this.#fullBuffers = [];
     const socket = this.#socket;
     if (!socket.writable) return;
     socket.cork();
-    for (const buffer of fullBuffers) socket.write(buffer);
+    for (const buffer of buffers) socket.write(buffer);
     socket.write(last, this.#written);
     socket.uncork();
   }
 
-  /** Writes a frame header, and returns the offset of the payload. */
-  #begin(type: number, flags: number, streamId: number, length: number): number {
-    const bytes = FRAME_HEAD_BYTES + length;
+  /** Writes a frame header, reserves `room` after it, and returns the offset of that room. */
+  #begin(type: number, flags: number, streamId: number, length: number, room = length): number {
+    const bytes = FRAME_HEAD_BYTES + room;
     if (bytes > this.#buffer.length - this.#at) this.#nextBuffer(bytes);
     const at = this.#at;
     this.#buffer.writeUInt32BE((length << 8) | type, at);
     this.#buffer[at + 4] = flags;
     this.#buffer.writeUInt32BE(streamId, at + 5);
     this.#at += bytes;
+    this.#copiedBytes += bytes;
     return at + FRAME_HEAD_BYTES;
   }
 
   #nextBuffer(bytes: number): void {
-    if (this.#at === 0) this.#events.onDirty();
-    else this.#fullBuffers.push(this.#buffer.subarray(0, this.#at));
+    if (this.#copiedBytes + bytes > BUFFER_BYTES_MAX) this.flush();
+    if (this.#copiedBytes === 0) this.#events.onDirty();
+    else if (this.#at > 0) this.#fullBuffers.push(this.#buffer.subarray(0, this.#at));
     this.#fullBuffersBytes += this.#at;
     this.#buffer = Buffer.allocUnsafe(Math.max(bytes, this.#nextBufferBytes));
     this.#nextBufferBytes = Math.min(BUFFER_BYTES_MAX, 2 * this.#buffer.length);

@@ -21,6 +21,9 @@ const CONTROL_FRAMES_FOR_END = 2;
  */
 const EARNING_BYTES_MIN = 1024;
 
+/** A payload of this size is passed to the socket as it is. For a smaller one, a copy costs less. */
+const UNCOPIED_BYTES_MIN = 8 * 1024;
+
 /** Sends one connection's responses as fast as the client's windows and the socket allow (RFC 9113, 5.2). */
 export class Sender {
   queuedBytes = 0;
@@ -45,7 +48,7 @@ export class Sender {
 
   /** Sends what fits and queues the rest (a copy, if `isBorrowed`). Returns false to signal backpressure. */
   write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
-    const sent = stream.queue === null ? this.#send(stream, bytes, Infinity) : 0;
+    const sent = stream.queue === null ? this.#send(stream, bytes, Infinity, isBorrowed) : 0;
     if (sent === bytes.length) return !stream.wantsDrain;
     const rest = bytes.subarray(sent);
     (stream.queue ??= []).push(isBorrowed ? new Uint8Array(rest) : rest);
@@ -109,7 +112,7 @@ export class Sender {
   #takeTurn(stream: Stream): boolean {
     const queue = stream.queue as Uint8Array[];
     const first = queue[stream.queueAt] as Uint8Array;
-    const sent = this.#send(stream, first, FRAME_BYTES_MAX);
+    const sent = this.#send(stream, first, FRAME_BYTES_MAX, false);
     this.#countQueued(stream, -sent);
     if (sent < first.length) {
       queue[stream.queueAt] = first.subarray(sent);
@@ -131,17 +134,14 @@ export class Sender {
     return false;
   }
 
-  #send(stream: Stream, bytes: Uint8Array, bytesMax: number): number {
+  #send(stream: Stream, bytes: Uint8Array, bytesMax: number, isBorrowed: boolean): number {
     const to = Math.min(bytes.length, bytesMax, this.#streamWindow + stream.sendCredit);
     let at = 0;
     while (at < to && this.#hasRoom) {
       const length = Math.min(to - at, FRAME_BYTES_MAX, this.#connectionWindow);
-      this.#writer.frame(
-        FRAME.data,
-        0,
-        stream.id,
-        length === bytes.length ? bytes : bytes.subarray(at, at + length),
-      );
+      const payload = length === bytes.length ? bytes : bytes.subarray(at, at + length);
+      if (isBorrowed || length < UNCOPIED_BYTES_MIN) this.#writer.frame(FRAME.data, 0, stream.id, payload);
+      else this.#writer.uncopiedData(stream.id, payload);
       at += length;
       this.dataFrames += 1;
       this.#connectionWindow -= length;

@@ -101,7 +101,14 @@ export class RangeScan {
       linearizable: false,
       isLarge: true,
       needs: query.range,
-      run: () => this.#pinnedRevision.rangeList({ ...query, isWanted: () => !caller.isCanceled }),
+      run: (_data, context) => {
+        const isWanted = (): boolean => {
+          // The node counts the scan's steps by these calls. Its deadline does not apply to a page that has begun.
+          context?.isWanted();
+          return !caller.isCanceled;
+        };
+        return this.#pinnedRevision.rangeList({ ...query, isWanted });
+      },
       bytesOf: ({ entries }) => bytesOf(entries),
     });
   }

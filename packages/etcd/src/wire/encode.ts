@@ -96,7 +96,7 @@ class Writer {
   #reserve(bytes: number): void {
     if (bytes <= this.#at) return;
     const used = this.#bytes.length - this.#at;
-    const larger = Buffer.allocUnsafeSlow(Math.max(2 * this.#bytes.length, used + bytes + SLAB_BYTES));
+    const larger = Buffer.allocUnsafeSlow(Math.max(2 * used, used + bytes + SLAB_BYTES / 16));
     this.#bytes.copy(larger, larger.length - used, this.#at);
     this.#bytes = larger;
     this.#at = larger.length - used;
@@ -121,4 +121,9 @@ export function encode<Message>(
 /** Encodes a message, leaving `headBytes` free at the front. The next call to the encoder overwrites the result. */
 export function encodeBorrowed(type: MessageType<unknown>, message: unknown, headBytes: number): Buffer {
   return writer.write(type, message, headBytes);
+}
+
+/** Returns false for a result of `encodeBorrowed` that was too large for the encoder's memory, and may be kept. */
+export function isBorrowed(bytes: Buffer): boolean {
+  return bytes.length <= SLAB_BYTES;
 }

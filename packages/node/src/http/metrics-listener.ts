@@ -16,7 +16,10 @@ const NOT_HERE = "this address has only /metrics, /health, /ready, /voting, /rea
 /** The limit on connections and on concurrent requests. Only scrapers and probes use this address. */
 const CONNECTIONS_MAX = 32;
 
-interface MetricsListenerOptions extends Pick<ConnectionGateOptions, "lines" | "onRequest" | "onTurnedAway"> {
+interface MetricsListenerOptions extends Pick<
+  ConnectionGateOptions,
+  "lines" | "onRequest" | "onTurnedAway" | "scheduler"
+> {
   readonly areMetricsOpen: boolean;
 }
 
@@ -27,7 +30,7 @@ export class MetricsListener {
 
   constructor(
     { handshakeMs, silenceMs }: { readonly handshakeMs: number; readonly silenceMs: number },
-    { areMetricsOpen, lines, onRequest, onTurnedAway }: MetricsListenerOptions,
+    { areMetricsOpen, lines, onRequest, onTurnedAway, scheduler }: MetricsListenerOptions,
   ) {
     this.#http = createHttpServer(handshakeMs, null);
     this.#gate = new ConnectionGate({
@@ -37,6 +40,7 @@ export class MetricsListener {
       requestsMax: CONNECTIONS_MAX,
       unreadMs: silenceMs,
       lines,
+      scheduler,
       onTurnedAway,
       onRequest(request, response) {
         const [path = ""] = (request.url ?? "").split("?");

@@ -21,7 +21,6 @@ import type {
   LeaderHint,
   LoginRequest,
   PackedFrame,
-  SessionPlace,
   WireReply,
 } from "@raftkv/protocol";
 import { WebSocket } from "ws";
@@ -38,23 +37,23 @@ import type { ClientAddress } from "../net/client-address.js";
 import type { KeptAccount } from "../pace/kept-bytes.js";
 import type { NativeSink } from "./watches.js";
 import type { Requester } from "./requester.js";
-import type { RequestScheduler } from "../service/scheduling/request-scheduler.js";
+import type { Scheduler, ThrottledSocket } from "../pace/scheduling/scheduler.js";
+import { ClientAdmission, counted } from "../service/scheduling/client-admission.js";
+import type { RatedApplicant } from "../service/scheduling/client-admission.js";
 import { Meter } from "../service/vitals/load-ledger.js";
 import type { LoadLedger } from "../service/vitals/load-ledger.js";
 import { isWrite, ratedBytes } from "./commands.js";
 import { Inbox } from "./inbox.js";
+import type { Arrival, InboxOwner } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
 import { KeptRequests, detach } from "./kept-requests.js";
 import type { NativeDispatcher } from "./dispatcher.js";
 import { Outbox } from "./outbox.js";
-import type { Throttled } from "../service/scheduling/request-throttle.js";
-import type { ThrottledSocket } from "../net/socket-throttle.js";
 import { resultReply } from "./replies.js";
 import { refusalReply } from "../service/refusals.js";
 import type { Holders } from "../service/holders/holders.js";
 import { NODE_FULL } from "../service/holders/seat.js";
 import type { Seat } from "../service/holders/seat.js";
-import type { UserRate } from "../service/scheduling/user-rate.js";
 import { withTimeLeft } from "../service/time-left.js";
 
 /** How long a client has to complete the close handshake. */
@@ -69,13 +68,23 @@ const FLUSH_BYTES = 1024 * 1024;
 /** Buffered frames are copied into one socket write, unless their average size exceeds this limit. */
 const JOINED_BYTES_MAX = 8 * 1024;
 
+/** A refusal costs as much as a request of this size, because it is slow and does no useful work. */
+const REFUSAL_BYTES = 8 * 1024;
+
+const TOO_LATE: RequestRefusal = {
+  code: "OVERLOADED",
+  message:
+    "the deadline passed while the request was queued behind this client's other requests: it had no effect",
+  retryAfterMs: 100,
+};
+
 export interface ConnectionHost {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
   readonly traffic: ClientTraffic;
   readonly ledger: LoadLedger;
   readonly holders: Holders;
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: Scheduler;
   /** Called after a valid hello. Returns false if the node has too many clients. */
   readonly onGreeted: (connection: ClientConnection) => boolean;
   /** Schedules one call of `turnEnded()` at the end of this event-loop turn. */
@@ -88,15 +97,15 @@ export interface ConnectionHost {
  * The first frame must be the hello, and later frames go to `#inbox`. The node closes a misbehaving client's connection
  * in one of two ways: `#cut` sends a close frame with the reason, and `drop` destroys the socket.
  */
-export class ClientConnection implements Requester, Throttled, ThrottledSocket, NativeSink {
+export class ClientConnection implements Requester, InboxOwner, ThrottledSocket, NativeSink {
   readonly socket: Socket;
   readonly kept: KeptAccount;
+  readonly admission: ClientAdmission;
   login: Login;
   label = "";
-  /** `turn` and `turnBytes` are the socket throttle's bookkeeping (see `ThrottledSocket`). */
+  /** `turn` and `turnBytes` are the scheduler's bookkeeping (see `ThrottledSocket`). */
   turn = 0;
   turnBytes = 0;
-  largeAnswerAtMs: number | null = null;
   /** Whether the client's protocol version is too old to receive warnings. */
   isOld = true;
   readonly #host: ConnectionHost;
@@ -113,13 +122,14 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
-  /** The number of replies in this event-loop turn. */
+  /** The counted sizes of the requests in progress by their ids, without those that count as 0. */
+  readonly #sizes = new Map<number, number>();
+  /** The number of replies in this event-loop turn, and the counted size of their requests. */
   #repliesInTurn = 0;
+  #answeredBytes = 0;
   #closed = false;
-  /** True while the inbox has requests that cannot start yet. The socket is paused meanwhile. */
-  #isInboxFull = false;
-  /** True while the socket throttle has paused this connection so that others are read first. */
-  #isPausedByThrottle = false;
+  /** True while the scheduler has paused this connection, so that others are read first. */
+  #isHeld = false;
 
   constructor(webSocket: WebSocket, socket: Socket, origin: ClientOrigin, host: ConnectionHost) {
     this.#host = host;
@@ -132,16 +142,10 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.kept = host.address.kept.account();
     this.#keptRequests = new KeptRequests(this.kept);
     this.#seat = host.holders.seatOf(socket, this.kept);
-    this.#inbox = new Inbox({
-      limits: host.dispatcher.limits,
-      scheduler: host.scheduler,
-      serve: (request, session, pinsFrame) => this.#serve(request, session, pinsFrame),
-      refuse: (requestId, refusal) => this.refused(requestId, refusal),
-      onFull: (isFull) => {
-        this.#isInboxFull = isFull;
-        this.#pauseOrResume();
-      },
-      owner: this,
+    this.#inbox = new Inbox(this, host.dispatcher.limits);
+    this.admission = new ClientAdmission(host.scheduler, (isFull) => {
+      if (!isFull) this.#cutOnProtocolError(() => this.#inbox.resume());
+      this.#pauseOrResume();
     });
     this.#helloTimer = setTimeout(
       () => this.#cut("no hello came in time", null),
@@ -150,40 +154,70 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#listen();
   }
 
-  #serve(request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean): void {
+  get isFull(): boolean {
+    return this.admission.isWaiting;
+  }
+
+  offer(request: ClientRequest, arrival: Arrival): void {
     const { dispatcher, holders } = this.#host;
-    this.#meter?.of(this.login).request(isWrite(request));
+    const { admission, login } = this;
+    const { arrivedMs, bytesEach: bytes } = arrival;
+    this.#meter?.of(login).request(isWrite(request));
+    const rate = holders.rateOf(login);
+    const writtenBytes = rate === null ? null : ratedBytes(request, holders.store);
+    if (rate === null || writtenBytes === null) {
+      if (admission.tryStart(bytes, arrivedMs)) this.#serve(request, arrival, null);
+      else admission.wait({ bytes, begin: () => this.#serve(request, arrival, null) });
+      return;
+    }
+    // The copy leaves out the frame's other requests, which a long wait would keep in memory.
+    const own = { session: arrival.session, arrivedMs, bytesEach: bytes, pinsFrame: arrival.pinsFrame };
+    admission.admitAt(
+      rate,
+      this.#rated(request, own, writtenBytes, request.deadlineMs || dispatcher.requestTimeoutMs),
+    );
+  }
+
+  refuseInTurn(requestId: number, refusal: RequestRefusal): void {
+    const begin = (): void => {
+      this.#answeredBytes += REFUSAL_BYTES;
+      this.refused(requestId, refusal);
+    };
+    this.admission.admit({ bytes: REFUSAL_BYTES, begin });
+  }
+
+  #rated(request: ClientRequest, arrival: Arrival, writtenBytes: number, deadlineMs: number): RatedApplicant {
+    const { login } = this;
+    return {
+      bytes: arrival.bytesEach,
+      writtenBytes,
+      deadlineMs,
+      keep: () => detach(request),
+      begin: () => this.#serve(request, arrival, login),
+      refuse: (refusal) => this.refuseInTurn(request.requestId, refusal),
+    };
+  }
+
+  /** Serves an admitted request. `sender` is the login at whose rate it was admitted. */
+  #serve(
+    request: ClientRequest,
+    { arrivedMs, bytesEach, pinsFrame, session }: Arrival,
+    sender: Login | null,
+  ): void {
+    const { deadlineMs, requestId } = request;
+    const bytes = counted(bytesEach);
+    // The size of a request whose id is in use stays counted until the client has nothing in progress.
+    if (bytes > 0 && !this.#sizes.has(requestId)) this.#sizes.set(requestId, bytes);
+    const waitedMs = performance.now() - arrivedMs;
+    if (deadlineMs > 0 && waitedMs > deadlineMs) return this.refused(requestId, TOO_LATE);
+    // A request must not run as a user who has logged in after it was sent (A5).
+    if (sender !== null && this.login.proof !== sender.proof)
+      return this.refused(requestId, overloaded("the connection's user has changed"));
     const refusal =
       (request.op === Op.login ? null : this.#seat.claim(this.login, this.label)) ??
       (pinsFrame ? this.#keptRequests.keep(request) : null);
-    if (refusal !== null) return this.refused(request.requestId, refusal);
-    const rate = holders.rateOf(this.login);
-    const bytes = rate === null ? null : ratedBytes(request, holders.store);
-    if (rate === null || bytes === null || rate.tryStart(bytes)) dispatcher.serve(request, session, this);
-    else this.#delay(request, session, rate, bytes);
-  }
-
-  /** The request leaves the inbox as if it were answered, so that the client's renewals do not queue behind it. */
-  #delay(request: ClientRequest, session: SessionPlace | null, rate: UserRate, bytes: number): void {
-    const { dispatcher } = this.#host;
-    const [{ login }, sinceMs, keptBytes] = [this, performance.now(), detach(request)];
-    this.#repliesInTurn += 1;
-    this.#wantTurnEnd();
-    const refuse = (refusal: RequestRefusal): void => {
-      this.#inbox.slowDown();
-      this.#inbox.takeBack(0);
-      this.refused(request.requestId, refusal);
-    };
-    const start = (): void => {
-      // A request must not run as a user who has logged in after it was sent (A5).
-      if (this.login.proof !== login.proof) return refuse(overloaded("the connection's user has changed"));
-      this.#inbox.takeBack(keptBytes);
-      dispatcher.serve(withTimeLeft(request, performance.now() - sinceMs), session, this);
-    };
-    rate.wait(
-      { client: this, bytes, keptBytes, start, refuse },
-      request.deadlineMs || dispatcher.requestTimeoutMs,
-    );
+    if (refusal !== null) this.refused(requestId, refusal);
+    else this.#host.dispatcher.serve(withTimeLeft(request, waitedMs), session, this);
   }
 
   loggedIn({ deadlineMs, requestId }: LoginRequest): boolean {
@@ -218,7 +252,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     const host = this.#host;
     const webSocket = this.#webSocket;
     this.socket.on("data", (bytes: Buffer) => {
-      host.address.throttle.received(this, bytes.length);
+      host.scheduler.received(this, bytes.length);
       host.address.received(bytes.length);
     });
     webSocket.on("message", (data, isBinary) => {
@@ -253,12 +287,10 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.flush();
     if (!this.#closed) this.#keepAlive.answerPing();
     const answers = this.#repliesInTurn;
+    const bytes = this.#answeredBytes;
     this.#repliesInTurn = 0;
-    if (answers > 0 && !this.#closed) this.#cutOnProtocolError(() => this.#inbox.sent(answers));
-  }
-
-  resume(): void {
-    if (!this.#closed) this.#cutOnProtocolError(() => this.#inbox.resume());
+    this.#answeredBytes = 0;
+    if (answers > 0) this.admission.ended(answers, bytes);
   }
 
   flush(): void {
@@ -294,12 +326,11 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   get partialBytes(): number {
-    return this.#isInboxFull ? 0 : this.#keepAlive.partialBytes;
+    return this.isFull ? 0 : this.#keepAlive.partialBytes;
   }
 
-  /** Called by the socket throttle to pause or resume reading. */
   hold(isHeld: boolean): void {
-    this.#isPausedByThrottle = isHeld;
+    this.#isHeld = isHeld;
     this.#pauseOrResume();
   }
 
@@ -309,6 +340,10 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#keptRequests.answered(reply[0]);
     this.#wantTurnEnd();
     this.#repliesInTurn += 1;
+    if (this.#sizes.size > 0) {
+      this.#answeredBytes += this.#sizes.get(reply[0]) ?? 0;
+      this.#sizes.delete(reply[0]);
+    }
     this.#outbox.reply(reply, bytes);
     this.#flushIfLarge();
   }
@@ -360,7 +395,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   get #isPaused(): boolean {
-    return this.#isInboxFull || this.#isPausedByThrottle;
+    return this.isFull || this.#isHeld;
   }
 
   #pauseOrResume(): void {
@@ -465,8 +500,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   #startCloseHandshake(code: number, why: string): void {
     this.#markClosed();
     // A paused socket would never read the client's close frame.
-    this.#isInboxFull = false;
-    this.#isPausedByThrottle = false;
+    this.#isHeld = false;
     this.#pauseOrResume();
     this.#webSocket.close(code, why);
     setTimeout(() => this.#webSocket.terminate(), CLOSE_HANDSHAKE_MS).unref();
@@ -476,6 +510,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#closed = true;
     this.#outbox.clear();
     this.#inbox.close();
+    this.admission.close();
     this.#keptRequests.close();
   }
 

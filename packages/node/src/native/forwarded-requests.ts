@@ -3,6 +3,8 @@ import { InvariantViolation } from "raft-ts";
 import { Login } from "../auth/login.js";
 import { NOT_FORWARDED } from "../service/forward/forward-handler.js";
 import type { ForwardHandlerOptions, ForwardingMember } from "../service/forward/forward-handler.js";
+import type { Scheduler } from "../pace/scheduling/scheduler.js";
+import { ClientAdmission } from "../service/scheduling/client-admission.js";
 import type { NativeDispatcher } from "./dispatcher.js";
 import type { Requester } from "./requester.js";
 import type { NativeSink } from "./watches.js";
@@ -18,12 +20,15 @@ const LEADERS_OPS: ReadonlySet<number> = new Set([
 ]);
 
 /** Returns the function with which the leader serves the requests that a member forwards for its clients. */
-export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerOptions["serveRequests"] {
+export function forwardedRequests(
+  dispatcher: NativeDispatcher,
+  scheduler: Scheduler,
+): ForwardHandlerOptions["serveRequests"] {
   // The read path keeps a queue for each requester, so reuse one requester for each member and user.
   const requesters = new WeakMap<ForwardingMember, Map<number, Requester & NativeSink>>();
   return (frame, member, user) => {
     const byUser = requesters.get(member) ?? new Map<number, Requester & NativeSink>();
-    const requester = byUser.get(user) ?? requesterOf(member, user);
+    const requester = byUser.get(user) ?? requesterOf(member, user, scheduler);
     requesters.set(member, byUser.set(user, requester));
     const { refused, requests } = decodeClientFrame(frame, dispatcher.limits);
     for (const refusal of refused) member.refused(refusal.requestId, refusal);
@@ -34,7 +39,7 @@ export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerO
   };
 }
 
-function requesterOf(member: ForwardingMember, user: number): Requester & NativeSink {
+function requesterOf(member: ForwardingMember, user: number, scheduler: Scheduler): Requester & NativeSink {
   return {
     login: new Login("", user),
     get closed() {
@@ -43,7 +48,7 @@ function requesterOf(member: ForwardingMember, user: number): Requester & Native
     // The client's limits are enforced by the forwarding member.
     isBehind: false,
     unsentBytes: 0,
-    largeAnswerAtMs: null,
+    admission: new ClientAdmission(scheduler, () => undefined),
     answer: (reply) => member.reply(reply),
     refused: (id, refusal) => member.refused(id, refusal),
     applied: never,

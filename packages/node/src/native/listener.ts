@@ -15,7 +15,6 @@ import { originOfSocket } from "../auth/login.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { ClientAddress, UpgradeHandler } from "../net/client-address.js";
 import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
-import type { RequestScheduler } from "../service/scheduling/request-scheduler.js";
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
 import type { NativeDispatcher } from "./dispatcher.js";
@@ -36,7 +35,7 @@ export interface NativeListenerOptions {
   readonly ledger: ConnectionHost["ledger"];
   readonly pages: RelayedPages;
   readonly relays: Relays;
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: ConnectionHost["scheduler"];
   readonly traffic: ClientTraffic;
 }
 

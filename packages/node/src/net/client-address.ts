@@ -18,7 +18,7 @@ import { createHttpServer } from "./http-server.js";
 import { listen } from "./listen.js";
 import { combineHandlers } from "./protocol-handler.js";
 import type { CombinedHandler, ProtocolConnection, ProtocolHandler } from "./protocol-handler.js";
-import { SocketThrottle } from "./socket-throttle.js";
+import { Scheduler } from "../pace/scheduling/scheduler.js";
 import type { LiveCertificates } from "./tls/live-certificates.js";
 
 /** A stopping node waits this long for clients to read their last replies. */
@@ -64,7 +64,7 @@ export class ClientAddress implements Entrance {
   readonly limits: ClientAddressLimits;
   readonly kept: KeptBytes;
   readonly lines: RepeatedLines;
-  readonly throttle = new SocketThrottle();
+  readonly scheduler: Scheduler;
   /** The connections that are checked periodically for silence and memory use. */
   readonly monitored = new Set<MonitoredConnection>();
   /** The connections that protocols have registered with `enter`, by socket. */
@@ -104,6 +104,7 @@ export class ClientAddress implements Entrance {
     this.limits = limits;
     this.placesMax = placesMax(limits, filesMax);
     this.kept = options.kept;
+    this.scheduler = new Scheduler({ requests: limits.inflightRequests, bytes: limits.inflightBytes });
     this.lines = new RepeatedLines(logger, options.logRepeatMs);
     this.guests = new Guests(limits.handshakeMs, (socket) => this.turnAway("too many clients", socket));
     this.gate = new ConnectionGate({
@@ -113,6 +114,7 @@ export class ClientAddress implements Entrance {
       requestsMax: limits.httpRequests,
       unreadMs: limits.silenceMs,
       lines: this.lines,
+      scheduler: this.scheduler,
       onTurnedAway: () => (this.refused += 1),
       onRequest: options.onPage,
       onUpgrade: (request, socket, head) => this.#native?.upgrade(request, socket, head),
@@ -238,7 +240,7 @@ export class ClientAddress implements Entrance {
   }
 
   worked(connection: ProtocolConnection, bytes: number): void {
-    this.throttle.received(connection, bytes);
+    this.scheduler.received(connection, bytes);
   }
 
   cut({ remote }: ProtocolConnection, kind: string, why: string): void {

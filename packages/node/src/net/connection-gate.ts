@@ -5,7 +5,7 @@ import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { drainAfterReply } from "./drain-upload.js";
-import { HttpThrottle } from "./http-throttle.js";
+import type { Scheduler } from "../pace/scheduling/scheduler.js";
 import type { CombinedHandler, ProtocolHost } from "./protocol-handler.js";
 import { divertHttp2 } from "./preface.js";
 import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
@@ -24,6 +24,8 @@ export interface ConnectionGateOptions {
   readonly requestsMax: number;
   /** How long a response may stay unread, or a refused upload go on, before its connection is closed. */
   readonly unreadMs: number;
+  /** Gives each page its turn. The peer address has no pages, and needs none. */
+  readonly scheduler?: Scheduler | undefined;
   readonly lines: Pick<RepeatedLines, "warn">;
   /** Called when a connection or request is rejected or evicted. */
   readonly onTurnedAway: () => void;
@@ -84,7 +86,6 @@ export class ConnectionGate {
   readonly #pageActivity = new Map<Socket, HttpActivity>();
   /** The number of unanswered requests on each connection, including requests that are being rejected. */
   readonly #unansweredCounts = new WeakMap<Socket, number>();
-  readonly #httpThrottle = new HttpThrottle();
   /** Each connection's latest HTTP/1.1 request that was passed to a protocol, such as a JSON gateway call. */
   readonly #latestCalls = new WeakMap<Duplex, IncomingMessage>();
   #entrance: Entrance | null = null;
@@ -155,10 +156,10 @@ export class ConnectionGate {
     else this.page(request, response);
   }
 
-  /** Serves a request for one of the node's pages, over either HTTP version, within the limit and the throttle. */
+  /** Serves a request for one of the node's pages, over either HTTP version, within the limit and in its turn. */
   page(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
-    const { lines, onRequest, onTurnedAway, requestsMax } = this.#options;
+    const { lines, onRequest, onTurnedAway, requestsMax, scheduler } = this.#options;
     // Liveness probes are exempt from the limit, because failed probes would get a busy node restarted. Answering a
     // probe costs no more than rejecting it.
     const isHealth = request.url === "/health" || request.url === "/livez";
@@ -185,8 +186,8 @@ export class ConnectionGate {
       });
     } else activity.requests += 1;
     response.once("close", () => this.#pageAnswered(socket));
-    if (isHealth) onRequest(request, response);
-    else this.#httpThrottle.add(response, () => onRequest(request, response));
+    if (isHealth || scheduler === undefined) onRequest(request, response);
+    else scheduler.page(() => response.destroyed || onRequest(request, response));
   }
 
   #call(entrance: Entrance, request: IncomingMessage, response: ServerResponse): void {

@@ -5,7 +5,7 @@ import type { ClientAddress } from "./client-address.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
 import { JsonError, JsonReader } from "./json-reader.js";
 import type { JsonLimits } from "./json-reader.js";
-import type { ThrottledSocket } from "./socket-throttle.js";
+import type { ThrottledSocket } from "../pace/scheduling/scheduler.js";
 
 /** One sender's bodies may hold this part of `--max-partial-bytes`, so that they displace nobody else's. */
 const SHARE_OF_SENDER = 1 / 4;
@@ -25,7 +25,7 @@ export type BodyOutcome = { readonly json: object } | BodyRefusal;
 
 type Host = Pick<ClientAddress, "monitored" | "received"> & {
   readonly limits: Pick<ClientAddress["limits"], "partialBytes">;
-  readonly throttle: Pick<ClientAddress["throttle"], "received">;
+  readonly scheduler: Pick<ClientAddress["scheduler"], "received">;
 };
 
 /** Reads HTTP request bodies within the limits that the node applies to every client's frames (C5, C7). */
@@ -63,7 +63,7 @@ export class RequestBodies {
   }
 
   async #receive(request: IncomingMessage, sender: string, body: Body): Promise<void> {
-    const { limits: addressLimits, monitored, throttle } = this.#host;
+    const { limits: addressLimits, monitored, scheduler } = this.#host;
     const senderBodies = this.#bySender.get(sender) ?? new Set();
     this.#bySender.set(sender, senderBodies.add(body));
     monitored.add(body);
@@ -78,7 +78,7 @@ export class RequestBodies {
       )
         body.drop("your unfinished requests use too much memory");
       this.#host.received(chunk.length);
-      throttle.received(body, chunk.length);
+      scheduler.received(body, chunk.length);
     });
     if (!request.destroyed)
       await new Promise((resolve) => request.once("end", resolve).once("close", resolve));
@@ -88,7 +88,7 @@ export class RequestBodies {
   }
 }
 
-/** One body that is being received. It acts as a connection, so that the node's memory limit and throttle cover it. */
+/** One body that is being received. It acts as a connection, so that the node's memory limit and scheduler cover it. */
 class Body implements MonitoredConnection, ThrottledSocket {
   readonly unsentBytes = 0;
   /** `turn` and `turnBytes` are the socket throttle's bookkeeping (see `ThrottledSocket`). */

@@ -1,9 +1,9 @@
 // Implements `ServiceConnection` (service.ts), through which protocols other than the native one, such as etcd's API
-// and `/kv`, read, write and watch. A request first waits for its user's rate, if there is one, and for room in the
-// client's `share` of the node. A write then takes a permit from the write budget, and is forwarded to the leader.
+// and `/kv`, read, write and watch. A request first passes the client's admission. A write then takes a permit from
+// the write budget, and is forwarded to the leader.
 import type { Socket } from "node:net";
 import type { Command, CommandLimits, CommandResult, UsersView } from "@raftkv/fsm";
-import { REPLY_ERROR, REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
+import { REPLY_ERROR } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";
 import { OP_KINDS } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
@@ -17,6 +17,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { Timings } from "../base/timings.js";
 import type { ServingData, ServingGroup } from "../group/serving.js";
 import type { KeptAccount, KeptBytes } from "../pace/kept-bytes.js";
+import type { Scheduler } from "../pace/scheduling/scheduler.js";
 import { RequestCall, WriteCall, decodedReply } from "./forward/call.js";
 import type { Caller } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
@@ -25,8 +26,8 @@ import type { LentRead } from "./reads/lent-read.js";
 import { TOO_LATE } from "./reads/read-path.js";
 import type { PathRead, ReadContext, ReadPath, Reader } from "./reads/read-path.js";
 import { refusalOf, refusalReply } from "./refusals.js";
-import { ClientShare } from "./scheduling/client-share.js";
-import type { RequestScheduler } from "./scheduling/request-scheduler.js";
+import { ClientAdmission, counted } from "./scheduling/client-admission.js";
+import type { RatedApplicant } from "./scheduling/client-admission.js";
 import type {
   PendingCall,
   Read,
@@ -46,7 +47,7 @@ import type { WriteBudget } from "./writes/write-budget.js";
 import type { Holders } from "./holders/holders.js";
 import type { Seat } from "./holders/seat.js";
 import { isUpkeep } from "./scheduling/user-rate.js";
-import type { Delayed } from "./scheduling/user-rate.js";
+import type { UserRate } from "./scheduling/user-rate.js";
 
 export interface ConnectionOptions {
   readonly authority: Authority;
@@ -54,7 +55,7 @@ export interface ConnectionOptions {
   readonly budget: WriteBudget;
   readonly commandLimits: CommandLimits;
   readonly forwarder: Forwarder;
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: Scheduler;
   readonly watches: Watches;
   readonly kept: KeptBytes;
   readonly limits: Limits;
@@ -77,11 +78,10 @@ export interface SocketClient extends ServiceClient {
 /** The state of one client, which all of its logins share. */
 export class ClientState implements Caller, Reader {
   closed = false;
-  largeAnswerAtMs: number | null = null;
   /** The number of open watches in all of `watchSets`. */
   watches = 0;
   readonly options: ConnectionOptions;
-  readonly share: ClientShare;
+  readonly admission: ClientAdmission;
   readonly kept: KeptAccount;
   readonly watchSets = new Set<WatchSet>();
   readonly seat: Seat | null;
@@ -92,7 +92,7 @@ export class ClientState implements Caller, Reader {
     this.#client = client;
     this.kept = client.kept ?? options.kept.account();
     this.seat = client.socket === undefined ? null : options.holders.seatOf(client.socket, this.kept);
-    this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
+    this.admission = new ClientAdmission(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
   get name(): string {
@@ -105,11 +105,11 @@ export class ClientState implements Caller, Reader {
 
   permitted(call: WriteCall): void {
     if (call.isAbandoned) call.refused(unavailable("the client has gone"));
-    else this.options.forwarder.add(call, this.share.isLight);
+    else this.options.forwarder.add(call, this.admission.isLight);
   }
 
-  ended(): void {
-    this.share.ended();
+  ended(bytes: number): void {
+    this.admission.ended(1, counted(bytes));
   }
 }
 
@@ -157,12 +157,22 @@ export class Connection implements ServiceConnection {
     });
     this.#tally.request(true, call.commandBytes);
     const rate = holders.rateOf(this.#login);
-    if (rate === null || isUpkeep(command, holders.store) || rate.tryStart(call.commandBytes))
-      this.#scheduleWrite(call, beganMs);
-    else {
-      const start = (): void => this.#scheduleWrite(call, performance.now());
-      rate.wait(this.#delayed(call.commandBytes, start, answer, pending), call.expiresAtMs - beganMs);
-    }
+    if (rate === null && caller.admission.tryStart(call.bytes, beganMs)) return this.#beginWrite(call);
+    const begin = (): void => this.#beginWrite(call);
+    if (rate === null) caller.admission.wait({ bytes: call.bytes, begin });
+    else if (isUpkeep(command, holders.store)) caller.admission.admit({ bytes: call.bytes, begin });
+    else
+      this.#admitAt(
+        rate,
+        {
+          bytes: call.bytes,
+          writtenBytes: call.commandBytes,
+          deadlineMs: call.expiresAtMs - beganMs,
+          call: pending,
+          begin,
+        },
+        answer,
+      );
   }
 
   query<Result>(read: Read<Result>, pending?: PendingCall): void {
@@ -172,11 +182,12 @@ export class Connection implements ServiceConnection {
     this.#tally.request(false);
     const nowMs = performance.now();
     const rate = this.#options.holders.rateOf(this.#login);
-    if (rate === null || rate.tryStart(0)) this.#scheduleRead(read, nowMs, pending);
-    else {
-      const start = (): void => this.#scheduleRead(read, nowMs, pending);
-      rate.wait(this.#delayed(0, start, read, pending), expiryOf(read.deadlineMs, this.#options, 0));
-    }
+    const { admission } = this.#client;
+    if (rate === null && admission.tryStart(0, nowMs)) return this.#beginRead(read, nowMs);
+    const begin = (): void => this.#beginRead(read, nowMs, hasEnded(pending));
+    const deadlineMs = expiryOf(read.deadlineMs, this.#options, 0);
+    if (rate === null) admission.wait({ bytes: 0, begin });
+    else this.#admitAt(rate, { bytes: 0, writtenBytes: 0, deadlineMs, call: pending, begin }, read);
   }
 
   read(read: LentRead): void {
@@ -203,17 +214,14 @@ export class Connection implements ServiceConnection {
     this.#tally.request(call.changesMembers);
     const begin = (): void => {
       if (serving() === null) call.refused(unavailable(whyNot()));
-      else forwarder.add(call, caller.share.isLight);
-    };
-    const start = (): void => {
-      if (caller.share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
-      else caller.share.wait(REQUEST_OVERHEAD_BYTES, begin);
+      else forwarder.add(call, caller.admission.isLight);
     };
     const rate = OP_KINDS[request[1]] === "read" ? this.#options.holders.rateOf(this.#login) : null;
-    if (rate === null || rate.tryStart(0)) return start();
+    if (rate === null) return caller.admission.admit({ bytes: 0, begin });
     const refused = (refusal: RequestRefusal): void =>
       onReply(decodedReply(refusalReply(request[0], refusal)));
-    rate.wait(this.#delayed(0, start, { refused }, pending), call.expiresAtMs - nowMs);
+    const deadlineMs = call.expiresAtMs - nowMs;
+    this.#admitAt(rate, { bytes: 0, writtenBytes: 0, deadlineMs, call: pending, begin }, { refused });
   }
 
   watches(sink: WatchSink): WatchGroup {
@@ -298,8 +306,7 @@ export class Connection implements ServiceConnection {
     const client = this.#client;
     if (client.closed) return;
     client.closed = true;
-    client.share.close();
-    this.#options.readPath.disconnected(client);
+    client.admission.close();
     for (const watchSet of client.watchSets) watchSet.close();
   }
 
@@ -315,32 +322,19 @@ export class Connection implements ServiceConnection {
     return this.#client.seat?.share(this.#login, this.#label) ?? null;
   }
 
-  /** Refuses a request that has not entered the client's share. */
+  /** Refuses a request that has not been admitted. */
   #refuse(answer: Pick<WriteAnswer, "refused">, refusal: RequestRefusal): void {
     this.#options.traffic.served("failed");
     answer.refused(refusal);
   }
 
-  #delayed(
-    bytes: number,
-    start: () => void,
+  #admitAt(
+    rate: UserRate,
+    request: Omit<RatedApplicant, "keep" | "refuse">,
     answer: Pick<WriteAnswer, "refused">,
-    call?: PendingCall,
-  ): Delayed {
+  ): void {
     const refuse = (refusal: RequestRefusal): void => this.#refuse(answer, refusal);
-    return { client: this.#client, call, bytes, keptBytes: bytes, start, refuse };
-  }
-
-  #scheduleWrite(call: WriteCall, nowMs: number): void {
-    const { share } = this.#client;
-    if (share.tryStart(call.commandBytes, nowMs)) this.#beginWrite(call);
-    else share.wait(call.commandBytes, () => this.#beginWrite(call));
-  }
-
-  #scheduleRead<Result>(read: Read<Result>, beganMs: number, pending?: PendingCall): void {
-    const { share } = this.#client;
-    if (share.tryStart(REQUEST_OVERHEAD_BYTES, beganMs)) this.#beginRead(read, beganMs);
-    else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, beganMs, hasEnded(pending)));
+    this.#client.admission.admitAt(rate, { ...request, keep: () => request.writtenBytes, refuse });
   }
 
   #beginWrite(call: WriteCall): void {
@@ -412,7 +406,7 @@ class ClientRead<Result> implements PathRead<Result> {
     this.#client.options.traffic.served("read");
     const bytes = this.#read.send(result);
     this.#tally.sent(bytes);
-    this.#client.ended();
+    this.#client.ended(0);
     return bytes;
   }
 
@@ -425,6 +419,6 @@ class ClientRead<Result> implements PathRead<Result> {
     traffic.served("failed");
     authority.audit.refused(this.#login, refusal);
     this.#read.refused(refusal);
-    this.#client.ended();
+    this.#client.ended(0);
   }
 }

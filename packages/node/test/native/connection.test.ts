@@ -13,6 +13,7 @@ import {
   putRequest,
 } from "@raftkv/protocol";
 import { expect } from "chai";
+import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
 import { WebSocket } from "ws";
 import { Login } from "../../dist/auth/login.js";
 import { ClientConnection } from "../../dist/native/connection.js";
@@ -50,16 +51,9 @@ function accepted() {
     limits: DEFAULT_LIMITS,
     members: [],
   });
-  // The account holds the client's memory, and the window its share of the requests in progress.
+  // The account holds the client's memory.
   const account = { whyNoRoom: (): string | null => null, take: ignore, give: ignore };
-  const window = {
-    hasRoom: true,
-    began: ignore,
-    frameReceived: ignore,
-    beginThrottling: ignore,
-    waitForThrottle: ignore,
-    close: ignore,
-  };
+  const scheduler = new Scheduler({ requests: 1, bytes: 1 });
   const host = {
     address: {
       kept: { account: () => account },
@@ -73,7 +67,7 @@ function accepted() {
       serve: ({ requestId }: { requestId: number }) => acts.push(`serve ${requestId}`),
       disconnected: ignore,
     },
-    scheduler: { window: () => window },
+    scheduler,
     traffic: INERT,
     ledger: INERT,
     holders: { seatOf: () => ({ claim: () => null }), rateOf: () => null },
@@ -100,7 +94,7 @@ function accepted() {
   };
   const greet = (versionMax: number = VERSION_OF_WARNINGS, clusterId = "own") =>
     receive(encodeHello({ versionMin: 1, versionMax, clusterId, clientName: "test" }));
-  return { account, connection, greet, host, receive, socket, take, webSocket, window, written };
+  return { account, connection, greet, host, receive, socket, take, webSocket, written };
 }
 
 describe("ClientConnection", () => {
@@ -198,11 +192,11 @@ describe("ClientConnection", () => {
   });
 
   it("stops reading while requests are queued, and does not blame the client for the unread bytes", () => {
-    const { connection, greet, receive, socket, window } = accepted();
+    const { connection, greet, receive, socket } = accepted();
     greet();
     socket.bytesRead += 10;
     expect(connection.partialBytes).to.equal(10);
-    window.hasRoom = false;
+    while (connection.admission.tryStart(0, 0));
     expect(receive(encodeRequests([getRequest(1, 0, KEY, true)]))).to.deep.equal(["pause"]);
     socket.bytesRead += 10;
     expect(connection.partialBytes).to.equal(0);

@@ -7,7 +7,6 @@ import type { ClientRequest, WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Inbox } from "../../dist/native/inbox.js";
 import { KeptRequests } from "../../dist/native/kept-requests.js";
-import { RequestScheduler } from "../../dist/service/scheduling/request-scheduler.js";
 import { KeptBytes } from "../../dist/pace/kept-bytes.js";
 
 const KIB = 1024;
@@ -31,16 +30,8 @@ describe("the memory that pending native requests retain (C7)", () => {
   it("Inbox marks a request as pinning its frame if the frame is large and has more than writes", () => {
     const pinsOf = (frame: Buffer): boolean[] => {
       const pins: boolean[] = [];
-      const inbox = new Inbox({
-        limits: DEFAULT_LIMITS,
-        scheduler: new RequestScheduler({ requests: 1_000, bytes: 1e9 }),
-        serve: (_request, _session, pinsFrame) => pins.push(pinsFrame),
-        refuse: () => undefined,
-        onFull: () => undefined,
-        owner: { resume: () => undefined },
-      });
-      inbox.add(frame);
-      inbox.close();
+      const offer = (_request: unknown, { pinsFrame }: { pinsFrame: boolean }) => void pins.push(pinsFrame);
+      new Inbox({ isFull: false, offer, refuseInTurn: () => undefined }, DEFAULT_LIMITS).add(frame);
       return pins;
     };
     const small = getRequest(1, 0, Buffer.from("key"), true);

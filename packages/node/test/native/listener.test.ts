@@ -2,6 +2,7 @@ import { IncomingMessage } from "node:http";
 import { standIn, until } from "@raftkv/kit";
 import { CLIENT_PATH, DEFAULT_LIMITS, PEER_PATH, RELAY_HEADER, encodeHello } from "@raftkv/protocol";
 import { expect } from "chai";
+import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
 import { NativeListener } from "../../dist/native/listener.js";
 import { FakeSocket } from "./fake-socket.js";
 
@@ -31,7 +32,6 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
     monitored: new Set(),
     kept: INERT,
     lines: INERT,
-    throttle: INERT,
     received: ignore,
     sent: ignore,
   };
@@ -51,7 +51,15 @@ function setUp({ leads = true, wantsCertificates = false } = {}) {
   });
   const dispatcher = { limits: DEFAULT_LIMITS, identity, disconnected: ignore };
   const listener = new NativeListener(
-    standIn({ address, dispatcher, pages, relays, holders: INERT, ledger: INERT, scheduler: INERT }),
+    standIn({
+      address,
+      dispatcher,
+      pages,
+      relays,
+      holders: INERT,
+      ledger: INERT,
+      scheduler: new Scheduler({ requests: 1, bytes: 1 }),
+    }),
   );
 
   const requestOf = (headers: object, url: string = CLIENT_PATH) =>

@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { RequestBodies } from "../../dist/net/request-bodies.js";
 import { responseTo } from "../support/plain-parts.js";
 import type { MonitoredConnection } from "../../dist/net/connection-monitor.js";
-import type { ThrottledSocket } from "../../dist/net/socket-throttle.js";
+import type { ThrottledSocket } from "../../dist/pace/scheduling/scheduler.js";
 
 class FakeRequest extends IncomingMessage {
   constructor() {
@@ -33,7 +33,7 @@ const BYTES_MAX = 20;
 function setUp() {
   const limits = { partialBytes: Infinity };
   const monitored = new Set<MonitoredConnection & ThrottledSocket>();
-  const host = { limits, monitored, received() {}, throttle: { received() {} } };
+  const host = { limits, monitored, received() {}, scheduler: { received() {} } };
   const bodies = new RequestBodies(host);
   const readJson = (req = new FakeRequest()) => ({
     req,

@@ -1,6 +1,7 @@
 import type { CommandResult } from "@raftkv/fsm";
 import { standIn } from "@raftkv/kit";
 import { expect } from "chai";
+import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import { ClientState, Connection } from "../../dist/service/connection.js";
@@ -16,13 +17,12 @@ import { put } from "../support/service-calls.js";
 import { watchWith } from "../support/watch-values.js";
 
 // `Connection` executes one client's requests with the permissions of its login. The fakes collect started `writes` and
-// `reads` without running them. `window` is the client's share of the node, and "failed" is counted in the traffic
+// `reads` without running them. "failed" is counted in the traffic
 // statistics.
 
 /** Connects the user ann. `takeActions` returns what the node's parts and the client have seen since its last call. */
 function connect({
   isServing = true,
-  hasRoom = true,
   prepared = put("k"),
 }: { isServing?: boolean; hasRoom?: boolean; prepared?: object } = {}) {
   const actions: string[] = [];
@@ -31,15 +31,6 @@ function connect({
   const forwarded: RequestCall[] = [];
   const reads: PathRead[] = [];
   const audited: string[] = [];
-  const window = {
-    hasRoom,
-    began() {},
-    ended() {},
-    noMore() {},
-    frameReceived() {},
-    waitForThrottle() {},
-    close() {},
-  };
   const audit = {
     actor() {},
     applied() {},
@@ -58,7 +49,7 @@ function connect({
       },
       answered: { revision: 3, whenApplied: note("await own writes") },
     },
-    readPath: { serve: (read: PathRead) => reads.push(read), disconnected: note("disconnected") },
+    readPath: { serve: (read: PathRead) => reads.push(read) },
     watches: {
       publishedRevision: 3,
       denialOf: () => null,
@@ -68,7 +59,7 @@ function connect({
       cancel() {},
     },
     limits: { watchesPerConnection: 1 },
-    scheduler: { window: () => window },
+    scheduler: new Scheduler({ requests: 1, bytes: 1 }),
     holders: new Holders({
       address: standIn({ kept: new KeptBytes(0) }),
       machine: () => null,
@@ -92,7 +83,6 @@ function connect({
     connection,
     forwarded,
     reads,
-    window,
     writes,
     takeActions: () => actions.splice(0).join(", "),
     write: (key = "k") =>
@@ -116,14 +106,14 @@ function connect({
 }
 
 describe("Connection", () => {
-  it("starts requests only when the client's share has room (C5)", () => {
-    const { ask, client, takeActions, read, reads, window, write, writes } = connect({ hasRoom: false });
+  it("starts requests only when the client's admission has room (C5)", () => {
+    const { ask, client, takeActions, read, reads, write, writes } = connect();
+    while (client.admission.tryStart(0, 0));
     for (const request of [write, read, ask]) request();
     expect(writes).to.have.length(0);
     expect(reads).to.have.length(0);
     expect(takeActions()).to.equal("");
-    window.hasRoom = true;
-    client.share.resume();
+    client.admission.ended(10, 0);
     expect(writes).to.have.length(1);
     expect(reads).to.have.length(1);
     expect(takeActions()).to.equal("forward");
@@ -136,7 +126,7 @@ describe("Connection", () => {
     for (const request of [write, read, ask]) request();
     expect(writes).to.have.length(0);
     expect(reads).to.have.length(0);
-    expect(takeActions()).to.equal("disconnected");
+    expect(takeActions()).to.equal("");
     expect(watch()).to.include({ code: "UNAVAILABLE" });
   });
 
@@ -145,7 +135,7 @@ describe("Connection", () => {
     write();
     connection.close();
     writes[0]?.proceed();
-    expect(takeActions()).to.equal("disconnected, failed, UNAVAILABLE");
+    expect(takeActions()).to.equal("failed, UNAVAILABLE");
   });
 
   it("refuses a write beyond the limits, and counts it as failed", () => {

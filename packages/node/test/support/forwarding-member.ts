@@ -13,7 +13,7 @@ import type { ForwardingGroup } from "../../dist/service/forward/forward-handler
 import { Forwarder } from "../../dist/service/forward/forwarder.js";
 import type { ForwardingOptions } from "../../dist/service/forward/forwarding.js";
 import { refusalReply } from "../../dist/service/refusals.js";
-import { RequestThrottle } from "../../dist/service/scheduling/request-throttle.js";
+import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
 import { put } from "./service-calls.js";
 
 /** The first call that a forwarder sends for a write opens its session. */
@@ -47,7 +47,7 @@ export function forwardingOptions(more: Partial<ForwardingOptions> = {}): Forwar
     serveRequests() {},
     laneTo: () => null,
     logFormatOf: () => LOG_FORMAT,
-    throttle: new RequestThrottle(),
+    scheduler: new Scheduler({ requests: 1, bytes: 1 }),
     onAnswered() {},
     ...more,
   };

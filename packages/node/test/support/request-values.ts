@@ -12,6 +12,8 @@ import type {
   TxnRequest,
   WireReply,
 } from "@raftkv/protocol";
+import { Scheduler } from "../../dist/pace/scheduling/scheduler.js";
+import { ClientAdmission } from "../../dist/service/scheduling/client-admission.js";
 import { Login } from "../../dist/auth/login.js";
 import type { RequestRefusal } from "../../dist/base/refusals.js";
 import type { Requester } from "../../dist/native/requester.js";
@@ -81,7 +83,12 @@ export class RecordingClient implements Requester, NativeSink {
   isBehind = false;
   isOld = false;
   unsentBytes = 0;
-  largeAnswerAtMs: number | null = -Infinity;
+  admission: ClientAdmission;
+
+  constructor(scheduler = new Scheduler({ requests: 1, bytes: 1 })) {
+    this.admission = new ClientAdmission(scheduler, () => undefined);
+    this.admission.replied(0, null);
+  }
 
   answer(reply: WireReply): void {
     this.replies.push(reply);

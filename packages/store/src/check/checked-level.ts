@@ -9,8 +9,11 @@ import { copyBytes } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 
 const CHECKSUM_BYTES = 4;
-/** The scratch buffer in which a record and its checksum are assembled. Larger records get their own buffer. */
-const SCRATCH = Buffer.allocUnsafeSlow(128 * 1024);
+/**
+ * The scratch buffer in which a record and its checksum are assembled. Larger records get their own buffer. Its pages
+ * take no memory until a record reaches them.
+ */
+const SCRATCH = Buffer.allocUnsafeSlow(2 * 1024 * 1024);
 /** A loop over a key of up to this size costs less than a call to `crc32`. */
 const SHORT_KEY_BYTES = 64;
 /** The entry for a byte is the CRC's register after that byte, if it was 0 before. */

@@ -4,7 +4,7 @@ import { invariant } from "../bytes/errors.js";
 /** Normally one batch is being filled and one is being written. The garbage collector uses a few more. */
 const SPARES_MAX = 4;
 /** Larger batches are not pooled, because a batch never shrinks its memory. */
-const SPARE_BYTES_MAX = 1024 * 1024;
+const SPARE_BYTES_MAX = 3 * 1024 * 1024;
 
 /**
  * The private API of a classic-level chained batch, as documented by abstract-level. The store needs it to reuse

@@ -302,7 +302,7 @@ export class LatestVersions {
   keep(version: Version): void {
     const { key, modRevision, source, valueStart: from, valueEnd } = version;
     // The index does not accept longer keys, so readers look them up in the tables.
-    if (key.length > KEY_BYTES_MAX) return;
+    if (key.length > KEY_BYTES_MAX || (from >= 0 && !this.#slabs.wants(valueEnd - from))) return;
     const entry = this.#entry;
     SCRATCH.write(key, 0, "latin1");
     entry.source = SCRATCH;

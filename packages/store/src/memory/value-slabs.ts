@@ -7,6 +7,9 @@ const SPARE_SHARE = 1 / 4;
 /** A larger value gets its own slab. This limits the space wasted at the end of a shared slab. */
 const SHARED_BYTES_MAX = SLAB_BYTES / 8;
 
+/** A full cache takes only one in this many of the large values that are read. */
+const LARGE_READS_PER_COPY = 16;
+
 /** A shared slab that is being filled, with its number in the cache and the bytes used so far. */
 class OpenSlab {
   slab: Slab;
@@ -41,6 +44,7 @@ export class ValueSlabs {
   #oldestNumber = 1;
   #nextNumber = 1;
   #bytes = 0;
+  #largeReads = 0;
   readonly #forWrites: OpenSlab;
   readonly #forReads: OpenSlab;
 
@@ -66,6 +70,16 @@ export class ValueSlabs {
     if (slab !== this.#forWrites.slab) return this.#addDedicated(slab);
     this.#forWrites.used = end;
     return this.#forWrites.number;
+  }
+
+  /**
+   * Returns whether a value that was read is worth a `copy`. Among more large values than fit, each copy would evict a
+   * slab that only a full garbage collection frees. A popular value is soon taken all the same.
+   */
+  wants(bytes: number): boolean {
+    if (bytes <= SHARED_BYTES_MAX || this.#bytes + 2 * bytes <= this.#bytesMax) return true;
+    this.#largeReads = (this.#largeReads + 1) % LARGE_READS_PER_COPY;
+    return this.#largeReads === 0;
   }
 
   /** Copies a value that was read from disk into the cache, so that its read buffer can be freed. */

@@ -29,6 +29,15 @@ function randomLength(random: Random): number {
 }
 
 describe("ValueSlabs", () => {
+  it("wants every value while it has room, and then only one large value in sixteen", () => {
+    const slabs = new ValueSlabs(1024 * 1024);
+    const wanted = (bytes: number) =>
+      Array.from({ length: 32 }, () => slabs.wants(bytes)).filter(Boolean).length;
+    expect(wanted(16_384)).to.equal(32);
+    for (let count = 0; count < 64; count += 1) cacheRead(slabs, Buffer.alloc(16_384));
+    expect([wanted(256), wanted(16_384)]).to.deep.equal([32, 2]);
+  });
+
   it("S3: returns a value unchanged or not at all, and never overwrites a view that it gave out", async () => {
     await withSeeds(byTier(5, 20), (random) => {
       const roomyBytes = 2_000_000;

@@ -102,7 +102,6 @@ export class Reads {
   }
 
   disconnected(requester: Requester): void {
-    this.#options.readPath.disconnected(requester);
     this.#pinnedRevisions.disconnected(requester);
   }
 

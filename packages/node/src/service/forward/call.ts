@@ -16,7 +16,8 @@ export interface Caller {
   readonly closed: boolean;
   /** Called when the write has its permit from the write budget, and may be sent to the leader. */
   permitted(call: WriteCall): void;
-  ended(): void;
+  /** `bytes` is the size with which the call was admitted. */
+  ended(bytes: number): void;
 }
 
 /** Returns the envelope of a forwarded write. `place` is the write's position in the forwarding member's session. */
@@ -118,14 +119,14 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
     this.#account?.budget.give(this);
     this.#account?.took.observe(performance.now() - this.#account.beganMs);
     this.#answer.done(result);
-    this.caller.ended();
+    this.caller.ended(this.bytes);
   }
 
   refused(refusal: RequestRefusal): void {
     this.#account?.traffic.served("failed");
     this.#account?.budget.give(this);
     this.#answer.refused(refusal);
-    this.caller.ended();
+    this.caller.ended(this.bytes);
   }
 }
 
@@ -148,7 +149,7 @@ export class RequestCall extends LeaderCall {
 
   succeed(reply: Reply): void {
     this.#onReply(reply);
-    this.caller.ended();
+    this.caller.ended(0);
   }
 
   /** Delivers the refusal as an error reply, since the caller has only one callback. */

@@ -4,7 +4,7 @@ import { ProtocolError, decodeForwardCalls, encodeForwardAnswers, encodeReplies 
 import type { WireReply } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import { refusalReply } from "../refusals.js";
-import type { RequestThrottle } from "../scheduling/request-throttle.js";
+import type { Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 import type { ReplyChannel } from "../../peer/acceptor.js";
@@ -17,7 +17,7 @@ const FRAME_BYTES = 1024 * 1024;
 const NO_RESULTS = Buffer.alloc(0);
 
 export interface ForwardConnectionOptions extends ForwardHandlerOptions {
-  readonly throttle: RequestThrottle;
+  readonly scheduler: Scheduler;
   /** Schedules one call of `flush()` before the end of this event-loop turn. */
   readonly onAnswers: (member: ForwardConnection) => void;
 }
@@ -50,7 +50,7 @@ export class ForwardConnection implements ForwardingMember {
   received(bytes: Buffer): void {
     const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
     const nowMs = performance.now();
-    if (hasLightClients) this.#options.throttle.otherClientActive(this, nowMs);
+    if (hasLightClients) this.#options.scheduler.active(this, 0, nowMs);
     const reader = this.#reader;
     // Each write consists of its id, its sequence number in the member's session (0 for none), the milliseconds left
     // until its deadline, and the encoded command.
@@ -108,9 +108,9 @@ export class ForwardConnection implements ForwardingMember {
     }
   }
 
-  /** `hasLightClients` tells the member that a client with few requests is active, so that it throttles busy ones. */
+  /** `hasLightClients` tells the member that a light client is active, so that it bounds its heavy ones. */
   #send(results: Buffer, replies: readonly Buffer[]): void {
-    const hasLightClients = this.#options.throttle.hasOtherClients;
+    const hasLightClients = this.#options.scheduler.hasLightClients;
     this.#replyChannel.send(encodeForwardAnswers({ hasLightClients, results, replies }));
   }
 

@@ -90,8 +90,8 @@ export class Forwarder {
   }
 
   /**
-   * `isLight` is true if the call's client has few requests in progress. The leader is notified that such a client is
-   * active, and then throttles busy clients so that the light client does not wait behind them (C5).
+   * `isLight` is true if the call's client is light. The leader is told that such a client is active, and then bounds
+   * what its heavy clients have in progress (C5).
    */
   add(call: Call, isLight: boolean): void {
     if (this.#stopped) {

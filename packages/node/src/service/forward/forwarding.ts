@@ -1,7 +1,7 @@
 import { ByteReader, readResult } from "@raftkv/fsm";
 import { ProtocolError, decodeForwardAnswers } from "@raftkv/protocol";
 import { delay, performance, setImmediate } from "@raftkv/protocol/timers";
-import type { RequestThrottle } from "../scheduling/request-throttle.js";
+import type { Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { ReplyChannel } from "../../peer/acceptor.js";
 import type { ForwardEnds } from "../../peer/forward-lane.js";
 import { ForwardConnection } from "./forward-connection.js";
@@ -13,7 +13,7 @@ const DRAIN_POLL_MS = 10;
 const DRAIN_POLLS = 100;
 
 export interface ForwardingOptions extends ForwarderOptions {
-  readonly throttle: RequestThrottle;
+  readonly scheduler: Scheduler;
   /** Called after the answers in a frame have been passed to their clients. */
   readonly onAnswered: () => void;
 }
@@ -46,11 +46,11 @@ export class Forwarding implements ForwardEnds {
   /**
    * Handles a frame of the leader's answers, which are of two kinds. `results` are those of applied writes, each with
    * its call's id and its log index. `replies` are refusals and the answers to other requests. `hasLightClients` says
-   * that a client with few requests is active in the cluster, so this node throttles its busy clients too (C5).
+   * that a light client is active in the cluster, so this node bounds its heavy clients too (C5).
    */
   onAnswers(bytes: Buffer): void {
     const { hasLightClients, replies, results } = decodeForwardAnswers(bytes);
-    if (hasLightClients) this.#options.throttle.otherClientActive(this, performance.now());
+    if (hasLightClients) this.#options.scheduler.active(this, 0, performance.now());
     const reader = this.#reader;
     for (reader.open(results); reader.at < results.length;) {
       const id = reader.varint();

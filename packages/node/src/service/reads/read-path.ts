@@ -9,15 +9,9 @@ import { whyReceiving, readRefusal, readableData } from "../../group/serving.js"
 import type { ServingData, ServingGroup } from "../../group/serving.js";
 import type { ReadSubject } from "../../group/reads/unapplied-entries.js";
 import { isStoreGone } from "../../group/upkeep/store-gone.js";
+import type { ReadTurn } from "../../pace/scheduling/scheduler.js";
 import { revisionRefusal } from "../refusals.js";
-import { ReadScheduler } from "./read-scheduler.js";
-
-const CONCURRENCY = 8;
-/** After a reply of this size or more, that client's reads go through the queue for `QUEUE_AFTER_LARGE_MS`. */
-const LARGE_REPLY_BYTES = 64 * 1024;
-const QUEUE_AFTER_LARGE_MS = 1_000;
-/** The limit on the total size of large replies per event-loop turn. It amounts to about 0.5 ms of work. */
-const TURN_BYTES = 512 * 1024;
+import type { ClientAdmission } from "../scheduling/client-admission.js";
 
 const TOO_MUCH_UNREAD: RequestRefusal = {
   code: "OVERLOADED",
@@ -38,18 +32,13 @@ export interface Reader {
   readonly closed: boolean;
   /** True while the client has too many unread replies to be sent more (C7). */
   readonly isBehind: boolean;
-  /**
-   * Predicts whether the client's next reply is large. Only `ReadPath` changes it:
-   * - null: the client has had no reply yet, so its reads are queued as a precaution.
-   * - -Infinity: all replies so far were small.
-   * - Otherwise, the time of the last large reply.
-   */
-  largeAnswerAtMs: number | null;
+  readonly admission: ClientAdmission;
 }
 
 /** The context of a running read. A long read should stop once `isWanted` reports a disconnect or timeout (C7). */
 export interface ReadContext {
   permit: ReadPermit;
+  /** A scan calls this before each step of at most 256 keys, which is how the scheduler learns of its cost. */
   isWanted(): boolean;
 }
 
@@ -89,23 +78,10 @@ export interface ReadPathOptions {
  */
 export class ReadPath {
   readonly #options: ReadPathOptions;
-  readonly #scheduler: ReadScheduler<Reader>;
-  #smallReads = 0;
   #serializableReads = 0;
 
   constructor(options: ReadPathOptions) {
     this.#options = options;
-    this.#scheduler = new ReadScheduler({
-      concurrency: CONCURRENCY,
-      waitingMax: options.waitingMax,
-      turnBytesMax: TURN_BYTES,
-      otherRequests: () => this.#smallReads + (options.serving()?.group.commandsCommitted ?? 0),
-      onFailed: options.onFailed,
-    });
-  }
-
-  get waiting(): number {
-    return this.#scheduler.waiting;
   }
 
   /** The number of reads since the node started, except linearizable ones that no leader confirmed. */
@@ -114,7 +90,6 @@ export class ReadPath {
   }
 
   serve(read: PathRead, reader: Reader, beganMs: number, expiresAtMs: number): void {
-    if (!read.isLarge) this.#smallReads += 1;
     const group = this.#options.serving()?.group;
     if (read.isLarge) group?.activity.noteLongRead();
     else group?.activity.noteRead();
@@ -129,30 +104,28 @@ export class ReadPath {
     }
   }
 
-  disconnected(reader: Reader): void {
-    this.#scheduler.remove(reader);
-  }
-
   /** Continues with step 2, once the read is confirmed or if it needs no confirmation. */
   readonly #proceed = (attempt: Attempt): void => {
     const { read, reader } = attempt;
     if (reader.closed) return;
     // Without this check, one small frame of reads could request more data than fits in memory (C7).
     if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
-    else if (read.isLarge || (mayGetLargeReply(reader) && read.isAlwaysSmall !== true))
+    else if (read.isLarge || (reader.admission.expectsLargeReplies && read.isAlwaysSmall !== true))
       this.#enqueue(attempt);
     else this.#run(attempt)?.catch(this.#options.onFailed);
   };
 
   #enqueue(attempt: Attempt): void {
     const { read, reader } = attempt;
-    const isQueued = this.#scheduler.add(reader, async () => {
+    if (reader.admission.waitingReads >= this.#options.waitingMax) return read.refused(TOO_MANY_WAIT);
+    const run = async (turn: ReadTurn): Promise<void> => {
       if (reader.closed) return;
-      if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
-      else if (attempt.isWanted()) await this.#run(attempt);
-      else read.refused(TOO_LATE);
-    });
-    if (!isQueued) read.refused(TOO_MANY_WAIT);
+      if (reader.isBehind) return read.refused(TOO_MUCH_UNREAD);
+      if (!attempt.isWanted()) return read.refused(TOO_LATE);
+      attempt.turn = turn;
+      await this.#run(attempt);
+    };
+    reader.admission.read((turn) => run(turn).catch(this.#options.onFailed));
   }
 
   /** Returns null if the read finished synchronously, so that a single-key read allocates no promise. */
@@ -191,12 +164,7 @@ export class ReadPath {
       read.discard?.(result);
       return;
     }
-    const bytes = read.send(result);
-    if (bytes < LARGE_REPLY_BYTES) reader.largeAnswerAtMs ??= -Infinity;
-    else {
-      reader.largeAnswerAtMs = performance.now();
-      this.#scheduler.answered(bytes);
-    }
+    reader.admission.replied(read.send(result), attempt.turn);
   }
 
   /** A refusal such as "compacted" depends on the stored data, so it needs the same leader lease check as a result. */
@@ -232,6 +200,8 @@ class Attempt implements ReadRequest, ReadContext {
   readonly subject: ReadSubject | null;
   readonly expiresAtMs: number;
   permit = LASTING_PERMIT;
+  /** Null unless the read has passed the scheduler's queue. */
+  turn: ReadTurn | null = null;
   readonly #options: ReadPathOptions;
   readonly #proceed: (attempt: Attempt) => void;
   readonly #beganMs: number;
@@ -254,6 +224,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 
   isWanted(): boolean {
+    this.turn?.stepped();
     return !this.reader.closed && performance.now() <= this.expiresAtMs;
   }
 
@@ -268,10 +239,4 @@ class Attempt implements ReadRequest, ReadContext {
     const { serving, whyNot } = this.#options;
     this.read.refused(isLate ? NOT_SHOWN : readRefusal(serving(), whyNot));
   }
-}
-
-/** Whether the client has had no reply yet, or recently had a large one. Its reads then go through the queue. */
-function mayGetLargeReply({ largeAnswerAtMs }: Reader): boolean {
-  if (largeAnswerAtMs === null) return true;
-  return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < QUEUE_AFTER_LARGE_MS;
 }

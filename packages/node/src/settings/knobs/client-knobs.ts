@@ -51,14 +51,14 @@ export const CLIENT_KNOBS = {
     min: 1,
     max: 1_000_000,
     unit: "count",
-    description: "requests in progress; busy clients (over 64 requests each) get equal shares",
+    description: "requests in progress, which heavy clients share equally; each may have 64",
   },
   maxInflightBytes: {
     default: 8 * MIB,
     min: 64 * KIB,
     max: 4 * GIB,
     unit: "bytes",
-    description: "request bytes in progress; busy clients (over 256 KiB each) get equal shares",
+    description: "request bytes in progress, which heavy clients share equally; each may have 256 KiB",
   },
   maxKeyBytes: { default: 64 * KIB, min: 1, max: 16 * MIB, unit: "bytes", description: "the largest key" },
   maxValueBytes: {

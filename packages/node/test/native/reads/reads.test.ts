@@ -14,6 +14,8 @@ import {
 import type { Limits, Reply } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
+import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
+import { ClientAdmission } from "../../../dist/service/scheduling/client-admission.js";
 import { LASTING_PERMIT } from "../../../dist/group/reads/pending-reads.js";
 import type { ReadOperation, ReadsOptions } from "../../../dist/native/reads/reads.js";
 import { Reads } from "../../../dist/native/reads/reads.js";
@@ -122,8 +124,10 @@ describe("Reads", () => {
 
   it("defers the gets of heavy and new clients, but answers a light client at once (C5)", async () => {
     const reads = readsWith();
-    const [heavy, light, newcomer] = [new RecordingClient(), new RecordingClient(), new RecordingClient()];
-    newcomer.largeAnswerAtMs = null;
+    const scheduler = new Scheduler({ requests: 1, bytes: 1 });
+    const [heavy, light] = [new RecordingClient(scheduler), new RecordingClient(scheduler)];
+    const newcomer = new RecordingClient();
+    newcomer.admission = new ClientAdmission(scheduler, () => undefined);
     const large = getOf("d/large", { linearizable: false });
     for (let count = 0; count < 10; count += 1) reads.serve(large, heavy);
     reads.serve(getOf("k", { linearizable: false }), light);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import type { Command } from "@raftkv/fsm";
 import { decodeForwardAnswers, decodeForwardCalls, encodeForwardCalls } from "@raftkv/protocol";
 import type { PackedFrame } from "@raftkv/protocol";
-import { RequestThrottle } from "../../../dist/service/scheduling/request-throttle.js";
+import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
 import { ForwardConnection } from "../../../dist/service/forward/forward-connection.js";
 import { repliesIn } from "../../../dist/service/forward/call.js";
 import { callsFrame } from "../../../dist/service/forward/calls-frame.js";
@@ -36,7 +36,9 @@ describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", ()
       ...forwardingOptions(),
       admission: { admit: (proposal: LogProposal) => proposals.push(proposal) },
 
-      throttle: Object.assign(new RequestThrottle(), { otherClientActive: () => (lightClients += 1) }),
+      scheduler: Object.assign(new Scheduler({ requests: 1, bytes: 1 }), {
+        active: () => (lightClients += 1),
+      }),
       onAnswers: () => undefined,
     };
     member = new ForwardConnection(options, { closed: false, send: (frame) => void sent.push(frame) });
@@ -47,7 +49,7 @@ describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", ()
     return sent.flatMap((frame) => decodeForwardAnswers(frame).replies.flatMap(repliesIn));
   }
 
-  it("proposes a write in the member's session, and reports its light clients to the throttle (C5)", () => {
+  it("proposes a write in the member's session, and reports its light clients to the scheduler (C5)", () => {
     member.received(frameOf(put("k")));
     expect(proposals[0]?.envelope).to.include({ session: 7, number: 3, answeredBelow: 2, predecessor: 0 });
     expect(lightClients).to.equal(0);

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 import { WriteCall } from "../../../dist/service/forward/call.js";
 import { Forwarding } from "../../../dist/service/forward/forwarding.js";
-import { RequestThrottle } from "../../../dist/service/scheduling/request-throttle.js";
+import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
 import { forwardingOptions } from "../../support/forwarding-member.js";
 
 /** Any result will do, since it is only carried back to the follower. */
@@ -17,12 +17,15 @@ function setUp() {
   const counts = { answerFrames: 0 };
   const proposals: LogProposal[] = [];
   const outcomes: string[] = [];
-  const [leaderThrottle, followerThrottle] = [new RequestThrottle(), new RequestThrottle()];
+  const [leaderScheduler, followerScheduler] = [
+    new Scheduler({ requests: 1, bytes: 1 }),
+    new Scheduler({ requests: 1, bytes: 1 }),
+  ];
   const leader = new Forwarding(
     forwardingOptions({
       admission: { admit: (proposal: LogProposal) => proposals.push(proposal) },
 
-      throttle: leaderThrottle,
+      scheduler: leaderScheduler,
     }),
   );
   const lane = {
@@ -37,7 +40,7 @@ function setUp() {
     forwardingOptions({
       serving: () => null,
       laneTo: () => lane,
-      throttle: followerThrottle,
+      scheduler: followerScheduler,
       onAnswered: () => (counts.answerFrames += 1),
     }),
   );
@@ -62,7 +65,7 @@ function setUp() {
     for (const proposal of proposals.splice(0)) proposal.applied(RESULT);
     leader.applied();
   }
-  return { applyAll, counts, follower, followerThrottle, forward, leaderThrottle, outcomes, proposals };
+  return { applyAll, counts, follower, followerScheduler, forward, leaderScheduler, outcomes, proposals };
 }
 
 describe("Forwarding", () => {
@@ -85,13 +88,13 @@ describe("Forwarding", () => {
     expect(outcomes).to.deep.equal(["NO_SPACE"]);
   });
 
-  it("throttles the follower's busy clients only if the leader knows of light ones (C5)", async () => {
+  it("bounds the follower's heavy clients only if the leader knows of light ones (C5)", async () => {
     for (const hasOtherClients of [false, true]) {
-      const { applyAll, followerThrottle, forward, leaderThrottle } = setUp();
-      if (hasOtherClients) leaderThrottle.otherClientActive({}, 0);
+      const { applyAll, followerScheduler, forward, leaderScheduler } = setUp();
+      if (hasOtherClients) leaderScheduler.active({}, 0, 0);
       await forward();
       applyAll();
-      expect(followerThrottle.hasOtherClients).to.equal(hasOtherClients);
+      expect(followerScheduler.hasLightClients).to.equal(hasOtherClients);
     }
   });
 

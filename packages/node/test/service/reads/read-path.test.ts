@@ -3,6 +3,8 @@ import { stopClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { setImmediate } from "node:timers/promises";
 import { CompactedError, StoreClosedError } from "@raftkv/store";
+import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
+import { ClientAdmission } from "../../../dist/service/scheduling/client-admission.js";
 import { Timings } from "../../../dist/base/timings.js";
 import type { ServingGroup } from "../../../dist/group/serving.js";
 import { ReadPath } from "../../../dist/service/reads/read-path.js";
@@ -21,7 +23,10 @@ const EXPIRED_PERMIT = { isValid: () => false };
 function newNode(leader: SoleLeader) {
   const events: string[] = [];
   const unconfirmed: ReadRequest[] = [];
-  const reader = { closed: false, isBehind: false, largeAnswerAtMs: -Infinity } satisfies Reader;
+  const scheduler = new Scheduler({ requests: 1, bytes: 1 });
+  const newAdmission = () => new ClientAdmission(scheduler, () => undefined);
+  const reader = { closed: false, isBehind: false, admission: newAdmission() } satisfies Reader;
+  reader.admission.replied(0, null);
   const timings = new Timings();
   const { group } = leader;
   const node: { serving: ServingGroup | null } = { serving: leader.serving };
@@ -56,7 +61,7 @@ function newNode(leader: SoleLeader) {
       expiresAtMs,
     );
   }
-  return { events, group, node, reader, serve, timings, unconfirmed };
+  return { newAdmission, events, group, node, reader, serve, timings, unconfirmed };
 }
 
 describe("ReadPath", () => {
@@ -206,9 +211,8 @@ describe("ReadPath", () => {
     });
 
     it("queues a new client's read, unless its reply is always small", () => {
-      const { events, reader, serve } = busyNode();
-      // A client is new while `largeAnswerAtMs` is null.
-      Object.assign(reader, { largeAnswerAtMs: null });
+      const { events, newAdmission, reader, serve } = busyNode();
+      reader.admission = newAdmission();
       serve();
       expect(events).to.deep.equal([]);
       serve({ isAlwaysSmall: true });

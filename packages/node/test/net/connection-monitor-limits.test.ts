@@ -1,60 +1,7 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect } from "chai";
-import { ReadScheduler } from "../../dist/service/reads/read-scheduler.js";
 import { ConnectionMonitor } from "../../dist/net/connection-monitor.js";
 
-setFlagsFromString("--expose-gc");
-const collectGarbage = runInNewContext("gc") as () => void;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
-function rethrow(error: unknown): never {
-  throw error as Error;
-}
-
-/** Returns a scheduler that starts no more reads in a turn once their replies have reached 100 bytes. */
-function schedulerOf({ concurrency }: { concurrency: number }): ReadScheduler<object> {
-  const limits = { concurrency, waitingMax: 10, turnBytesMax: 100 };
-  return new ReadScheduler<object>({ ...limits, otherRequests: () => 0, onFailed: rethrow });
-}
-
-// A turn is one pass of the event loop. `answered(n)` charges a reply of n bytes to the turn's budget, `turnBytesMax`.
-describe("ReadScheduler, with large replies (C5, C7)", () => {
-  it("starts reads until turnBytesMax is reached, and the others in later turns", async () => {
-    const queue = schedulerOf({ concurrency: 16 });
-    const order: string[] = [];
-    const [a, b] = [{ name: "a" }, { name: "b" }];
-    for (const owner of [a, a, a, b]) {
-      queue.add(owner, async () => {
-        order.push(owner.name);
-        queue.answered(60);
-      });
-    }
-    await Promise.resolve();
-    expect(order, "the second goes over the bound, the third waits").to.deep.equal(["a", "a"]);
-    expect(queue.waiting).to.equal(2);
-    while (order.length < 4) await turn();
-    expect(order).to.deep.equal(["a", "a", "a", "b"]);
-  });
-
-  it("retains no finished read, even if its client's queue never empties (C7)", async () => {
-    const queue = schedulerOf({ concurrency: 1 });
-    const owner = {};
-    const begun: WeakRef<object>[] = [];
-    for (let i = 0; i < 1_000; i += 1) {
-      const request = { number: i };
-      begun.push(new WeakRef(request));
-      queue.add(owner, async () => {
-        expect(request.number).to.equal(i);
-        await turn();
-      });
-      // One read runs while the next one waits, so the queue is never empty.
-      while (queue.waiting > 1) await turn();
-    }
-    collectGarbage();
-    expect(begun.filter((request) => request.deref() !== undefined).length).to.be.below(200);
-  });
-});
 
 /** A client's connection, with the bytes of its unread replies and of its incomplete frame. */
 class FakeConnection {

@@ -1,0 +1,237 @@
+import { performance } from "@raftkv/protocol/timers";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { Line } from "../../pace/scheduling/fair-queue.js";
+import { TIMES_THE_JOB } from "../../pace/scheduling/right-of-way.js";
+import { HEAVY_COST, LARGE_COST, REQUEST_COST } from "../../pace/scheduling/scheduler.js";
+import type { Load, ReadTurn, Scheduler } from "../../pace/scheduling/scheduler.js";
+import type { PendingCall } from "../service.js";
+import type { UserRate } from "./user-rate.js";
+
+/** A client is light if it has lately asked for at most this much at once. */
+const LIGHT_COST = 16 * REQUEST_COST;
+/** A client's demand halves in this time. It is capped, so the heaviest client is light again after a second. */
+const HALF_LIFE_MS = 250;
+const DEMAND_MAX = 4 * HEAVY_COST;
+/** While all clients are heavy, each may have this much in progress, whatever the node's limits are. */
+const REQUESTS_MIN = 64;
+const BYTES_MIN = 256 * 1024;
+/** After a reply of this size, all of the client's reads count as large for `LARGE_REPLIES_MS`. */
+const LARGE_REPLY_BYTES = 64 * 1024;
+const LARGE_REPLIES_MS = 1_000;
+
+/** A request that may have to wait. */
+export interface Applicant {
+  readonly bytes: number;
+  begin(): void;
+}
+
+/** A request of a user who has a rate. */
+export interface RatedApplicant extends Applicant {
+  readonly writtenBytes: number;
+  readonly deadlineMs: number;
+  readonly call?: PendingCall | undefined;
+  /** Is called if the request has to wait for the rate. Returns the bytes that it keeps in memory meanwhile. */
+  keep(): number;
+  /** Is called in place of `begin`. The request has not been admitted, so `ended` must not follow. */
+  refuse(refusal: RequestRefusal): void;
+}
+
+/**
+ * Admits one client's requests in order, in every protocol (C5, C7). A request first waits for its user's rate, if
+ * there is one, and then for the scheduler, if the client is heavy. `onFull` tells the protocol to stop reading while
+ * a request waits for the scheduler.
+ *
+ * The client's *demand* is the most cost that it has lately asked for at once. It is remembered, because a client
+ * whose requests are all answered together would otherwise look light each time.
+ */
+export class ClientAdmission {
+  closed = false;
+  readonly #scheduler: Scheduler;
+  readonly #onFull: (isFull: boolean) => void;
+  readonly #requestLine = new Line();
+  readonly #readLine = new Line();
+  #requests = 0;
+  #bytes = 0;
+  /** This client's part of `scheduler.heavy`. */
+  readonly #counted: Load = { requests: 0, bytes: 0 };
+  /** The cost of the requests that have had to wait since none was waiting. */
+  #backlog = 0;
+  #demand = 0;
+  #halvedAtMs = 0;
+  #largeBeganMs = 0;
+  #holdsWay = false;
+  #isFull = false;
+  #isResuming = false;
+  /** The cost of the last large read, which is the estimate for the next. */
+  #readCost = 0;
+  /** A new client's first read counts as large, as a precaution. */
+  #largeRepliesUntilMs = Infinity;
+
+  constructor(scheduler: Scheduler, onFull: (isFull: boolean) => void) {
+    this.#scheduler = scheduler;
+    this.#onFull = onFull;
+  }
+
+  get isLight(): boolean {
+    return this.#demand <= LIGHT_COST;
+  }
+
+  get isWaiting(): boolean {
+    return this.#requestLine.length > 0;
+  }
+
+  get waitingReads(): number {
+    return this.#readLine.length;
+  }
+
+  get expectsLargeReplies(): boolean {
+    return this.#largeRepliesUntilMs > 0 && performance.now() < this.#largeRepliesUntilMs;
+  }
+
+  /** Returns true if the request may begin now, and `ended` must follow. Otherwise pass it to `wait`. */
+  tryStart(bytes: number, nowMs: number): boolean {
+    const cost = REQUEST_COST + counted(bytes);
+    this.#asks(this.#requests * REQUEST_COST + this.#bytes + this.#backlog + cost, nowMs);
+    if (this.isWaiting) return false;
+    const { requests, way } = this.#scheduler;
+    if (this.#demand > HEAVY_COST) {
+      if (!requests.isOpen && !this.#isWithinMinimum(cost)) return false;
+      requests.charge(this.#requestLine, cost);
+    } else if (this.isLight && !this.#holdsWay) {
+      way.began(nowMs);
+      this.#holdsWay = true;
+    }
+    this.#count(1, counted(bytes));
+    return true;
+  }
+
+  /** Queues a request. Its `begin` may be called before this returns, and `ended` must follow that. */
+  wait(request: Applicant): void {
+    const bytes = counted(request.bytes);
+    const begin = (): void => {
+      this.#count(1, bytes);
+      request.begin();
+      if (!this.isWaiting) this.#backlog = 0;
+      this.#reportFull();
+    };
+    this.#backlog += REQUEST_COST + bytes;
+    this.#scheduler.requests.add(this.#requestLine, { cost: REQUEST_COST + bytes, begin });
+    this.#reportFull();
+  }
+
+  admit(request: Applicant): void {
+    if (this.tryStart(request.bytes, performance.now())) request.begin();
+    else this.wait(request);
+  }
+
+  /** A request waits for the rate outside the client's line, so that the client's renewals pass it. */
+  admitAt(rate: UserRate, request: RatedApplicant): void {
+    const { call, deadlineMs, refuse, writtenBytes: bytes } = request;
+    const start = (): void => this.admit(request);
+    if (rate.tryStart(bytes)) start();
+    else rate.wait({ client: this, call, bytes, keptBytes: request.keep(), start, refuse }, deadlineMs);
+  }
+
+  /** Reports answered requests. `bytes` is the sum of their `counted` sizes. */
+  ended(requests: number, bytes: number): void {
+    if (this.closed) return;
+    this.#count(-requests, requests === this.#requests ? -this.#bytes : -bytes);
+    const queue = this.#scheduler.requests;
+    if (bytes >= LARGE_COST * requests && bytes > 0)
+      this.#scheduler.way.owe(queue, this.#largeBeganMs, TIMES_THE_JOB.write);
+    if (this.#requests === 0 || !this.isLight) this.#leaveWay();
+    queue.advance();
+    // A request can end within its `begin`, which calls this method again.
+    if (this.#isResuming) return;
+    this.#isResuming = true;
+    const line = this.#requestLine;
+    while (this.isWaiting && this.#isWithinMinimum(line.jobs[line.head]?.cost ?? 0)) queue.beginFirst(line);
+    this.#isResuming = false;
+  }
+
+  /** Runs a large read when it is due. `run` must not reject. */
+  read(run: (turn: ReadTurn) => Promise<void>): void {
+    const scheduler = this.#scheduler;
+    const cost = REQUEST_COST + this.#readCost;
+    const isHeavy = this.#demand > HEAVY_COST;
+    const begin = (): void => void scheduler.read(cost, isHeavy, run);
+    if (!isHeavy) {
+      if (this.#readLine.length === 0 && scheduler.hasRoomForRead) return begin();
+      scheduler.way.yield(scheduler.reads);
+    }
+    scheduler.reads.add(this.#readLine, { cost, begin });
+  }
+
+  /** Corrects the estimate of a read's cost. `turn` is null for a read that was expected to be small. */
+  replied(bytes: number, turn: ReadTurn | null): void {
+    if (this.#largeRepliesUntilMs === Infinity) this.#largeRepliesUntilMs = 0;
+    if (bytes < LARGE_REPLY_BYTES && turn === null) return;
+    const nowMs = performance.now();
+    if (bytes >= LARGE_REPLY_BYTES) this.#largeRepliesUntilMs = nowMs + LARGE_REPLIES_MS;
+    const cost = Math.max(bytes, turn?.scanCost ?? 0);
+    const unpaid = cost - (turn?.paid ?? 0);
+    this.#readCost = cost;
+    this.#asks(cost * Math.max(1, this.#requests), nowMs);
+    this.#scheduler.requests.postpone(this.#requestLine, cost);
+    if (cost >= LARGE_COST) this.#scheduler.way.owe(this.#scheduler.reads, turn?.beganMs ?? nowMs);
+    if (unpaid <= 0) return;
+    this.#scheduler.replied(unpaid);
+    this.#scheduler.reads.charge(this.#readLine, unpaid);
+  }
+
+  close(): void {
+    if (this.closed) return;
+    this.#scheduler.requests.remove(this.#requestLine);
+    this.#scheduler.reads.remove(this.#readLine);
+    this.ended(this.#requests, 0);
+    this.closed = true;
+  }
+
+  /** One small request always passes, so that slow requests of other clients cannot hold up a renewal. */
+  #isWithinMinimum(cost: number): boolean {
+    if (this.#requests === 0 && cost === REQUEST_COST) return true;
+    return this.#requests < REQUESTS_MIN && this.#bytes < BYTES_MIN && this.#scheduler.bound === Infinity;
+  }
+
+  #asks(cost: number, nowMs: number): void {
+    if (nowMs - this.#halvedAtMs >= HALF_LIFE_MS) {
+      this.#demand = Math.floor(this.#demand / 2 ** ((nowMs - this.#halvedAtMs) / HALF_LIFE_MS));
+      this.#halvedAtMs = nowMs;
+    }
+    this.#demand = Math.max(this.#demand, Math.min(cost, DEMAND_MAX));
+    this.#scheduler.active(this, this.#demand, nowMs);
+  }
+
+  #count(requests: number, bytes: number): void {
+    this.#requests += requests;
+    this.#bytes += bytes;
+    if (bytes >= LARGE_COST) this.#largeBeganMs = performance.now();
+    const mine = this.#counted;
+    const all = this.#scheduler.heavy;
+    const isHeavy = this.#demand > HEAVY_COST;
+    // The request that always passes is free, or many clients could fill the bound with those alone.
+    const countedRequests = isHeavy ? Math.max(0, this.#requests - 1) : 0;
+    const countedBytes = isHeavy ? this.#bytes : 0;
+    all.requests += countedRequests - mine.requests;
+    all.bytes += countedBytes - mine.bytes;
+    mine.requests = countedRequests;
+    mine.bytes = countedBytes;
+  }
+
+  #leaveWay(): void {
+    if (!this.#holdsWay) return;
+    this.#holdsWay = false;
+    this.#scheduler.way.ended();
+  }
+
+  #reportFull(): void {
+    if (this.#isFull === this.isWaiting || this.closed) return;
+    this.#isFull = this.isWaiting;
+    this.#onFull(this.#isFull);
+  }
+}
+
+/** Returns the size that a request counts with. The limits on the number of requests already bound small ones. */
+export function counted(bytes: number): number {
+  return bytes < REQUEST_COST ? 0 : Math.floor(bytes);
+}

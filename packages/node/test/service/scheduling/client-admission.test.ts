@@ -1,0 +1,251 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { stoppedClock } from "@raftkv/kit";
+import { expect } from "chai";
+import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
+import type { ReadTurn } from "../../../dist/pace/scheduling/scheduler.js";
+import { ClientAdmission, counted } from "../../../dist/service/scheduling/client-admission.js";
+
+const KIB = 1024;
+const LIMITS = { requests: 1_024, bytes: 8_192 * KIB };
+
+/** A protocol's side of one client. `running` has the sizes of its requests in progress, oldest first. */
+class Client {
+  readonly admission: ClientAdmission;
+  readonly running: number[] = [];
+  readonly reads: { turn: ReadTurn; end: () => void }[] = [];
+  servedBytes = 0;
+  isFull = false;
+
+  constructor(scheduler: Scheduler) {
+    this.admission = new ClientAdmission(scheduler, (isFull) => (this.isFull = isFull));
+  }
+
+  send(count: number, bytes = 0): this {
+    for (let sent = 0; sent < count; sent += 1)
+      this.admission.admit({ bytes, begin: () => this.running.push(bytes) });
+    return this;
+  }
+
+  answer(count = this.running.length): this {
+    for (const bytes of this.running.splice(0, count)) {
+      this.servedBytes += bytes;
+      this.admission.ended(1, counted(bytes));
+    }
+    return this;
+  }
+
+  read(count = 1): this {
+    for (let sent = 0; sent < count; sent += 1)
+      this.admission.read((turn) => new Promise((end) => this.reads.push({ turn, end })));
+    return this;
+  }
+
+  async reply(bytes: number): Promise<void> {
+    const { end, turn } = this.reads.shift() ?? expect.fail("no read is running");
+    this.admission.replied(bytes, turn);
+    end();
+    await nextTurn();
+  }
+}
+
+function node(limits = LIMITS) {
+  const scheduler = new Scheduler(limits);
+  return { scheduler, client: () => new Client(scheduler) };
+}
+
+describe("a client's admission (C5, C7)", () => {
+  const clock = stoppedClock();
+
+  it("fills the node's limits, and starts the next request when one ends", () => {
+    for (const [bytes, fitting] of [
+      [0, 1_025],
+      [512 * KIB, 16],
+    ] as const) {
+      const flood = node().client().send(2_000, bytes);
+      expect([flood.running.length, flood.isFull]).to.deep.equal([fitting, true]);
+      expect(flood.answer(3).running).to.have.length(fitting);
+      while (flood.running.length > 0) flood.answer();
+      expect([flood.isFull, clock.delays()]).to.deep.equal([false, []]);
+    }
+  });
+
+  it("gives every client 64 requests and 256 KiB, however small the limits are", () => {
+    const { client } = node({ requests: 1, bytes: 1 });
+    const floods = [client().send(500), client().send(500, 64 * KIB)];
+    clock.pass(101);
+    expect(floods.map((flood) => flood.answer().running.length)).to.deep.equal([64, 4]);
+  });
+
+  it("starts requests in order and without recursion, even if each ends at once", () => {
+    const flood = node().client().send(1_025);
+    const order: number[] = [];
+    for (let at = 0; at < 50_000; at += 1)
+      flood.admission.admit({ bytes: 0, begin: () => flood.admission.ended(Math.sign(order.push(at)), 0) });
+    flood.answer();
+    expect(order).to.have.length(50_000);
+    expect(order.every((number, at) => number === at)).to.equal(true);
+  });
+
+  it("never takes equal clients for light ones, although each often has nothing in progress", () => {
+    const { client, scheduler } = node();
+    const clients = [client(), client(), client(), client()];
+    for (let round = 0; round < 200; round += 1, clock.pass(20))
+      for (const each of clients) expect(each.answer().send(16, 16 * KIB).running).to.have.length(16);
+    expect([scheduler.bound, clock.delays()]).to.deep.equal([Infinity, []]);
+  });
+
+  it("shares by cost among clients of different sizes, and lets no latecomer make up for its absence", () => {
+    const { client } = node();
+    const [light, small] = [client(), client().send(20_000, 16 * KIB)];
+    const round = (...floods: Client[]): void => {
+      light.send(1).answer();
+      clock.pass(20);
+      for (const flood of floods) flood.answer();
+    };
+    for (let rounds = 0; rounds < 100; rounds += 1) round(small);
+    const [large, before] = [client().send(1_000, 100 * KIB), small.servedBytes];
+    for (let rounds = 0; rounds < 200; rounds += 1) round(small, large);
+    expect((small.servedBytes - before) / large.servedBytes).to.be.within(0.85, 1.1);
+  });
+
+  it("keeps the heavy clients' work small while a smaller client is active, and no longer", () => {
+    for (const [callers, fitting] of [
+      [1, 16],
+      [64, 61],
+    ] as const) {
+      const { client } = node();
+      const [flood, smaller] = [client().send(2_000, 16 * KIB), client().send(callers)];
+      expect([smaller.running.length, flood.answer().running.length]).to.deep.equal([callers, fitting]);
+      clock.pass(101);
+      expect(flood.answer().running).to.have.length(512);
+    }
+  });
+
+  it("lets one small request of a heavy client pass while another's requests are stuck", () => {
+    const { client } = node();
+    const [other, stuck] = [client().send(100).answer(), client().send(1_000)];
+    client().send(1);
+    expect(other.send(2).running).to.have.length(1);
+    expect(other.answer().running).to.have.length(1);
+    other.send(5);
+    stuck.admission.close();
+    expect(other.running).to.have.length(6);
+  });
+
+  it("starts nothing of a closed client, and gives back what it held", () => {
+    const { client, scheduler } = node();
+    const flood = client().send(2_000, 16 * KIB);
+    flood.admission.close();
+    expect(flood.answer().running).to.deep.equal([]);
+    expect(scheduler.heavy).to.deep.equal({ requests: 0, bytes: 0 });
+  });
+
+  describe("after a large write beside a light client", () => {
+    /** The write has taken 10 ms, and a light request that came right after another is in progress. */
+    function afterLargeWrite() {
+      const { client } = node();
+      const light = client().send(1).answer().send(1);
+      const flood = client().send(9, 512 * KIB);
+      clock.pass(10);
+      expect(flood.running).to.have.length(1);
+      return { flood: flood.answer(), light };
+    }
+
+    it("keeps the way while light requests follow each other, for eight times the write's time", () => {
+      const { flood, light } = afterLargeWrite();
+      while (flood.running.length === 0) {
+        light.answer();
+        clock.pass(1);
+        light.send(1);
+      }
+      expect(clock.nowMs).to.be.within(90, 91);
+    });
+
+    it("waits 4 ms for a client that does not return", () => {
+      const { flood, light } = afterLargeWrite();
+      light.answer();
+      clock.pass(3);
+      expect(flood.running).to.have.length(0);
+      clock.pass(1);
+      expect(flood.running).to.have.length(1);
+    });
+
+    it("does not wait for a client whose requests are far apart", () => {
+      const { flood, light } = afterLargeWrite();
+      light.answer();
+      clock.pass(20);
+      light.send(1);
+      expect(flood.answer().running).to.have.length(0);
+      light.answer();
+      expect(flood.running).to.have.length(1);
+    });
+  });
+
+  describe("of large reads", () => {
+    /** Returns clients whose last reply had a mebibyte. */
+    async function pollers(client: () => Client, count: number): Promise<Client[]> {
+      const clients = Array.from({ length: count }, client);
+      for (const each of clients) await each.read().reply(1024 * KIB);
+      return clients;
+    }
+
+    it("begins one in each turn, and takes the clients in turn", async () => {
+      const [one, other] = (await pollers(node().client, 2)) as [Client, Client];
+      one.read(5);
+      other.read(5);
+      expect(one.reads.length + other.reads.length).to.equal(1);
+      for (let turns = 0; turns < 20; turns += 1) await nextTurn();
+      expect([one.reads.length, other.reads.length]).to.deep.equal([4, 4]);
+    });
+
+    it("runs one at a time beside a light client, whose own read passes, but not behind a long scan", async () => {
+      const { client } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      const light = client().send(1).answer();
+      clock.pass(20);
+      poller.read(3);
+      await nextTurn();
+      expect([poller.reads.length, light.read().reads.length]).to.deep.equal([1, 1]);
+      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.turn.stepped();
+      await nextTurn();
+      expect(poller.reads).to.have.length(2);
+    });
+
+    it("takes a client for heavy by the keys that it visits, however small its replies are", async () => {
+      const counter = node().client().read();
+      for (let steps = 0; steps < 40; steps += 1) counter.reads[0]?.turn.stepped();
+      await counter.reply(10);
+      expect(counter.admission.isLight).to.equal(false);
+    });
+  });
+});
+
+describe("the scheduler's input (C5)", () => {
+  const clock = stoppedClock();
+  const socket = () => ({
+    turn: 0,
+    turnBytes: 0,
+    isHeld: false,
+    hold(isHeld: boolean) {
+      this.isHeld = isHeld;
+    },
+  });
+
+  it("pauses the fast sockets of a full turn, and resumes some in each later turn, without a timer", async () => {
+    const { scheduler } = node();
+    const [slow, fast] = [socket(), Array.from({ length: 48 }, socket)];
+    const held = (): number => fast.filter(({ isHeld }) => isHeld).length;
+    for (const each of fast) scheduler.received(each, 64 * KIB);
+    scheduler.received(slow, 32 * KIB);
+    const counts = [held()];
+    while (held() > 0) counts.push(await nextTurn().then(held));
+    expect([counts, slow.isHeld, clock.delays()]).to.deep.equal([[40, 24, 8, 0], false, []]);
+  });
+
+  it("renders one page in a turn", async () => {
+    const { scheduler } = node();
+    let pages = 0;
+    for (let asked = 0; asked < 3; asked += 1) scheduler.page(() => (pages += 1));
+    expect([pages, await nextTurn().then(() => pages)]).to.deep.equal([1, 2]);
+  });
+});
