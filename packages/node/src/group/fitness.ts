@@ -13,7 +13,7 @@ const FAR_SLOWER = { factor: 4, ms: 20 };
 /** A member before 0.6.0 sends no report. */
 const UNREPORTED: Standing = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
 
-/** What speaks against a successor, from the least to the most. Each reason for a hand-over puts up with some of it. */
+/** A successor can have these flaws, from the mildest to the worst. Each reason for a hand-over tolerates some. */
 export const FLAW = {
   none: 0,
   slowDisk: 1,
@@ -139,7 +139,7 @@ export class Fitness {
     );
   }
 
-  /** What a member has not reported is not held against it. */
+  /** A figure that a member has not reported counts as good. */
   #flawOf(id: ServerId, standing: Standing, isBehind: boolean): number {
     const { backupEnd, peers } = this.#options;
     const { isFit, reachedVoters = Infinity, shipsFromIndex = NaN, syncMs = 0 } = standing;

@@ -114,7 +114,7 @@ describe("ReusedBatches", () => {
       expect(error).to.equal(made[0]?.failure);
 
       const large = batches.take();
-      large.put(key("a"), Buffer.alloc(2 * 1024 * 1024));
+      large.put(key("a"), Buffer.alloc(4 * 1024 * 1024));
       await large.write({ sync: false });
       batches.take();
       // Both must be closed, because the database keeps a reference to every open batch.

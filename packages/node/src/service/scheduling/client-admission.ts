@@ -33,7 +33,7 @@ export interface RatedApplicant extends Applicant {
   /** Is called if the request has to wait for the rate. Returns the bytes that it keeps in memory meanwhile. */
   keep(): number;
   /** Is called in place of `begin`. The request has not been admitted, so `ended` must not follow. */
-  refuse(refusal: RequestRefusal): void;
+  refuse(this: void, refusal: RequestRefusal): void;
 }
 
 /**

@@ -48,15 +48,15 @@ describe("the scheduler of a whole node (C5)", () => {
       const value = Buffer.alloc(300 * KIB);
       await Promise.all(floods.map((flood) => flood.put("warm", value)));
       const revisions: number[] = [];
-      let isOver = false;
+      const state = { isOver: false };
       const lightWork = (async () => {
-        while (!isOver) revisions.push((await light!.put("light", "")).revision);
+        while (!state.isOver) revisions.push((await light!.put("light", "")).revision);
       })();
       await pause(ROUND_MS);
       const putsOf = (flood: (typeof floods)[number]) =>
         Promise.all(Array.from({ length: 6 }, async () => (await flood.put("large", value)).revision));
       const large = await Promise.all(floods.map(putsOf));
-      isOver = true;
+      state.isOver = true;
       await lightWork;
       const gaps = revisions.slice(1).map((revision, at) => revision - (revisions[at] ?? 0) - 1);
       expect(gaps.toSorted((one, other) => other - one)[0]).to.be.within(1, 2);

@@ -28,6 +28,7 @@ class Session extends EventEmitter {
   readonly sending = new Set<Stream>();
   readonly #socket: Socket;
   #unsent: Buffer[] = [PREFACE];
+  #unparsed: Buffer = EMPTY;
   #nextId = 1;
 
   constructor({ hostname, port }: URL) {
@@ -79,11 +80,12 @@ class Session extends EventEmitter {
     this.#unsent = [];
   }
 
-  /** Every write of the server holds whole frames. */
-  #parse(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length;) {
+  #parse(packet: Buffer): void {
+    const bytes = Buffer.concat([this.#unparsed, packet]);
+    let at = 0;
+    while (at + HEAD_BYTES <= bytes.length) {
       const end = at + HEAD_BYTES + bytes.readUIntBE(at, 3);
-      if (end > bytes.length) throw new Error("an HTTP/2 frame is incomplete");
+      if (end > bytes.length) break;
       const [type, flags, id] = [
         bytes.readUInt8(at + 3),
         bytes.readUInt8(at + 4),
@@ -94,6 +96,7 @@ class Session extends EventEmitter {
       else this.streams.get(id)?.received(type, flags, payload);
       at = end;
     }
+    this.#unparsed = bytes.subarray(at);
     this.sendData();
   }
 
