@@ -7,8 +7,8 @@ import type { Identity } from "./identities.js";
 import { memberIdOf } from "./member-ids.js";
 import type { Call } from "../calls/call.js";
 import type { Status } from "../wire/status.js";
-import { toId } from "../wire/index.js";
-import type { Id, ResponseHeader } from "../wire/index.js";
+import { ResponseHeader, encode, toId } from "../wire/index.js";
+import type { Id } from "../wire/index.js";
 import { statusOf } from "../wire/errors.js";
 
 const READ_RETRY_MS = 50;
@@ -26,6 +26,7 @@ export class LocalMember {
   #machine: StateMachine | null = null;
   #id: Id = 0;
   #clusterId: Id = 0;
+  #lastHeader: { readonly revision: number; readonly term: number; readonly bytes: Uint8Array } | null = null;
 
   constructor(node: Service) {
     this.node = node;
@@ -55,6 +56,14 @@ export class LocalMember {
     if (this.#clusterId === 0 && node.clusterId !== null)
       this.#clusterId = toId(BigInt(`0x${node.clusterId.slice(0, 16)}`));
     return { cluster_id: this.#clusterId, member_id: this.id, revision, raft_term: node.term };
+  }
+
+  /** Returns `header(revision)` encoded. The responses of all watches to one write share it. */
+  encodedHeader(revision: number): Uint8Array {
+    const { term } = this.node;
+    if (this.#lastHeader?.revision !== revision || this.#lastHeader.term !== term)
+      this.#lastHeader = { revision, term, bytes: encode(ResponseHeader, this.header(revision)) };
+    return this.#lastHeader.bytes;
   }
 
   identitiesOf({ connection }: ClientCall): Identities {

@@ -26,6 +26,9 @@ export class FrameWriter {
   #copiedBytes = 0;
   #buffer = NOTHING;
   #at = 0;
+  /** The stream and the offset of the last frame, if `data` may extend it. Otherwise the stream is 0. */
+  #dataStreamId = 0;
+  #dataAt = 0;
   #nextBufferBytes = BUFFER_BYTES_MIN;
   readonly #written = (): void => this.#events.onWritten();
 
@@ -41,6 +44,23 @@ export class FrameWriter {
   frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     const at = this.#begin(type, flags, streamId, payload.length);
     this.#buffer.set(payload, at);
+  }
+
+  /** Copies a stream's data. It extends that stream's frame if that is the last, as a client pays for each frame. */
+  data(streamId: number, payload: Uint8Array): void {
+    const buffer = this.#buffer;
+    const end = this.#at + payload.length;
+    const length = end - this.#dataAt - FRAME_HEAD_BYTES;
+    if (streamId === this.#dataStreamId && end <= buffer.length && length <= FRAME_BYTES_MAX) {
+      buffer.writeUInt32BE((length << 8) | FRAME.data, this.#dataAt);
+      buffer.set(payload, this.#at);
+      this.#at = end;
+      this.#copiedBytes += payload.length;
+      return;
+    }
+    this.frame(FRAME.data, 0, streamId, payload);
+    this.#dataStreamId = streamId;
+    this.#dataAt = this.#at - payload.length - FRAME_HEAD_BYTES;
   }
 
   /** Writes a DATA frame whose payload the caller will not change. */
@@ -94,6 +114,7 @@ export class FrameWriter {
     this.#at = 0;
     this.#fullBuffersBytes = 0;
     this.#copiedBytes = 0;
+    this.#dataStreamId = 0;
     if (buffers.length > 0) this.#fullBuffers = [];
     const socket = this.#socket;
     if (!socket.writable) return;
@@ -106,6 +127,7 @@ export class FrameWriter {
   /** Writes a frame header, reserves `room` after it, and returns the offset of that room. */
   #begin(type: number, flags: number, streamId: number, length: number, room = length): number {
     const bytes = FRAME_HEAD_BYTES + room;
+    this.#dataStreamId = 0;
     if (bytes > this.#buffer.length - this.#at) this.#nextBuffer(bytes);
     const at = this.#at;
     this.#buffer.writeUInt32BE((length << 8) | type, at);

@@ -140,7 +140,7 @@ export class Sender {
     while (at < to && this.#hasRoom) {
       const length = Math.min(to - at, FRAME_BYTES_MAX, this.#connectionWindow);
       const payload = length === bytes.length ? bytes : bytes.subarray(at, at + length);
-      if (isBorrowed || length < UNCOPIED_BYTES_MIN) this.#writer.frame(FRAME.data, 0, stream.id, payload);
+      if (isBorrowed || length < UNCOPIED_BYTES_MIN) this.#writer.data(stream.id, payload);
       else this.#writer.uncopiedData(stream.id, payload);
       at += length;
       this.dataFrames += 1;

@@ -1,6 +1,7 @@
 import type { RangeList } from "@raftkv/store";
 import type { LeaseIds } from "../api/lease-ids.js";
 import type { Id } from "../wire/index.js";
+import type { Piece } from "./send-pieces.js";
 
 /**
  * A `RangeList` has this many `numbers` for each entry, at the positions below. It also has two `sources` for each
@@ -18,6 +19,8 @@ const LEASE = 7;
 
 /** The maximum encoding overhead of an entry: seven tags, three lengths and four integers. */
 const OVERHEAD_BYTES_MAX = 7 + 3 * 5 + 4 * 10;
+/** The store keeps a value of this size in a buffer of its own. */
+const LARGE_BYTES = 8 * 1024 + 1;
 /** Up to this size, a loop is faster than `Buffer.copy`. */
 const SHORT_BYTES = 48;
 
@@ -42,26 +45,13 @@ export function encodeList({ length, numbers, sources }: RangeList["entries"], i
   for (let index = 0, at = 0; index < length; index += 1, at += NUMBERS) {
     const keyBytes = number(at + KEY_TO) - number(at + KEY_FROM);
     const valueBytes = number(at + VALUE_TO) - number(at + VALUE_FROM);
-    const createRevision = number(at + CREATE_REVISION);
-    const modRevision = number(at + MOD_REVISION);
-    const version = number(at + VERSION);
     const lease = unsigned(ids.of(number(at + LEASE)));
-    // The 4 counts the tags of the key, the two revisions and the version.
-    const size =
-      4 +
-      sizeOf(keyBytes) +
-      keyBytes +
-      sizeOf(createRevision) +
-      sizeOf(modRevision) +
-      sizeOf(version) +
-      (valueBytes === 0 ? 0 : 1 + sizeOf(valueBytes) + valueBytes) +
-      (lease === 0 ? 0 : 1 + sizeOf(lease));
-    to = writeField(target, to, TAG.kvs, size);
+    to = writeField(target, to, TAG.kvs, entrySize(numbers, at, lease));
     to = writeField(target, to, TAG.key, keyBytes);
     to = copy(sources[2 * index] as Buffer, number(at + KEY_FROM), keyBytes, target, to);
-    to = writeField(target, to, TAG.create, createRevision);
-    to = writeField(target, to, TAG.mod, modRevision);
-    to = writeField(target, to, TAG.version, version);
+    to = writeField(target, to, TAG.create, number(at + CREATE_REVISION));
+    to = writeField(target, to, TAG.mod, number(at + MOD_REVISION));
+    to = writeField(target, to, TAG.version, number(at + VERSION));
     if (valueBytes > 0) {
       to = writeField(target, to, TAG.value, valueBytes);
       to = copy(sources[2 * index + 1] as Buffer, number(at + VALUE_FROM), valueBytes, target, to);
@@ -69,6 +59,39 @@ export function encodeList({ length, numbers, sources }: RangeList["entries"], i
     if (lease !== 0) to = writeField(target, to, TAG.lease, lease);
   }
   return target.subarray(0, to);
+}
+
+/**
+ * Returns a piece that encodes the entries only when it is sent, if all their values are large. Such values stay in the
+ * store's memory at no cost, whereas their encoded copy would live long enough to need a full garbage collection.
+ */
+export function deferredList(entries: RangeList["entries"], ids: LeaseIds): Piece {
+  const { numbers } = entries;
+  let length = 0;
+  for (let at = 0; at < entries.length * NUMBERS; at += NUMBERS) {
+    const valueBytes = (numbers[at + VALUE_TO] as number) - (numbers[at + VALUE_FROM] as number);
+    if (valueBytes < LARGE_BYTES) return encodeList(entries, ids);
+    const size = entrySize(numbers, at, unsigned(ids.of(numbers[at + LEASE] as number)));
+    length += 1 + sizeOf(size) + size;
+  }
+  return { length, read: async () => encodeList(entries, ids) };
+}
+
+/** Returns the encoded size of the entry whose numbers begin at `at`, without its own tag and length. */
+function entrySize(numbers: Float64Array, at: number, lease: Id): number {
+  const keyBytes = (numbers[at + KEY_TO] as number) - (numbers[at + KEY_FROM] as number);
+  const valueBytes = (numbers[at + VALUE_TO] as number) - (numbers[at + VALUE_FROM] as number);
+  // The 4 counts the tags of the key, the two revisions and the version.
+  return (
+    4 +
+    sizeOf(keyBytes) +
+    keyBytes +
+    sizeOf(numbers[at + CREATE_REVISION] as number) +
+    sizeOf(numbers[at + MOD_REVISION] as number) +
+    sizeOf(numbers[at + VERSION] as number) +
+    (valueBytes === 0 ? 0 : 1 + sizeOf(valueBytes) + valueBytes) +
+    (lease === 0 ? 0 : 1 + sizeOf(lease))
+  );
 }
 
 function unsigned(id: Id): Id {

@@ -66,7 +66,7 @@ export class RangeAnswer {
   }
 
   /** Keeps the piece if there is memory for it. Otherwise only its length is kept, and `again` reads it for sending. */
-  add(piece: Uint8Array, again: () => Promise<Uint8Array>): void {
+  add(piece: Piece, again: () => Promise<Uint8Array>): void {
     const { length } = piece;
     this.#bytes += length;
     const isKept = this.#bytes <= KEPT_BYTES_MIN || this.#memory.mayKeep(length);

@@ -10,7 +10,7 @@ import type { Call } from "../calls/call.js";
 import { NO_BYTES, RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
 import type { RangeRequest, RangeStreamResponse } from "../wire/index.js";
 import { ResponseMemory } from "./response-memory.js";
-import { encodeList } from "./encode-list.js";
+import { deferredList, encodeList } from "./encode-list.js";
 import { rangeOf } from "./keys.js";
 import type { ReadRange } from "./large-answers.js";
 import { RangeAnswer } from "./range-answer.js";
@@ -132,7 +132,7 @@ export class Ranges {
     if (request.count_only) return { more: false, count: await this.#count(scan, range) };
     if (request.sort_target === SORT_TARGET.KEY)
       return this.#inKeyOrder(job, (entries, isLast, page) => {
-        answer.add(encodeList(entries, answer.ids), async () =>
+        answer.add((isLast ? encodeList : deferredList)(entries, answer.ids), async () =>
           encodeList((await scan.page(page)).entries, answer.ids),
         );
         return answer.grow(isLast);

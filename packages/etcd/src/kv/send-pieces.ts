@@ -11,7 +11,7 @@ const JSON_TURN_BYTES = 128 * 1024;
 /** The call fails after this many consecutive checks find that the client has read nothing. */
 const IDLE_CHECKS_MAX = 4;
 
-/** A part of a response. A part that did not fit in memory is read again when its turn comes. */
+/** A part of a response. A part that is not in memory is read or encoded when its turn comes. */
 export type Piece = Uint8Array | { readonly length: number; readonly read: () => Promise<Uint8Array> };
 
 export const isInMemory = (piece: Piece): piece is Uint8Array => !("read" in piece);

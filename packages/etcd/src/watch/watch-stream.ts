@@ -471,7 +471,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (held.length === 0) return;
     this.#clearBuffer(watch);
     const { member } = this.#host;
-    const header = member.header(revision);
+    const header = member.encodedHeader(revision);
     if (!watch.wantsFragments) {
       this.#send({ header, watch_id: id, events: held });
       return;
