@@ -68,9 +68,6 @@ const FLUSH_BYTES = 1024 * 1024;
 /** Buffered frames are copied into one socket write, unless their average size exceeds this limit. */
 const JOINED_BYTES_MAX = 8 * 1024;
 
-/** A refusal costs as much as a request of this size, because it is slow and does no useful work. */
-const REFUSAL_BYTES = 8 * 1024;
-
 const TOO_LATE: RequestRefusal = {
   code: "OVERLOADED",
   message:
@@ -170,6 +167,9 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
       else admission.wait({ bytes, begin: () => this.#serve(request, arrival, null) });
       return;
     }
+    // A connection that may not stay must not use up its user's rate.
+    const unseated = this.#seat.claim(login, this.label);
+    if (unseated !== null) return this.refuseInTurn(request.requestId, unseated);
     // The copy leaves out the frame's other requests, which a long wait would keep in memory.
     const own = { session: arrival.session, arrivedMs, bytesEach: bytes, pinsFrame: arrival.pinsFrame };
     admission.admitAt(
@@ -179,11 +179,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   }
 
   refuseInTurn(requestId: number, refusal: RequestRefusal): void {
-    const begin = (): void => {
-      this.#answeredBytes += REFUSAL_BYTES;
-      this.refused(requestId, refusal);
-    };
-    this.admission.admit({ bytes: REFUSAL_BYTES, begin });
+    this.admission.admit({ bytes: 0, begin: () => this.refused(requestId, refusal) });
   }
 
   #rated(request: ClientRequest, arrival: Arrival, writtenBytes: number, deadlineMs: number): RatedApplicant {

@@ -56,11 +56,6 @@ export class FairQueue {
     line.servedTo = startAt + cost;
   }
 
-  /** Puts the line back for work that another queue has done for it. */
-  postpone(line: Line, cost: number): void {
-    if (this.#lines.length > 0) line.servedTo = Math.max(line.servedTo, this.#virtualTime) + cost;
-  }
-
   /** Begins jobs while there is room. */
   advance(): void {
     // A job can end within its `begin`, which calls this method again.

@@ -66,11 +66,6 @@ export class RightOfWay {
     if (this.#holders === 0) this.#advance();
   }
 
-  /** Gives the way up, because a light request itself has to join the queue. */
-  yield(queue: FairQueue): void {
-    this.#turnEndsMs.set(queue, -Infinity);
-  }
-
   readonly #timedOut = (): void => {
     this.#timer = null;
     this.#timerAtMs = Infinity;

@@ -11,6 +11,9 @@ export const LARGE_COST = 128 * 1024;
 /** Beside a smaller client, the heavy ones together may have this many times its demand in progress, or `BOUND_MIN`. */
 const TIMES_THE_SMALLEST = 16;
 const BOUND_MIN = 256 * REQUEST_COST;
+/** While all clients are heavy, the node has this much room for each, whatever its limits are. */
+const REQUESTS_MIN = 64;
+const BYTES_MIN = 256 * 1024;
 /** A client counts as active for this long after its last request. */
 const ACTIVE_MS = 100;
 /** One turn of the event loop reads this much from sockets, and makes as much in replies. Each takes about 0.5 ms. */
@@ -42,19 +45,22 @@ export interface ReadTurn {
   stepped(): void;
 }
 
-/** An amount of requests in progress. */
-export interface Load {
-  requests: number;
-  bytes: number;
+interface Limits {
+  readonly requests: number;
+  readonly bytes: number;
 }
 
 /**
  * Decides how much of the clients' work may run, and whose is next (C5). docs/internals/waiting.md describes it.
- * Work waits in one of three queues, and begins when other work ends or when the event loop turns.
+ * Work waits in one of four queues, and begins when other work ends or when the event loop turns.
  */
 export class Scheduler {
-  /** The requests of heavy clients wait here while `heavy` is at its bound. */
-  readonly requests: FairQueue = new FairQueue(() => this.#hasRoomForRequest());
+  /** A heavy client's request waits here if the client has its share in progress, and the node has no spare room. */
+  readonly requests: FairQueue = new FairQueue(
+    () => this.heavy.requests < Math.min(this.#limits.requests, this.bound / REQUEST_COST),
+  );
+  /** It then waits here for room for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
+  readonly payloads: FairQueue = new FairQueue(() => this.#hasRoomForPayload());
   /** Large reads wait here for the thread, once they are confirmed. */
   readonly reads: FairQueue = new FairQueue(() => this.#hasRoomForQueuedRead());
   /** Paused sockets and HTTP pages wait here for the thread. */
@@ -62,15 +68,20 @@ export class Scheduler {
     () => this.#inputCost < TURN_COST && !this.way.holdsBack(this.#input),
   );
   readonly way = new RightOfWay();
-  /** What the heavy clients have in progress together. Their admissions keep it up to date. */
-  readonly heavy: Load = { requests: 0, bytes: 0 };
-  readonly #limits: Readonly<Load>;
+  /** A follower cannot see who writes, so its large reads give way to entries that follow each other closely. */
+  readonly #entriesWay = new RightOfWay();
+  /** The heavy clients that have requests, and what they have in progress. Their admissions keep this up to date. */
+  readonly heavy = { clients: 0, requests: 0, bytes: 0 };
+  /** Is true while `reads` holds a read of a client that is not heavy. That queue then spares nobody. */
+  isReadAwaited = false;
+  readonly #limits: Limits;
   readonly #sockets = new Line();
   readonly #pages = new Line();
   /** The active client that asks for least, unless all are heavy. */
   #smallest: object | null = null;
   #smallestDemand = 0;
   #smallestAtMs = 0;
+  #entriesAtMs = -Infinity;
   #runningReads = 0;
   /** The running reads of heavy clients, without the long scans. */
   #heavyReads = 0;
@@ -81,16 +92,24 @@ export class Scheduler {
   #readsCost = 0;
   #isTurnEndWanted = false;
 
-  constructor(limits: Readonly<Load>) {
+  constructor(limits: Limits) {
     this.#limits = limits;
   }
 
-  /** The most cost that heavy clients may have in progress, which is what a smaller client's write may wait behind. */
+  /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
   get bound(): number {
     if (this.#smallest !== null && performance.now() - this.#smallestAtMs > ACTIVE_MS) this.#smallest = null;
     return this.#smallest === null
       ? Infinity
       : Math.max(BOUND_MIN, TIMES_THE_SMALLEST * this.#smallestDemand);
+  }
+
+  /** The number of requests that each heavy client may have in progress, whatever the others have. */
+  get share(): number {
+    const { bound, heavy } = this;
+    const { requests } = this.#limits;
+    const share = Math.max(REQUESTS_MIN, requests / Math.max(1, heavy.clients));
+    return Math.min(share, bound / REQUEST_COST / Math.max(1, heavy.clients));
   }
 
   /** Other members are told this, since all writes share the leader's log. */
@@ -119,12 +138,26 @@ export class Scheduler {
     }
   }
 
+  /** Notes that this follower has applied entries. */
+  followed(): void {
+    this.#entriesAtMs = performance.now();
+    this.#entriesWay.began(this.#entriesAtMs);
+    this.#entriesWay.ended();
+  }
+
+  /** Notes the end of a read that has turned out to be a large job. */
+  readLarge(beganMs: number): void {
+    this.way.owe(this.reads, beganMs);
+    this.#entriesWay.owe(this.reads, beganMs);
+  }
+
   /** Runs a large read, which must not reject. */
   async read(paid: number, isHeavy: boolean, run: (turn: ReadTurn) => Promise<void>): Promise<void> {
-    let share = Number(isHeavy);
+    if (!isHeavy) this.isReadAwaited = false;
+    let counted = Number(isHeavy);
     const leave = (): void => {
-      this.#heavyReads -= share;
-      share = 0;
+      this.#heavyReads -= counted;
+      counted = 0;
       this.#wantTurnEnd();
     };
     const stepped = (): void => {
@@ -133,7 +166,7 @@ export class Scheduler {
     };
     const turn: ReadTurn = { paid, scanCost: 0, beganMs: performance.now(), stepped };
     this.#runningReads += 1;
-    this.#heavyReads += share;
+    this.#heavyReads += counted;
     this.replied(paid);
     await run(turn);
     this.#runningReads -= 1;
@@ -173,16 +206,19 @@ export class Scheduler {
     this.#input.add(this.#pages, { cost: TURN_COST, begin });
   }
 
-  #hasRoomForRequest(): boolean {
-    const { bytes, requests } = this.heavy;
-    if (requests >= this.#limits.requests || bytes >= this.#limits.bytes) return false;
-    return requests * REQUEST_COST + bytes < this.bound && !this.way.holdsBack(this.requests);
+  #hasRoomForPayload(): boolean {
+    const { bytes, clients } = this.heavy;
+    const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), this.bound);
+    return bytes < bytesMax && !this.way.holdsBack(this.payloads);
   }
 
   /** Beside a smaller client, heavy reads run one by one, so that there is an end at which it can take the way. */
   #hasRoomForQueuedRead(): boolean {
-    if (!this.hasRoomForRead || (this.#heavyReads > 0 && this.bound !== Infinity)) return false;
-    return !this.way.holdsBack(this.reads);
+    if (!this.hasRoomForRead) return false;
+    if (this.isReadAwaited) return true;
+    const hasOthers = this.bound !== Infinity || performance.now() - this.#entriesAtMs <= ACTIVE_MS;
+    if (hasOthers && this.#heavyReads > 0) return false;
+    return !this.way.holdsBack(this.reads) && !this.#entriesWay.holdsBack(this.reads);
   }
 
   #countInput(cost: number): void {

@@ -3,7 +3,7 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { Line } from "../../pace/scheduling/fair-queue.js";
 import { TIMES_THE_JOB } from "../../pace/scheduling/right-of-way.js";
 import { HEAVY_COST, LARGE_COST, REQUEST_COST } from "../../pace/scheduling/scheduler.js";
-import type { Load, ReadTurn, Scheduler } from "../../pace/scheduling/scheduler.js";
+import type { ReadTurn, Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { PendingCall } from "../service.js";
 import type { UserRate } from "./user-rate.js";
 
@@ -12,9 +12,6 @@ const LIGHT_COST = 16 * REQUEST_COST;
 /** A client's demand halves in this time. It is capped, so the heaviest client is light again after a second. */
 const HALF_LIFE_MS = 250;
 const DEMAND_MAX = 4 * HEAVY_COST;
-/** While all clients are heavy, each may have this much in progress, whatever the node's limits are. */
-const REQUESTS_MIN = 64;
-const BYTES_MIN = 256 * 1024;
 /** After a reply of this size, all of the client's reads count as large for `LARGE_REPLIES_MS`. */
 const LARGE_REPLY_BYTES = 64 * 1024;
 const LARGE_REPLIES_MS = 1_000;
@@ -49,11 +46,13 @@ export class ClientAdmission {
   readonly #scheduler: Scheduler;
   readonly #onFull: (isFull: boolean) => void;
   readonly #requestLine = new Line();
+  readonly #payloadLine = new Line();
   readonly #readLine = new Line();
+  /** The requests in progress include those in `#payloadLine`, but not their bytes. */
   #requests = 0;
   #bytes = 0;
   /** This client's part of `scheduler.heavy`. */
-  readonly #counted: Load = { requests: 0, bytes: 0 };
+  readonly #counted = { requests: 0, bytes: 0 };
   /** The cost of the requests that have had to wait since none was waiting. */
   #backlog = 0;
   #demand = 0;
@@ -77,7 +76,7 @@ export class ClientAdmission {
   }
 
   get isWaiting(): boolean {
-    return this.#requestLine.length > 0;
+    return this.#requestLine.length + this.#payloadLine.length > 0;
   }
 
   get waitingReads(): number {
@@ -90,32 +89,42 @@ export class ClientAdmission {
 
   /** Returns true if the request may begin now, and `ended` must follow. Otherwise pass it to `wait`. */
   tryStart(bytes: number, nowMs: number): boolean {
-    const cost = REQUEST_COST + counted(bytes);
-    this.#asks(this.#requests * REQUEST_COST + this.#bytes + this.#backlog + cost, nowMs);
+    const payload = counted(bytes);
+    this.#asks((this.#requests + 1) * REQUEST_COST + this.#bytes + this.#backlog + payload, nowMs);
     if (this.isWaiting) return false;
-    const { requests, way } = this.#scheduler;
+    const { payloads, way } = this.#scheduler;
     if (this.#demand > HEAVY_COST) {
-      if (!requests.isOpen && !this.#isWithinMinimum(cost)) return false;
-      requests.charge(this.#requestLine, cost);
+      if (!this.#hasRoomForRequest || (payload > 0 && !payloads.isOpen)) return false;
+      if (payload > 0) payloads.charge(this.#payloadLine, payload);
     } else if (this.isLight && !this.#holdsWay) {
       way.began(nowMs);
       this.#holdsWay = true;
     }
-    this.#count(1, counted(bytes));
+    this.#count(1, payload);
     return true;
   }
 
   /** Queues a request. Its `begin` may be called before this returns, and `ended` must follow that. */
   wait(request: Applicant): void {
-    const bytes = counted(request.bytes);
+    const { payloads, requests } = this.#scheduler;
+    const payload = counted(request.bytes);
+    const line = this.#payloadLine;
     const begin = (): void => {
-      this.#count(1, bytes);
+      this.#count(0, payload);
       request.begin();
+      // The small requests that were behind this one need no room for bytes.
+      if (payload > 0) while (line.jobs[line.head]?.cost === 0) payloads.beginFirst(line);
       if (!this.isWaiting) this.#backlog = 0;
       this.#reportFull();
     };
-    this.#backlog += REQUEST_COST + bytes;
-    this.#scheduler.requests.add(this.#requestLine, { cost: REQUEST_COST + bytes, begin });
+    const awaitPayload = (): void => {
+      this.#count(1, 0);
+      if (payload === 0 && line.length === 0) begin();
+      else payloads.add(line, { cost: payload, begin });
+    };
+    this.#backlog += REQUEST_COST + payload;
+    if (this.#requestLine.length === 0 && this.#hasRoomForRequest) awaitPayload();
+    else requests.add(this.#requestLine, { cost: REQUEST_COST, begin: awaitPayload });
     this.#reportFull();
   }
 
@@ -135,17 +144,18 @@ export class ClientAdmission {
   /** Reports answered requests. `bytes` is the sum of their `counted` sizes. */
   ended(requests: number, bytes: number): void {
     if (this.closed) return;
-    this.#count(-requests, requests === this.#requests ? -this.#bytes : -bytes);
-    const queue = this.#scheduler.requests;
+    this.#count(-requests, requests === this.#requests - this.#payloadLine.length ? -this.#bytes : -bytes);
+    const { payloads, requests: queue, way } = this.#scheduler;
     if (bytes >= LARGE_COST * requests && bytes > 0)
-      this.#scheduler.way.owe(queue, this.#largeBeganMs, TIMES_THE_JOB.write);
+      way.owe(payloads, this.#largeBeganMs, TIMES_THE_JOB.write);
     if (this.#requests === 0 || !this.isLight) this.#leaveWay();
+    payloads.advance();
     queue.advance();
     // A request can end within its `begin`, which calls this method again.
     if (this.#isResuming) return;
     this.#isResuming = true;
-    const line = this.#requestLine;
-    while (this.isWaiting && this.#isWithinMinimum(line.jobs[line.head]?.cost ?? 0)) queue.beginFirst(line);
+    while (this.#requestLine.length > 0 && this.#requests < this.#scheduler.share)
+      queue.beginFirst(this.#requestLine);
     this.#isResuming = false;
   }
 
@@ -157,7 +167,7 @@ export class ClientAdmission {
     const begin = (): void => void scheduler.read(cost, isHeavy, run);
     if (!isHeavy) {
       if (this.#readLine.length === 0 && scheduler.hasRoomForRead) return begin();
-      scheduler.way.yield(scheduler.reads);
+      scheduler.isReadAwaited = true;
     }
     scheduler.reads.add(this.#readLine, { cost, begin });
   }
@@ -172,8 +182,7 @@ export class ClientAdmission {
     const unpaid = cost - (turn?.paid ?? 0);
     this.#readCost = cost;
     this.#asks(cost * Math.max(1, this.#requests), nowMs);
-    this.#scheduler.requests.postpone(this.#requestLine, cost);
-    if (cost >= LARGE_COST) this.#scheduler.way.owe(this.#scheduler.reads, turn?.beganMs ?? nowMs);
+    if (cost >= LARGE_COST) this.#scheduler.readLarge(turn?.beganMs ?? nowMs);
     if (unpaid <= 0) return;
     this.#scheduler.replied(unpaid);
     this.#scheduler.reads.charge(this.#readLine, unpaid);
@@ -182,15 +191,14 @@ export class ClientAdmission {
   close(): void {
     if (this.closed) return;
     this.#scheduler.requests.remove(this.#requestLine);
+    this.#scheduler.payloads.remove(this.#payloadLine);
     this.#scheduler.reads.remove(this.#readLine);
     this.ended(this.#requests, 0);
     this.closed = true;
   }
 
-  /** One small request always passes, so that slow requests of other clients cannot hold up a renewal. */
-  #isWithinMinimum(cost: number): boolean {
-    if (this.#requests === 0 && cost === REQUEST_COST) return true;
-    return this.#requests < REQUESTS_MIN && this.#bytes < BYTES_MIN && this.#scheduler.bound === Infinity;
+  get #hasRoomForRequest(): boolean {
+    return this.#scheduler.requests.isOpen || this.#requests < this.#scheduler.share;
   }
 
   #asks(cost: number, nowMs: number): void {
@@ -209,9 +217,9 @@ export class ClientAdmission {
     const mine = this.#counted;
     const all = this.#scheduler.heavy;
     const isHeavy = this.#demand > HEAVY_COST;
-    // The request that always passes is free, or many clients could fill the bound with those alone.
-    const countedRequests = isHeavy ? Math.max(0, this.#requests - 1) : 0;
+    const countedRequests = isHeavy ? this.#requests : 0;
     const countedBytes = isHeavy ? this.#bytes : 0;
+    all.clients += Math.sign(countedRequests) - Math.sign(mine.requests);
     all.requests += countedRequests - mine.requests;
     all.bytes += countedBytes - mine.bytes;
     mine.requests = countedRequests;

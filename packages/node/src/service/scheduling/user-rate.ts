@@ -21,7 +21,7 @@ const SLASH = 0x2f;
 
 /** A request that waits for its user's rate. */
 export interface Delayed {
-  readonly client: { readonly closed: boolean };
+  readonly client: { readonly closed: boolean; readonly isWaiting: boolean };
   readonly call?: PendingCall | undefined;
   /** The bytes that it writes, which are 0 for a read. */
   readonly bytes: number;
@@ -98,7 +98,8 @@ export class UserRate {
     for (const [request, givesUpAtMs] of this.#waiting) {
       if (hasEnded(request.call)) due.push([request, this.#refusal()]);
       else if (!request.client.closed) {
-        isBlocked ||= !this.#take(request.bytes);
+        // A request stays here while its client waits for the scheduler, because only here its memory is counted.
+        isBlocked ||= request.client.isWaiting || !this.#take(request.bytes);
         if (isBlocked && nowMs < givesUpAtMs) continue;
         const refusal = isBlocked ? this.#refusal() : null;
         due.push([request, refusal]);

@@ -58,7 +58,7 @@ describe("a client's admission (C5, C7)", () => {
 
   it("fills the node's limits, and starts the next request when one ends", () => {
     for (const [bytes, fitting] of [
-      [0, 1_025],
+      [0, 1_024],
       [512 * KIB, 16],
     ] as const) {
       const flood = node().client().send(2_000, bytes);
@@ -71,13 +71,15 @@ describe("a client's admission (C5, C7)", () => {
 
   it("gives every client 64 requests and 256 KiB, however small the limits are", () => {
     const { client } = node({ requests: 1, bytes: 1 });
-    const floods = [client().send(500), client().send(500, 64 * KIB)];
+    const small = client().send(500);
     clock.pass(101);
-    expect(floods.map((flood) => flood.answer().running.length)).to.deep.equal([64, 4]);
+    expect(small.answer().running).to.have.length(64);
+    small.admission.close();
+    expect(client().send(500, 64 * KIB).running).to.have.length(4);
   });
 
   it("starts requests in order and without recursion, even if each ends at once", () => {
-    const flood = node().client().send(1_025);
+    const flood = node().client().send(1_024);
     const order: number[] = [];
     for (let at = 0; at < 50_000; at += 1)
       flood.admission.admit({ bytes: 0, begin: () => flood.admission.ended(Math.sign(order.push(at)), 0) });
@@ -111,7 +113,7 @@ describe("a client's admission (C5, C7)", () => {
   it("keeps the heavy clients' work small while a smaller client is active, and no longer", () => {
     for (const [callers, fitting] of [
       [1, 16],
-      [64, 61],
+      [64, 64],
     ] as const) {
       const { client } = node();
       const [flood, smaller] = [client().send(2_000, 16 * KIB), client().send(callers)];
@@ -121,15 +123,26 @@ describe("a client's admission (C5, C7)", () => {
     }
   });
 
-  it("lets one small request of a heavy client pass while another's requests are stuck", () => {
+  it("holds no request of one heavy client behind the slow small requests of another", () => {
     const { client } = node();
-    const [other, stuck] = [client().send(100).answer(), client().send(1_000)];
+    const stuck = client().send(2_000);
     client().send(1);
-    expect(other.send(2).running).to.have.length(1);
-    expect(other.answer().running).to.have.length(1);
-    other.send(5);
-    stuck.admission.close();
-    expect(other.running).to.have.length(6);
+    const other = client()
+      .send(1, 70 * KIB)
+      .send(1);
+    expect([stuck.running.length, other.running.length, other.isFull]).to.deep.equal([1_024, 2, false]);
+  });
+
+  it("starves none of many writers that have queued beside a light client", () => {
+    const { client } = node();
+    const writers = Array.from({ length: 64 }, () => client().send(1, 256 * KIB));
+    client().send(1).answer();
+    for (let round = 0; round < 20; round += 1)
+      for (const writer of writers) {
+        clock.pass(4);
+        if (writer.running.length > 0) writer.answer().send(1, 256 * KIB);
+      }
+    expect(Math.min(...writers.map(({ servedBytes }) => servedBytes / (256 * KIB)))).to.be.at.least(18);
   });
 
   it("starts nothing of a closed client, and gives back what it held", () => {
@@ -137,7 +150,7 @@ describe("a client's admission (C5, C7)", () => {
     const flood = client().send(2_000, 16 * KIB);
     flood.admission.close();
     expect(flood.answer().running).to.deep.equal([]);
-    expect(scheduler.heavy).to.deep.equal({ requests: 0, bytes: 0 });
+    expect(scheduler.heavy).to.deep.equal({ clients: 0, requests: 0, bytes: 0 });
   });
 
   describe("after a large write beside a light client", () => {
@@ -209,6 +222,18 @@ describe("a client's admission (C5, C7)", () => {
       for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.turn.stepped();
       await nextTurn();
       expect(poller.reads).to.have.length(2);
+    });
+
+    it("gives way on a follower while entries keep arriving, although it sees no light client", async () => {
+      const { client, scheduler } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      clock.pass(200);
+      poller.read(2);
+      for (let entries = 0; entries < 2; entries += 1, clock.pass(1)) scheduler.followed();
+      await poller.reply(1024 * KIB);
+      expect(poller.reads).to.have.length(0);
+      clock.pass(3);
+      expect(poller.reads).to.have.length(1);
     });
 
     it("takes a client for heavy by the keys that it visits, however small its replies are", async () => {
