@@ -30,6 +30,18 @@ describe("etcd's KV service on a node with little memory", () => {
     }
   });
 
+  it("answers a range of several pages of large values whole, with and without memory for it", async () => {
+    const pairs = Array.from(
+      { length: 150 },
+      (_, at) => [`large${100 + at}`, String(at).padEnd(20_000 + at, "x")] as const,
+    );
+    for (const served of [roomy, tight]) {
+      await served.putAll(pairs);
+      const { kvs } = await served.client.call(KV.Range, prefix("large"));
+      expect(kvs.map(({ key, value }) => [String(key), String(value)])).to.deep.equal(pairs);
+    }
+  });
+
   async function expectEqual(ask: (served: Served) => Promise<unknown>): Promise<void> {
     expect(JSON.stringify(await ask(tight))).to.equal(JSON.stringify(await ask(roomy)));
   }
