@@ -3,7 +3,8 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 
-const require = createRequire(import.meta.url);
+// A CommonJS bundle has no URL, but it has a file name.
+const require = createRequire((import.meta.url as string | undefined) ?? __filename);
 
 /** The binding of fs-native-extensions 1.5.1. A length of 0 means the whole file, and a conflict throws EAGAIN. */
 interface Addon {
