@@ -30,7 +30,7 @@ const TASKS = {
   "power-loss": (args) =>
     args[0] === "disk"
       ? compiled("tests/power-loss/dist/disk-main.js", args.slice(1))
-      : compiled("tests/jepsen-lite/dist/run/rounds/main.js", args),
+      : compiled(TASKS.jepsen, ["--rounds", "20", ...args]),
   test: async (args) => (await import("./test.mjs")).test(args),
   "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
   lint: async () => (await import("./lint.mjs")).lint(),

@@ -1,9 +1,11 @@
-// The entry point of `npm run jepsen`.
+// The entry point of `npm run jepsen`, and of its alias `npm run power-loss`.
 import { readFileSync } from "node:fs";
 import yargs from "yargs";
+import { ProgramError } from "@raftkv/kit";
 import { addCheckCommand, check } from "./check/command.js";
 import { run } from "./run/command.js";
 import { addRunCommand } from "./run/options.js";
+import { runRounds } from "./run/rounds/command.js";
 
 const EXIT_USAGE = 2;
 const LEFT_MS_MAX = 10_000;
@@ -25,7 +27,8 @@ const parser = yargs()
   .detectLocale(false)
   .usage("$0 [command]\n\nReal processes, real faults, checked histories.");
 addRunCommand(parser, (arguments_) => {
-  chosen = async () => (await run(arguments_, OUTPUT.out)).exitCode;
+  chosen = async () =>
+    "rounds" in arguments_ ? runRounds(arguments_) : (await run(arguments_, OUTPUT.out)).exitCode;
 });
 addCheckCommand(parser, (arguments_) => {
   chosen = () => check(arguments_, OUTPUT);
@@ -46,6 +49,12 @@ try {
   OUTPUT.error(`error: ${(error as Error).message}`);
   process.exitCode = EXIT_USAGE;
 }
-if (chosen !== null) process.exitCode = await chosen();
+try {
+  if (chosen !== null) process.exitCode = await chosen();
+} catch (error) {
+  if (!(error instanceof ProgramError)) throw error;
+  OUTPUT.error(`error: ${error.message}`);
+  process.exitCode = error.exitCode;
+}
 // An abandoned operation may hang forever, and must not keep the process alive.
 setTimeout(() => process.exit(), LEFT_MS_MAX).unref();

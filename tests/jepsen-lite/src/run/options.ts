@@ -1,7 +1,10 @@
 import type { Argv } from "yargs";
+import { CONTROLS } from "@raftkv/kit/harness/patches";
+import type { Control } from "@raftkv/kit/harness/patches";
 import { NEMESES } from "./nemeses/all.js";
 import { hasHaproxy } from "./network/one-address.js";
 import { NOT_WITH_WIPE, wipe } from "./nemeses/wipe.js";
+import type { Mode } from "./rounds/run.js";
 import { WORKLOADS } from "./workloads/all.js";
 
 /** Churn is not a scheduled fault. It selects small limits that apply for the whole run. */
@@ -24,7 +27,27 @@ export interface RunArguments {
   readonly out: string;
 }
 
-const SEED_MAX = 2 ** 31;
+/** The arguments of a run with `--rounds`. Each is named like its option. */
+export interface RoundsArguments {
+  readonly rounds: number;
+  readonly seed: number;
+  readonly mode: Mode | null;
+  readonly control: Control | null;
+  readonly unordered: boolean;
+  readonly dir: string | null;
+}
+
+/** These defaults are applied after the parsing, so that yargs can refuse the options beside `--rounds`. */
+const TIMED = {
+  time: "60s",
+  workload: "all",
+  nemesis: "all",
+  nodes: "3",
+  pause: "40",
+  floor: "10",
+  out: "jepsen-runs",
+};
+const SEED_MAX = 2 ** 32;
 const TIME_MS_MIN = 10_000;
 const TIME_MS_MAX = 86_400_000;
 const UNITS = { s: 1_000, m: 60_000, h: 3_600_000 } as const;
@@ -84,26 +107,24 @@ function listOf(all: readonly { readonly name: string; readonly about: string }[
 }
 
 /** Adds the default command, which calls `run` with the parsed arguments. */
-export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => void): Argv {
-  const text = (describe: string, default_: string) =>
-    ({ type: "string", describe, default: default_, requiresArg: true }) as const;
+export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | RoundsArguments) => void): Argv {
+  const text = (describe: string, defaultDescription: string) =>
+    ({ type: "string", describe, defaultDescription, requiresArg: true }) as const;
   return parser.command(
     "$0",
     "run workloads against a cluster of real processes while things go wrong",
     (command) =>
       command
-        .option("time", text("how long it takes in all", "60s"))
-        .option("workload", text("which load, with commas between; all run at once", "all"))
-        .option("nemesis", text("what goes wrong, with commas between", "all"))
-        .option("nodes", text("3 or 5", "3"))
+        .option("time", text("how long it takes in all", TIMED.time))
+        .option("workload", text("which load, with commas between; all run at once", TIMED.workload))
+        .option("nemesis", text("what goes wrong, with commas between", TIMED.nemesis))
+        .option("nodes", text("3 or 5", TIMED.nodes))
         .option("one-address", {
           type: "boolean",
-          default: false,
           describe: "the clients reach the nodes only through haproxy, which deals connections in turn",
         })
         .option("released", {
           type: "boolean",
-          default: false,
           describe: "the queue and the locks also have clients of 0.3.0, built from git's history",
         })
         .option("seed", {
@@ -111,34 +132,70 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
           requiresArg: true,
           describe: "of the schedule (default: another one each time)",
         })
-        .option("pause", text("milliseconds between two operations of a process, at most", "40"))
-        .option("floor", text("answers that each workload must have had for every minute", "10"))
-        .option("out", text("the report goes to a new directory below this one", "jepsen-runs"))
+        .option("pause", text("milliseconds between two operations of a process, at most", TIMED.pause))
+        .option("floor", text("answers that each workload must have had for every minute", TIMED.floor))
+        .option("out", text("the report goes to a new directory below this one", TIMED.out))
+        .option("rounds", {
+          type: "string",
+          requiresArg: true,
+          describe: "instead of a timed run, cut the power of three loaded nodes in this many rounds",
+        })
+        .option("mode", { ...text("FSM_SYNC_MODE", "both in turn"), choices: ["sync", "nosync"] as const })
+        .option("control", {
+          ...text("break the nodes on purpose, and stop once that is noticed", "none"),
+          choices: Object.keys(CONTROLS) as Control[],
+        })
+        .option("unordered", {
+          type: "boolean",
+          describe: "let appended data outlive earlier directory changes; LevelDB does not survive this",
+        })
+        .option("dir", text("the parent directory of the clusters", "the temporary directory"))
+        .group(
+          ["rounds", "mode", "control", "unordered", "dir"],
+          "Rounds of power cuts, which also take --seed:",
+        )
+        .implies({ mode: "rounds", control: "rounds", unordered: "rounds", dir: "rounds" })
+        .conflicts("rounds", [...Object.keys(TIMED), "one-address", "released"])
         .epilogue(
           `Workloads:\n${listOf(WORKLOADS)}\n\nNemeses:\n${listOf(NEMESES)}\n  ${CHURN.padEnd(10)} small segments, caches and limits\n\n` +
-            "Exit code 0: everything that was promised was kept. 1: it was not, or the run could not show it. 2: a wrong option.",
+            "Exit code 0: everything that was promised was kept. 1: it was not, or the run could not show it. 2: a wrong option.\n" +
+            "With --rounds, 3: the control does not fit the source. 77: this machine cannot run them.",
         ),
-    (values) => {
-      const nodes = parseNumber("nodes", values.nodes, 3, 5);
+    (given) => {
+      const seed =
+        given.seed === undefined
+          ? 1 + Math.floor(Math.random() * 1_000_000)
+          : parseNumber("seed", given.seed, given.rounds === undefined ? 1 : 0, SEED_MAX);
+      if (given.rounds !== undefined) {
+        const { control = null, dir = null, mode = null, unordered = false } = given;
+        return run({
+          rounds: parseNumber("rounds", given.rounds, 1, 100_000),
+          seed,
+          mode,
+          control,
+          unordered,
+          dir,
+        });
+      }
+      const { oneAddress = false, released = false } = given;
+      const valueOf = (name: keyof typeof TIMED): string => given[name] ?? TIMED[name];
+      const nodes = parseNumber("nodes", valueOf("nodes"), 3, 5);
       if (nodes === 4) throw new Error("--nodes is 3 or 5");
-      if (values.oneAddress && !hasHaproxy()) throw new Error("--one-address needs haproxy on the PATH");
+      if (oneAddress && !hasHaproxy()) throw new Error("--one-address needs haproxy on the PATH");
       run({
-        timeMs: parseTime(values.time),
+        timeMs: parseTime(valueOf("time")),
         workloads:
-          values.workload === "all"
+          valueOf("workload") === "all"
             ? ALL_WORKLOADS
-            : parseNames("workload", values.workload, KNOWN_WORKLOADS, false),
-        nemeses: parseNemeses(values.nemesis),
+            : parseNames("workload", valueOf("workload"), KNOWN_WORKLOADS, false),
+        nemeses: parseNemeses(valueOf("nemesis")),
         nodes,
-        oneAddress: values.oneAddress,
-        released: values.released,
-        seed:
-          values.seed === undefined
-            ? 1 + Math.floor(Math.random() * 1_000_000)
-            : parseNumber("seed", values.seed, 1, SEED_MAX),
-        pauseMs: parseNumber("pause", values.pause, 0, 10_000),
-        floor: parseNumber("floor", values.floor, 0, 1_000_000),
-        out: values.out,
+        oneAddress,
+        released,
+        seed,
+        pauseMs: parseNumber("pause", valueOf("pause"), 0, 10_000),
+        floor: parseNumber("floor", valueOf("floor"), 0, 1_000_000),
+        out: valueOf("out"),
       });
     },
   );

@@ -22,7 +22,7 @@ export interface JepsenRun {
   readonly caughtBy: (verdict: RunVerdict) => string | null;
 }
 
-/** A run of `npm run power-loss`, whose load leaves more unsynced data than the jepsen workloads do. */
+/** A run of `npm run jepsen -- --rounds N`, whose load leaves more unsynced data than the jepsen workloads do. */
 export interface PowerLossRun {
   readonly kind: "power-loss";
   readonly control: Control;

@@ -11,7 +11,6 @@ import { BROKEN_BUILDS } from "./controls.js";
 import type { BrokenBuild, JepsenRun, PowerLossRun } from "./controls.js";
 
 const JEPSEN = fileURLToPath(new URL("../../jepsen.js", import.meta.url));
-const POWER_LOSS = fileURLToPath(new URL("../rounds/main.js", import.meta.url));
 
 const OPTIONS = {
   only: option.oneOf(
@@ -39,7 +38,7 @@ function attempt(build: BrokenBuild, seed: number, dir: string): Promise<string 
 async function tryJepsen(run: JepsenRun, seed: number, out: string): Promise<string | null> {
   const args = ["--time", `${run.seconds}s`, "--workload", run.workload, "--nemesis", run.nemesis];
   args.push("--seed", String(seed), "--floor", "0", "--pause", "20", "--out", out);
-  await finished(JEPSEN, args, patchedEnv(run.patches, join(out, "patches.json")));
+  await finished(args, patchedEnv(run.patches, join(out, "patches.json")));
   const [found] = readdirSync(out).filter((name) => name.endsWith(`-seed-${seed}`));
   const results = join(out, found ?? "", "results.json");
   if (found === undefined || !existsSync(results)) return null;
@@ -49,7 +48,7 @@ async function tryJepsen(run: JepsenRun, seed: number, out: string): Promise<str
 /** The run stops at the first round that loses data. */
 async function tryPowerLoss(run: PowerLossRun, seed: number, out: string): Promise<string | null> {
   const args = ["--rounds", String(run.rounds), "--seed", String(seed), "--mode", run.mode];
-  const said = await finished(POWER_LOSS, [...args, "--control", run.control, "--dir", out], {});
+  const said = await finished([...args, "--control", run.control, "--dir", out], {});
   const [round, wrong] = /^(round \d+): .* LOST\n {2}(.*)$/m.exec(said)?.slice(1) ?? [];
   // A patch that uses a name which the source has lost crashes the node before its bug can show.
   if (/\b(?:TypeError|ReferenceError)\b/.test(wrong ?? ""))
@@ -57,9 +56,9 @@ async function tryPowerLoss(run: PowerLossRun, seed: number, out: string): Promi
   return round === undefined ? null : `${round}: ${wrong}`;
 }
 
-/** Resolves with the program's standard output. */
-async function finished(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
-  const child = spawn(process.execPath, [program, ...args], {
+/** Resolves with the run's standard output. */
+async function finished(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
+  const child = spawn(process.execPath, [JEPSEN, ...args], {
     env: { ...process.env, ...env },
     stdio: ["ignore", "pipe", "inherit"],
   });
@@ -80,7 +79,7 @@ async function catchIt(build: BrokenBuild, attempts: number, dir: string): Promi
 function combination({ run }: BrokenBuild): string {
   return run.kind === "jepsen"
     ? `${run.workload} under ${run.nemesis}, ${run.seconds} s`
-    : `\`npm run power-loss -- --rounds ${run.rounds} --mode ${run.mode} --control ${run.control}\``;
+    : `\`npm run jepsen -- --rounds ${run.rounds} --mode ${run.mode} --control ${run.control}\``;
 }
 
 async function check({ attempts, only }: Settings): Promise<boolean> {

@@ -98,7 +98,7 @@ export class Life {
       while (cuts <= STARTS_CUT_MAX && random.chance(0.2)) {
         this.#startMissing();
         await delay(random.below(1_200));
-        await this.#nodes.killAll();
+        await this.#cluster.kill(this.#cluster.names);
         this.#cut(this.#nodes.names);
         cuts += 1;
       }
@@ -159,7 +159,7 @@ export class Life {
       const [snapshots] = await Promise.all([this.#fallBehind(forMs), ...moment]);
       return snapshots;
     } finally {
-      const killed = this.#nodes.killAll();
+      const killed = this.#cluster.kill(this.#cluster.names);
       load.stopped = true;
       // The requests in flight will never be answered.
       for (const wire of wires) wire.close();
@@ -180,7 +180,7 @@ export class Life {
       random.below(forMs + 1),
       random.below(Math.min(RECEIVES_MS_MAX, this.#options.size.loadMs)),
     ];
-    await this.#nodes.kill(name);
+    await this.#cluster.kill([name]);
     if (random.chance(0.5)) this.#cut([name]);
     if (random.chance(0.3)) return 0;
     await delay(awayMs);

@@ -58,6 +58,8 @@ export class Testbed {
   #lostDisk: string | null = null;
   /** The removed nodes that the previous membership change killed. */
   #switchedOff: readonly string[] = [];
+  /** The ids of the processes that the testbed has told to end. */
+  readonly #signalled = new Set<number>();
   readonly #broken = new AbortController();
   #closed = false;
   #front: OneAddress | null = null;
@@ -158,13 +160,13 @@ export class Testbed {
     this.processes.resume(name);
     if (this.running(name) || this.#without.has(name) || this.#closed) return;
     this.processes.spawn(name);
-    void this.processes.ended(name).then((ended) => this.#note(name, ended));
+    void this.#watch(name);
   }
 
   /** Starts the members, which must all be down, and waits until they have settled. @throws {NodeFailure} if one exits. */
   async startAll(): Promise<void> {
     const settled = this.processes.start(...this.names);
-    for (const name of this.names) void this.processes.ended(name).then((ended) => this.#note(name, ended));
+    for (const name of this.names) void this.#watch(name);
     await settled;
   }
 
@@ -261,6 +263,7 @@ export class Testbed {
   /** Kills the nodes simultaneously, and returns the names of the nodes that were running. */
   async kill(names: readonly string[]): Promise<string[]> {
     const running = names.filter((name) => this.running(name));
+    for (const name of running) this.#signalled.add(this.processes.pid(name));
     const ends = await Promise.all(running.map((name) => this.processes.kill(name)));
     return running.filter((_, at) => ends[at]?.signal === "SIGKILL");
   }
@@ -279,6 +282,7 @@ export class Testbed {
   /** Stops the node gracefully, or kills it after `GRACE_MS`. Returns false if it was not running. */
   async terminate(name: string): Promise<boolean> {
     if (!this.running(name)) return false;
+    this.#signalled.add(this.processes.pid(name));
     await this.processes.stop(name, GRACE_MS);
     return true;
   }
@@ -328,11 +332,14 @@ export class Testbed {
     await this.network.add(name, place, beside);
   }
 
-  #note(name: string, ended: Ended): void {
+  async #watch(name: string): Promise<void> {
+    const pid = this.processes.pid(name);
+    const ended = await this.processes.ended(name);
+    const isWanted = this.#signalled.delete(pid) || this.#closed;
     const { code, signal } = ended;
     if (code === REMOVED_EXIT && this.#leaving.has(name)) return;
     // These exits are caused by the testbed. SIGTERM kills a node outright if it has only just started.
-    if (signal === "SIGKILL" || (!this.#isBare && (signal === "SIGTERM" || code === 0))) return;
+    if (isWanted && (signal === "SIGKILL" || (!this.#isBare && (signal === "SIGTERM" || code === 0)))) return;
     this.find(describeEnd(name, ended));
   }
 }

@@ -1,30 +1,14 @@
-// The entry point of `npm run power-loss`, which runs the testbed in rounds of load, power cut and check.
+// `npm run jepsen -- --rounds N` runs the testbed in rounds of load, power cut and check.
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { SingleBar } from "cli-progress";
-import { commandOf, log, option, runProgram, skipped } from "@raftkv/kit";
-import type { Values } from "@raftkv/kit";
+import { commandOf, log, skipped } from "@raftkv/kit";
 import { compileShim } from "@raftkv/power-loss/compile";
-import { CONTROLS } from "@raftkv/kit/harness/patches";
-import type { Control } from "@raftkv/kit/harness/patches";
+import { RUN_EXIT } from "../command.js";
+import type { RoundsArguments } from "../options.js";
 import { run } from "./run.js";
 import type { RoundReport } from "./run.js";
-
-const OPTIONS = {
-  rounds: option.integer("rounds; some cut the power a second time during startup", 20, 1, 100_000),
-  seed: option.seed(),
-  mode: option.oneOf("FSM_SYNC_MODE (default: both in turn)", ["sync", "nosync"]),
-  control: option.oneOf(
-    "break the nodes on purpose, and stop once that is noticed",
-    Object.keys(CONTROLS) as Control[],
-  ),
-  unordered: option.flag(
-    "let appended data outlive earlier directory changes; LevelDB does not survive this",
-  ),
-  dir: option.text("the parent directory of the clusters (default: the temporary directory)", null),
-};
-type Settings = Values<typeof OPTIONS>;
 
 interface Progress {
   add(report: RoundReport): void;
@@ -32,14 +16,14 @@ interface Progress {
 }
 
 function lines(
-  options: Settings,
+  options: RoundsArguments,
   { acknowledged, cuts, keptIn, mode, round, seconds, seed, snapshots, wrong }: RoundReport,
 ): string {
   const fate = wrong.length === 0 ? "nothing lost" : "LOST";
   const counts = `${cuts} cuts, ${snapshots} snapshots, ${acknowledged} writes acknowledged`;
   const line = `round ${round}: seed ${seed}, ${mode}, ${counts}, ${seconds.toFixed(1)} s, ${fate}\n`;
   if (keptIn === null) return line;
-  const again = commandOf("power-loss", { ...options, rounds: 20, seed, mode, dir: null });
+  const again = commandOf("jepsen", { ...options, rounds: 20, seed, mode, dir: null });
   return (
     line +
     wrong
@@ -52,7 +36,7 @@ function lines(
   );
 }
 
-function startProgress(options: Settings): Progress {
+function startProgress(options: RoundsArguments): Progress {
   if (!process.stderr.isTTY) {
     return { add: (report) => void process.stdout.write(lines(options, report)), stop: () => undefined };
   }
@@ -74,7 +58,9 @@ function startProgress(options: Settings): Progress {
   };
 }
 
-async function check(options: Settings): Promise<boolean | number> {
+/** Resolves with the exit code. */
+export async function runRounds(options: RoundsArguments): Promise<number> {
+  log(`again: ${commandOf("jepsen", { ...options })}`);
   const under = options.dir ?? tmpdir();
   mkdirSync(under, { recursive: true });
   const dir = mkdtempSync(join(under, "raftkv-power-loss-"));
@@ -103,13 +89,5 @@ async function check(options: Settings): Promise<boolean | number> {
   progress.stop();
   if (result.lost === 0) rmSync(dir, { recursive: true, force: true });
   log(`${result.rounds} rounds, ${result.cuts} cuts, ${result.lost} lost`);
-  return result.lost === 0;
+  return result.lost === 0 ? RUN_EXIT.kept : RUN_EXIT.broken;
 }
-
-process.exitCode = await runProgram({
-  name: "power-loss",
-  about: `Cuts the power of three loaded nodes at once, repeatedly, on disks that keep only synced data. Fails if an
-acknowledged write is lost or the replicas differ. "npm run power-loss disk" runs any program on such a disk.`,
-  options: OPTIONS,
-  run: check,
-});
