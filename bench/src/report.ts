@@ -1,19 +1,20 @@
 // `npm run bench report`: runs the benchmarks behind docs/performance.md, and writes the page's tables, its chart and the README's figures.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { UsageError, option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { EXIT_FAILED, runCommand } from "./command.js";
 import { loadResults } from "./report/files.js";
+import { flawsOf } from "./report/flaws.js";
 import { CHART, SECTIONS, withSection } from "./report/page.js";
 import type { PageResults } from "./report/page.js";
 import { readmeSection } from "./report/readme.js";
 import { sizesChart } from "./report/sizes-chart.js";
 
-const SIDES = "--peers etcd,grpc --keys 20000 --warmup-fresh 8";
+const SIDES = "--peers etcd,grpc --keys 20000 --warmup-fresh 8 --warmup 3";
 const OTHER_LOADS = "put-1,put-256,get-1,get-64,get-4k,get-16k,get-256k,range-100,range-16k,watch";
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`, and `minutes` is its time on two cores. */
@@ -21,14 +22,14 @@ const RUNS = {
   sizes: {
     name: "compare",
     script: "bench.js",
-    minutes: 6,
-    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 1,4,16 --rounds 3 --seconds 2 --warmup 0.5`,
+    minutes: 8,
+    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 1,4,16 --rounds 3 --seconds 2`,
   },
   heavy: {
     name: "compare",
     script: "bench.js",
-    minutes: 4,
-    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 3 --seconds 1 --warmup 1.5`,
+    minutes: 5,
+    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 3 --seconds 1`,
   },
   design: {
     name: "design",
@@ -99,8 +100,9 @@ const OPTIONS = {
   ),
 };
 
-const ABOUT = `Writes the tables and the chart of docs/performance.md, and the README's figures, from saved results. A table without
-results stays as it is. A run that fails does not stop the others, and --measure can repeat it alone.
+const ABOUT = `Writes the tables and the chart of docs/performance.md, and the README's figures, from saved results. It writes nothing
+unless all results are there, come from the same source of the product, and have no failed or unsynced requests.
+A run that fails does not stop the others, and --measure can repeat it alone.
 
 The runs use the etcd, kube-apiserver and redis-server on the PATH:
 ${Object.entries(RUNS)
@@ -115,6 +117,9 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
   const failed: RunName[] = [];
   for (const run of RUN_NAMES.filter((name) => wanted.includes(name) || wanted.includes("all"))) {
     const more = run === "light" && node !== null ? ["--node", node] : [];
+    // A run that fails or is skipped must not leave its earlier results in place.
+    for (const part of run === "design" ? (["sync", "cut", "appender", "log"] as const) : [run])
+      rmSync(join(from, `${FILES[part]}.json`), { force: true });
     const beganMs = performance.now();
     const isDone = await execute(run, [...more, "--out", run === "sizes" ? join(from, run) : from], signal);
     signal.throwIfAborted();
@@ -122,8 +127,14 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
     const seconds = Math.round((performance.now() - beganMs) / 1000);
     process.stderr.write(`The run "${run}" ${isDone ? "took" : "failed after"} ${seconds} s.\n`);
   }
-  const problems = writePages(options);
+  const loaded = Object.entries(FILES).map(([name, file]) => [name, loadResults(from, file)]);
+  const results = Object.fromEntries(loaded) as PageResults;
+  if (failed.length === 0 && Object.values(results).every((part) => part === null))
+    throw new UsageError(`${from} holds no results; --measure all makes them`);
+  const problems = flawsOf(results);
   if (failed.length > 0) problems.push(`some runs failed; --measure ${failed.join(",")} repeats them`);
+  if (problems.length === 0) writePages(results, options);
+  else problems.push("no page was written");
   for (const problem of problems) process.stderr.write(`error: ${problem}\n`);
   return problems.length === 0 ? 0 : EXIT_FAILED;
 }
@@ -143,33 +154,18 @@ async function execute(run: RunName, more: readonly string[], signal: AbortSigna
   return code === 0;
 }
 
-/** Writes every section that has results, and returns the reasons why others could not be written. */
-function writePages({ doc, from, readme }: Values<typeof OPTIONS>): string[] {
-  const loaded = Object.entries(FILES).map(([name, file]) => [name, loadResults(from, file)]);
-  const results = Object.fromEntries(loaded) as PageResults;
-  const names = Object.keys(FILES) as (keyof PageResults)[];
-  const builds = names.flatMap((name) => results[name]?.commit ?? []);
-  if (builds.length === 0) throw new UsageError(`${from} holds no results; --measure all makes them`);
-  if (new Set(builds).size > 1 || builds.length < names.length) {
-    const list = names.map((name) => `${name} ${results[name]?.commit ?? "missing"}`).join(", ");
-    process.stderr.write(`warning: the results do not all come from one build: ${list}\n`);
-  }
-  const problems: string[] = [];
-  const write = (path: string, name: string, textOf: () => string | null): void => {
-    try {
-      const text = textOf();
-      if (text === null) return;
-      writeFileSync(path, withSection(readFileSync(path, "utf8"), name, text));
-      process.stdout.write(`${path} has a new section "${name}".\n`);
-    } catch (error) {
-      problems.push(`${path}, section "${name}": ${(error as Error).message}`);
-    }
-  };
-  for (const [name, section] of Object.entries(SECTIONS)) write(doc, name, () => section(results));
+/** Makes every text before it writes any, because a section can still refuse its results. */
+function writePages(results: PageResults, { doc, readme }: Values<typeof OPTIONS>): void {
   const [chart, summary] = [join(dirname(doc), CHART), readme ?? join(dirname(doc), "../README.md")];
+  let page = readFileSync(doc, "utf8");
+  for (const [name, section] of Object.entries(SECTIONS))
+    page = withSection(page, name, section(results) ?? "");
+  const speed = readmeSection(results, relative(dirname(summary), chart)) ?? "";
+  const front = withSection(readFileSync(summary, "utf8"), "speed", speed);
   if (results.sizes !== null) writeFileSync(chart, sizesChart(results.sizes));
-  write(summary, "speed", () => readmeSection(results, relative(dirname(summary), chart)));
-  return problems;
+  writeFileSync(doc, page);
+  writeFileSync(summary, front);
+  process.stdout.write(`${doc}, ${chart} and ${summary} have the new figures.\n`);
 }
 
 await runCommand({ name: "bench report", about: ABOUT, options: OPTIONS, run: main });

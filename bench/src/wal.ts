@@ -212,7 +212,7 @@ function megabytes(bytesPerSecond: number): string {
 process.exitCode = await runProgram({
   name: "bench wal",
   about: `Appends to a log, without a cluster around it: entries and bytes per second for several sizes, with several appends in
-flight, with memtable and WAL-only, beside a raw loop of write and fdatasync on the same disk. Then it reads a log back.`,
+flight, with memtable and WAL-only, beside a raw loop of synced writes on the same disk. Then it reads a log back.`,
   options: OPTIONS,
   run: main,
 });

@@ -126,6 +126,7 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
     if (!response.ok) throw new Error(answer.message);
     return answer;
   };
+  const logOf = (name: Name): string => readFileSync(join(directory, `${name}.log`), "utf8");
   const isServing = async (name: Name, limitMs = 400): Promise<boolean> => {
     // A member never answers a request that it has taken while it received a snapshot.
     ids.set(name, (await call(name, "kv/range", { key: base64("x") }, limitMs)).header.member_id);
@@ -172,13 +173,17 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
       ids.delete(name);
       await call(leader, "cluster/member/add", { peerURLs: [`http://${peer(name)}`] });
     },
-    isReceiving: () => true,
+    // After a small fill, the member gets the whole log instead of a snapshot, and its first entries name the voters.
+    isReceiving: (name) =>
+      /receiving database snapshot|switched to configuration voters=\(\w/.test(logOf(name)),
     isVoting: async (name) => {
+      const log = logOf(name);
+      if (!log.includes("receiving database snapshot")) return isServing(name, POLL_LIMIT_MS);
       // A member votes once it has the snapshot. It serves only after its first proposal, which can take a timeout of 9 s.
-      const hasSnapshot = readFileSync(join(directory, `${name}.log`), "utf8").includes('"applied snapshot"');
-      // After a snapshot, etcd 3.7 refuses that proposal as "too many requests" until another entry arrives.
-      await call(leader, "kv/put", { key: base64("x") });
-      return hasSnapshot || isServing(name, POLL_LIMIT_MS);
+      if (!log.includes('"applied snapshot"')) return false;
+      // etcd 3.7 refuses that proposal as "too many requests" until another entry arrives. The clock does not wait for it.
+      call(leader, "kv/put", { key: base64("x") }).catch(() => undefined);
+      return true;
     },
     save: async (file) => {
       await run("etcdctl", ["--endpoints", client(leader), "snapshot", "save", file], {

@@ -5,7 +5,7 @@ import { distanceTable } from "./distance-table.js";
 import type { DistanceResults } from "./distance-table.js";
 import { failoverTable } from "./failover-table.js";
 import type { FailoverResults } from "./failover-table.js";
-import { mebibytes, millis } from "./format.js";
+import { millis } from "./format.js";
 import { largeTable } from "./large-table.js";
 import type { LargeResults } from "./large-table.js";
 import { lightTable } from "./light-table.js";
@@ -13,7 +13,7 @@ import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
 import { CHART_TITLE } from "./sizes-chart.js";
-import { memoryOf, ratioTo, rowsOf } from "./summary.js";
+import { ratioTo, rowsOf } from "./summary.js";
 import type { Cell, Row } from "./summary.js";
 import { ratioCell, speedOf } from "./tables.js";
 import type { Table } from "./tables.js";
@@ -103,8 +103,7 @@ export function heavySection(results: Results): string {
     ]),
   });
   const { rounds, seconds } = results.settings;
-  const [own, theirs] = [memoryOf(results, "raftkv"), memoryOf(results, "etcd")].map(mebibytes);
-  return `${table}\nMedians of ${rounds} rounds of ${seconds} s. During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.`;
+  return `${table}\nMedians of ${rounds} rounds of ${seconds} s.`;
 }
 
 function sizesSection(results: Results): string {

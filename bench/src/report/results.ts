@@ -9,9 +9,9 @@ export interface Machine {
   readonly memoryBytes: number;
   readonly kernel: string;
   readonly node: string;
-  /** The one-minute load average before the run, which shows whether the machine was busy. */
   /** Is absent in the results of earlier versions. */
   readonly nodeBuild?: string;
+  /** The one-minute load average before the run, which shows whether the machine was busy. */
   readonly loadBefore: number;
 }
 
@@ -20,6 +20,8 @@ export interface Origin {
   /** The start of the run, in ISO 8601. */
   readonly at: string;
   readonly commit: string;
+  /** A hash of the product's source. Results without it do not get onto the page. */
+  readonly source?: string;
   readonly machine: Machine;
 }
 

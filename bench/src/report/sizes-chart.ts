@@ -54,7 +54,7 @@ export function sizesChart(results: Results): string {
 <style>${STYLE}</style>
 <rect class="paper" width="${WIDTH}" height="${height}" rx="6"/>
 <text class="bold" x="16" y="24">${CHART_TITLE}</text>
-<text x="16" y="43">${CONNECTIONS} connections, medians of ${results.settings["rounds"]} rounds. Each size is scaled by etcd's rate.</text>
+<text x="16" y="43">${CONNECTIONS} connections, medians of ${results.settings["rounds"]} bursts of ${results.settings["seconds"]} s. Each size is scaled by etcd's rate.</text>
 ${[...legend, ...bars].join("\n")}
 </svg>
 `;

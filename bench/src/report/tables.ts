@@ -123,7 +123,7 @@ export function describeMachine({
   sides,
 }: Results): string {
   const { cores, cpu, kernel, loadBefore, memoryBytes, node } = machine;
-  const disk = `fdatasync of 4 KiB: ${rate(median(diskSyncsPerSecond))} a second`;
+  const disk = `Synced writes of 4 KiB: ${rate(median(diskSyncsPerSecond))} a second`;
   const short = settings["quick"] === true ? " (--quick: not for figures)" : "";
   const connections = sides.map(({ title, connections: count }) => `${title} ${count}`).join(", ");
   const busy =

@@ -1,10 +1,12 @@
-import { close, fdatasync, open, write } from "node:fs";
+import { close, constants, fdatasync, open, write } from "node:fs";
 import { promisify } from "node:util";
 
 const MIB = 1024 * 1024;
 const FILE_BYTES = 64 * MIB;
 /** This equals the size of the log's largest batch. */
 const WRITE_BYTES_MAX = 4 * MIB;
+/** The log syncs in this way: with O_DSYNC on Linux, and with fdatasync elsewhere. */
+const SYNC_WRITES = process.platform === "linux" ? constants.O_DSYNC : 0;
 
 const openFile = promisify(open);
 const closeFile = promisify(close);
@@ -27,7 +29,7 @@ export async function measureRaw(
 ): Promise<RawFigures> {
   const count = Math.max(1, Math.min(inFlight, Math.floor(WRITE_BYTES_MAX / entryBytes)));
   const batch = Buffer.alloc(count * entryBytes, "r");
-  const file = await openFile(path, "w");
+  const file = await openFile(path, constants.O_WRONLY | constants.O_CREAT | SYNC_WRITES);
   try {
     for (let at = 0; at < FILE_BYTES; at += MIB) await writeAt(file, Buffer.alloc(MIB), at);
     await syncFile(file);
@@ -35,12 +37,8 @@ export async function measureRaw(
     let batches = 0;
     let offset = 0;
     while (performance.now() - begin < seconds * 1000) {
-      await new Promise<void>((resolve, reject) => {
-        write(file, batch, 0, batch.length, offset, (writeError) => {
-          if (writeError !== null) reject(writeError);
-          else fdatasync(file, (syncError) => (syncError === null ? resolve() : reject(syncError)));
-        });
-      });
+      await writeAt(file, batch, offset);
+      if (SYNC_WRITES === 0) await syncFile(file);
       batches += 1;
       offset = offset + 2 * batch.length > FILE_BYTES ? 0 : offset + batch.length;
     }

@@ -1,0 +1,51 @@
+// Decides whether saved results may be published.
+import type { PageResults } from "./page.js";
+import type { Results } from "./results.js";
+import { cellOf } from "./summary.js";
+
+const ROUNDS_MIN = 3;
+
+/** Returns the reasons why the results are not a complete and sound measurement of one build. */
+export function flawsOf(results: PageResults): string[] {
+  const { distance, failover, heavy, large, light, sizes } = results;
+  const names = Object.keys(results) as (keyof PageResults)[];
+  const flaws = names.flatMap((name) => (results[name] === null ? [`${name} has no results`] : []));
+  const builds = new Map<string, string[]>();
+  for (const name of names) {
+    const part = results[name];
+    if (part === null) continue;
+    const build = `source ${part.source ?? `unknown (${name})`} on Node.js ${part.machine.node}`;
+    builds.set(build, [...(builds.get(build) ?? []), name]);
+    const rounds = "settings" in part ? part.settings["rounds"] : "rounds" in part ? part.rounds : ROUNDS_MIN;
+    if (Number(rounds) < ROUNDS_MIN) flaws.push(`${name} has fewer than ${ROUNDS_MIN} rounds`);
+  }
+  if (builds.size > 1) {
+    const list = [...builds].map(([build, parts]) => `${parts.join(", ")} from ${build}`);
+    flaws.push(`the results come from different builds: ${list.join("; ")}`);
+  }
+  const needs = {
+    "light lacks etcd": light?.contestants.some(({ name }) => name === "etcd"),
+    "light lacks Kubernetes": light?.kubernetes !== null,
+    "failover lacks etcd": failover?.trials.some(({ side }) => side === "etcd"),
+    "failover has a trial without a write": failover?.trials.every(
+      ({ outage }) => outage.firstAckMicros >= 0,
+    ),
+    "large lacks etcd": large?.samples.some(({ title }) => title.startsWith("etcd")),
+    "distance lacks etcd": distance?.samples.some(({ side }) => side === "etcd"),
+  };
+  flaws.push(...Object.entries(needs).flatMap(([flaw, isMet]) => (isMet === false ? [flaw] : [])));
+  return [...flaws, ...flawsOfLoads("sizes", sizes), ...flawsOfLoads("heavy", heavy)];
+}
+
+function flawsOfLoads(part: string, results: Results | null): string[] {
+  if (results === null) return [];
+  return (["etcd", "raftkv", "grpc"] as const).flatMap((side) => {
+    if (!results.sides.some(({ name }) => name === side)) return [`${part} lacks ${side}`];
+    return results.workloads.flatMap(({ name }) => {
+      const cell = cellOf(results, name, side);
+      if (cell === null) return [`${part} lacks ${name} of ${side}`];
+      if (cell.errors > 0) return [`${part} has ${cell.errors} failed requests in ${name} of ${side}`];
+      return cell.synced === false ? [`${part} has too few syncs in ${name} of ${side}`] : [];
+    });
+  });
+}
