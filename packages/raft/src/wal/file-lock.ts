@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 
 // A CommonJS bundle has no URL, but it has a file name.
-const require = createRequire((import.meta.url as string | undefined) ?? __filename);
+const require = createRequire(import.meta.url ?? __filename);
 
 /** The binding of fs-native-extensions 1.5.1. A length of 0 means the whole file, and a conflict throws EAGAIN. */
 interface Addon {
