@@ -40,15 +40,13 @@ export async function findLeader(directory: string, env: Environment): Promise<s
     // A leader that was paused may not know yet of its successor.
     const [latest] = leaders.toSorted((one, other) => other.term - one.term);
     leader = nodes.find(({ pid }) => pid === latest?.pid)?.name;
-    return leader !== undefined || nodes.length === 0;
+    return leader !== undefined || 2 * nodes.length <= state.nodes.length;
   };
   await waitUntil(isSettled, { limitMs: ELECTION_LIMIT_MS, everyMs: 100 });
   if (leader !== undefined) return leader;
-  throw new CliError(
-    "NOT_RUNNING",
-    EXIT.refused,
-    "no running node says that it leads: name a node, such as n1",
-  );
+  const running = `${runningNodes(directory, state).length} of ${state.nodes.length} nodes run`;
+  const remedy = "a leader needs a majority, and `raftkv cluster start-node NAME` starts a node";
+  throw new CliError("NOT_RUNNING", EXIT.refused, `${running}, and none says that it leads: ${remedy}`);
 }
 
 /**

@@ -36,7 +36,7 @@ describe("etcd's KV service on a node with little memory", () => {
       (_, at) => [`large${100 + at}`, String(at).padEnd(20_000 + at, "x")] as const,
     );
     for (const served of [roomy, tight]) {
-      await served.putAll(pairs);
+      for (let at = 0; at < pairs.length; at += 50) await served.putAll(pairs.slice(at, at + 50));
       const { kvs } = await served.client.call(KV.Range, prefix("large"));
       expect(kvs.map(({ key, value }) => [String(key), String(value)])).to.deep.equal(pairs);
     }

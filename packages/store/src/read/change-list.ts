@@ -7,7 +7,9 @@ import { decodeRecord } from "../record/record.js";
 import { changesIn, userKeyOf } from "../record/record-keys.js";
 
 const CHANGES_PER_TURN = 256;
+/** Each read takes an event-loop turn, so a longer list reads more at once. */
 const READ_AHEAD_BYTES = 256 * 1024;
+const READ_AHEAD_BYTES_MAX = 2 * 1024 * 1024;
 /** A revision with more changes than this is read from LevelDB, because reading from memory never yields (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
 
@@ -78,7 +80,7 @@ async function writtenChanges(
   const iterator = database.iterator({
     ...changesIn(fromRevision, revision + 1),
     reverse: false,
-    highWaterMarkBytes: READ_AHEAD_BYTES,
+    highWaterMarkBytes: Math.min(Math.max(READ_AHEAD_BYTES, limit.maxBytes >> 2), READ_AHEAD_BYTES_MAX),
   });
   try {
     for (;;) {

@@ -8,6 +8,8 @@ import type { Watcher } from "./watcher.js";
 
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
+/** A read takes several event-loop turns, in which more large values than that can be written. It then grows to this. */
+const CHUNK_BYTES_MAX = 8 * 1024 * 1024;
 const EVENTS_PER_TURN = 1_024;
 /** `#matchChanges` may yield to the event loop after this many changes, as a transaction can have 100,000 (C5). */
 const CHANGES_PER_CHECK = 256;
@@ -92,7 +94,9 @@ export class CatchingUp {
 
   async #run(): Promise<void> {
     let servesFurthestBehind = false;
+    let { maxBytes } = CHUNK;
     for (;;) {
+      const publishedBefore = this.#options.publishedRevision();
       await nextTurn();
       const leadWatcher = servesFurthestBehind
         ? this.#furthestBehind()
@@ -100,8 +104,11 @@ export class CatchingUp {
       const store = this.#options.store();
       if (leadWatcher === undefined || store === null) return;
       const { revision: from, takesFloor: fromFloor } = leadWatcher;
-      const chunk = await this.#read(store, from, fromFloor);
+      const chunk = await this.#read(store, from, { maxBytes, fromFloor });
       if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
+      const written = this.#options.publishedRevision() - publishedBefore;
+      if (!this.#watchers.has(leadWatcher)) ({ maxBytes } = CHUNK);
+      else if (2 * written > leadWatcher.revision - from) maxBytes = Math.min(2 * maxBytes, CHUNK_BYTES_MAX);
       servesFurthestBehind = !servesFurthestBehind;
     }
   }
@@ -118,9 +125,13 @@ export class CatchingUp {
     return furthest;
   }
 
-  async #read(store: Pick<WatchHistory, "changes">, from: number, fromFloor: boolean): Promise<Chunk | null> {
+  async #read(
+    store: Pick<WatchHistory, "changes">,
+    from: number,
+    { fromFloor, maxBytes }: { readonly fromFloor: boolean; readonly maxBytes: number },
+  ): Promise<Chunk | null> {
     try {
-      return await store.changes(from, { ...CHUNK, fromFloor });
+      return await store.changes(from, { ...CHUNK, maxBytes, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
       // A read at the floor itself fails if an older raftkv version compacted, and discarded the floor's deletions.

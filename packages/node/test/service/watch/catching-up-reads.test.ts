@@ -56,6 +56,33 @@ function setUp({ changesPerRevision = 1, onCaughtUp = (_watcher: Watcher): unkno
 }
 
 describe("CatchingUp's reads (F6)", () => {
+  it("reads more at once while large values are written faster than it replays them", async () => {
+    const VALUE_BYTES = 512 * 1024;
+    let [published, isCaughtUp] = [50, false];
+    // Each read takes as long as four writes.
+    const changes = async (from: number, { maxBytes }: { maxBytes: number }) => {
+      if (published > 1_000) throw new Error("the watcher never catches up");
+      published += 4;
+      return { changes: [], nextRevision: Math.min(published + 1, from + Math.ceil(maxBytes / VALUE_BYTES)) };
+    };
+    const failures: unknown[] = [];
+    const catchingUp = new CatchingUp({
+      store: () => ({ changes, get: () => null }),
+      publishedRevision: () => published,
+      onCaughtUp: () => (isCaughtUp = true),
+      onDelivered() {},
+      onFull() {},
+      onCompacted() {},
+      onFailed: (error) => failures.push(error),
+    });
+    catchingUp.add(
+      new Watcher(watchWith({ fromRevision: 1 }), { unsentBytes: 0 }, formWith({}), () => Infinity),
+    );
+    catchingUp.start();
+    await until("the replay ends", () => isCaughtUp || failures.length > 0);
+    expect(failures).to.deep.equal([]);
+  });
+
   it("reads each chunk once, however often it is started", async () => {
     const { catchingUp, events, reads, replay, watchFrom } = setUp();
     watchFrom(7);
