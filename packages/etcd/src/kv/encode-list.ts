@@ -62,8 +62,8 @@ export function encodeList({ length, numbers, sources }: RangeList["entries"], i
 }
 
 /**
- * Returns a piece that encodes the entries only when it is sent, if all their values are large. Such values stay in the
- * store's memory at no cost, whereas their encoded copy would live long enough to need a full garbage collection.
+ * Returns a piece that encodes the entries only when it is sent, if all their values are large. Most such values stay in
+ * the store's memory anyway, whereas their encoded copy would live long enough to need a full garbage collection.
  */
 export function deferredList(entries: RangeList["entries"], ids: LeaseIds): Piece {
   const { numbers } = entries;

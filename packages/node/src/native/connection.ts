@@ -43,7 +43,7 @@ import type { RatedApplicant } from "../service/scheduling/client-admission.js";
 import { Meter } from "../service/vitals/load-ledger.js";
 import type { LoadLedger } from "../service/vitals/load-ledger.js";
 import { isWrite, ratedBytes } from "./commands.js";
-import { Inbox } from "./inbox.js";
+import { Inbox, bytesOf } from "./inbox.js";
 import type { Arrival, InboxOwner } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
 import { KeptRequests, detach } from "./kept-requests.js";
@@ -158,7 +158,8 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   offer(request: ClientRequest, arrival: Arrival): void {
     const { dispatcher, holders } = this.#host;
     const { admission, login } = this;
-    const { arrivedMs, bytesEach: bytes } = arrival;
+    const { arrivedMs } = arrival;
+    const bytes = bytesOf(request, arrival);
     this.#meter?.of(login).request(isWrite(request));
     const rate = holders.rateOf(login);
     const writtenBytes = rate === null ? null : ratedBytes(request, holders.store);
@@ -171,7 +172,12 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     const unseated = this.#seat.claim(login, this.label);
     if (unseated !== null) return this.refuseInTurn(request.requestId, unseated);
     // The copy leaves out the frame's other requests, which a long wait would keep in memory.
-    const own = { session: arrival.session, arrivedMs, bytesEach: bytes, pinsFrame: arrival.pinsFrame };
+    const own = {
+      session: arrival.session,
+      arrivedMs,
+      bytesEach: arrival.bytesEach,
+      pinsFrame: arrival.pinsFrame,
+    };
     admission.admitAt(
       rate,
       this.#rated(request, own, writtenBytes, request.deadlineMs || dispatcher.requestTimeoutMs),
@@ -185,7 +191,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   #rated(request: ClientRequest, arrival: Arrival, writtenBytes: number, deadlineMs: number): RatedApplicant {
     const { login } = this;
     return {
-      bytes: arrival.bytesEach,
+      bytes: bytesOf(request, arrival),
       writtenBytes,
       deadlineMs,
       keep: () => detach(request),
@@ -195,13 +201,10 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
   }
 
   /** Serves an admitted request. `sender` is the login at whose rate it was admitted. */
-  #serve(
-    request: ClientRequest,
-    { arrivedMs, bytesEach, pinsFrame, session }: Arrival,
-    sender: Login | null,
-  ): void {
+  #serve(request: ClientRequest, arrival: Arrival, sender: Login | null): void {
     const { deadlineMs, requestId } = request;
-    const bytes = counted(bytesEach);
+    const { arrivedMs, pinsFrame, session } = arrival;
+    const bytes = counted(bytesOf(request, arrival));
     // The size of a request whose id is in use stays counted until the client has nothing in progress.
     if (bytes > 0 && !this.#sizes.has(requestId)) this.#sizes.set(requestId, bytes);
     const waitedMs = performance.now() - arrivedMs;

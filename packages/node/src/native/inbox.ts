@@ -15,6 +15,11 @@ export interface Arrival {
   readonly pinsFrame: boolean;
 }
 
+/** Estimates a request's size. In a large frame only the writes count, because `KeptRequests` accounts for the others. */
+export function bytesOf(request: ClientRequest, { bytesEach, pinsFrame }: Arrival): number {
+  return pinsFrame && !isBulkWrite(request) ? 0 : bytesEach;
+}
+
 export interface InboxOwner {
   /** Is true while the client's admission holds a request back. */
   readonly isFull: boolean;

@@ -1,3 +1,5 @@
+import { performance } from "@raftkv/protocol/timers";
+
 /** A piece of work. Its cost is in bytes, and work of another kind counts as the bytes that take as long. */
 export interface Job {
   readonly cost: number;
@@ -9,6 +11,8 @@ export class Line {
   /** The virtual time at which the line's first job is due, and the one up to which the client has been served. */
   dueAt = 0;
   servedTo = 0;
+  /** The real time since which the first job has been first. */
+  sinceMs = 0;
   /** The jobs before `head` have begun, and are removed once they make up half. */
   jobs: Job[] = [];
   head = 0;
@@ -36,6 +40,11 @@ export class FairQueue {
 
   get waiting(): number {
     return this.#lines.reduce((jobs, line) => jobs + line.length, 0);
+  }
+
+  /** The time since which the job that is due has waited for other clients. */
+  get dueSinceMs(): number {
+    return this.#lines.at(-1)?.sinceMs ?? Infinity;
   }
 
   /** Is true if a new job may begin without joining the queue. Its cost must then be charged. */
@@ -89,6 +98,7 @@ export class FairQueue {
 
   #insert(line: Line): void {
     line.dueAt = Math.max(line.servedTo, this.#virtualTime);
+    line.sinceMs = performance.now();
     // A line that has just been served is usually due last, so the search begins there.
     const at = this.#lines.findIndex((other) => other.dueAt <= line.dueAt);
     this.#lines.splice(at < 0 ? this.#lines.length : at, 0, line);

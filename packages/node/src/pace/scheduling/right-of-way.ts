@@ -11,6 +11,10 @@ const TURN_MS_MAX = 250;
 /** The way stays free for `RETURN_MS` after an answer, if the request came within `CLOSE_MS` of the answer before. */
 const RETURN_MS = 4;
 const CLOSE_MS = 10;
+/** A light request that takes longer than this waits for something else, and loses the way. */
+const ANSWER_MS = 100;
+/** A job that has waited this long gives way no more, because its client's renewals are behind it. */
+const WAIT_MS_MAX = 1_000;
 
 /**
  * Lets light requests go first after a large job, for as long as they keep coming (C5). A large write cannot be
@@ -25,6 +29,7 @@ export class RightOfWay {
   readonly #turnEndsMs = new Map<FairQueue, number>();
   /** The number of light clients with a request in progress. */
   #holders = 0;
+  #askedAtMs = -Infinity;
   #answeredAtMs = -Infinity;
   #isReturnLikely = false;
   #timer: Timer | null = null;
@@ -43,7 +48,8 @@ export class RightOfWay {
     if (turnEndMs === undefined) return false;
     const nowMs = performance.now();
     const returnEndMs = this.#isReturnLikely ? this.#answeredAtMs + RETURN_MS : -Infinity;
-    const untilMs = this.#holders > 0 ? turnEndMs : Math.min(turnEndMs, returnEndMs);
+    const wantedUntilMs = this.#holders > 0 ? this.#askedAtMs + ANSWER_MS : returnEndMs;
+    const untilMs = Math.min(turnEndMs, wantedUntilMs, queue.dueSinceMs + WAIT_MS_MAX);
     if (nowMs >= untilMs) return false;
     if (untilMs < this.#timerAtMs) {
       if (this.#timer !== null) clearTimeout(this.#timer);
@@ -53,10 +59,11 @@ export class RightOfWay {
     return true;
   }
 
-  /** Notes a request of a light client that had none in progress. */
-  began(nowMs: number): void {
+  /** Notes a light request. `isFirst` is true if its client had none in progress. */
+  began(nowMs: number, isFirst = true): void {
     if (this.#holders === 0) this.#isReturnLikely = nowMs - this.#answeredAtMs <= CLOSE_MS;
-    this.#holders += 1;
+    if (isFirst) this.#holders += 1;
+    this.#askedAtMs = nowMs;
   }
 
   /** Notes that the client has no light request in progress any more. */

@@ -1,4 +1,4 @@
-import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import { FairQueue, Line } from "./fair-queue.js";
 import { RightOfWay } from "./right-of-way.js";
 
@@ -57,7 +57,7 @@ interface Limits {
 export class Scheduler {
   /** A heavy client's request waits here if the client has its share in progress, and the node has no spare room. */
   readonly requests: FairQueue = new FairQueue(
-    () => this.heavy.requests < Math.min(this.#limits.requests, this.bound / REQUEST_COST),
+    () => this.heavy.requests < Math.min(this.#limits.requests, this.bound / REQUEST_COST) || this.#noRoom(),
   );
   /** It then waits here for room for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
   readonly payloads: FairQueue = new FairQueue(() => this.#hasRoomForPayload());
@@ -72,8 +72,8 @@ export class Scheduler {
   readonly #entriesWay = new RightOfWay();
   /** The heavy clients that have requests, and what they have in progress. Their admissions keep this up to date. */
   readonly heavy = { clients: 0, requests: 0, bytes: 0 };
-  /** Is true while `reads` holds a read of a client that is not heavy. That queue then spares nobody. */
-  isReadAwaited = false;
+  /** The waiting reads of clients that are not heavy. While there are any, `reads` gives way to nobody. */
+  smallReads = 0;
   readonly #limits: Limits;
   readonly #sockets = new Line();
   readonly #pages = new Line();
@@ -91,6 +91,7 @@ export class Scheduler {
   #inputBeganMs = 0;
   #readsCost = 0;
   #isTurnEndWanted = false;
+  #isLookWanted = false;
 
   constructor(limits: Limits) {
     this.#limits = limits;
@@ -153,7 +154,6 @@ export class Scheduler {
 
   /** Runs a large read, which must not reject. */
   async read(paid: number, isHeavy: boolean, run: (turn: ReadTurn) => Promise<void>): Promise<void> {
-    if (!isHeavy) this.isReadAwaited = false;
     let counted = Number(isHeavy);
     const leave = (): void => {
       this.#heavyReads -= counted;
@@ -209,16 +209,27 @@ export class Scheduler {
   #hasRoomForPayload(): boolean {
     const { bytes, clients } = this.heavy;
     const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), this.bound);
-    return bytes < bytesMax && !this.way.holdsBack(this.payloads);
+    return bytes < bytesMax ? !this.way.holdsBack(this.payloads) : this.#noRoom();
   }
 
   /** Beside a smaller client, heavy reads run one by one, so that there is an end at which it can take the way. */
   #hasRoomForQueuedRead(): boolean {
     if (!this.hasRoomForRead) return false;
-    if (this.isReadAwaited) return true;
+    if (this.smallReads > 0) return true;
     const hasOthers = this.bound !== Infinity || performance.now() - this.#entriesAtMs <= ACTIVE_MS;
-    if (hasOthers && this.#heavyReads > 0) return false;
+    if (hasOthers && this.#heavyReads > 0) return this.#noRoom();
     return !this.way.holdsBack(this.reads) && !this.#entriesWay.holdsBack(this.reads);
+  }
+
+  /** Returns false. The room grows when the smaller clients fall silent, which no event shows, so a timer looks again. */
+  #noRoom(): false {
+    if (this.#isLookWanted || (this.bound === Infinity && this.#heavyReads === 0)) return false;
+    this.#isLookWanted = true;
+    setTimeout(() => {
+      this.#isLookWanted = false;
+      for (const queue of [this.payloads, this.requests, this.reads]) queue.advance();
+    }, ACTIVE_MS + 1).unref();
+    return false;
   }
 
   #countInput(cost: number): void {

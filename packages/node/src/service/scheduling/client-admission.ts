@@ -53,6 +53,8 @@ export class ClientAdmission {
   #bytes = 0;
   /** This client's part of `scheduler.heavy`. */
   readonly #counted = { requests: 0, bytes: 0 };
+  /** This client's part of `scheduler.smallReads`. */
+  #smallReads = 0;
   /** The cost of the requests that have had to wait since none was waiting. */
   #backlog = 0;
   #demand = 0;
@@ -96,8 +98,8 @@ export class ClientAdmission {
     if (this.#demand > HEAVY_COST) {
       if (!this.#hasRoomForRequest || (payload > 0 && !payloads.isOpen)) return false;
       if (payload > 0) payloads.charge(this.#payloadLine, payload);
-    } else if (this.isLight && !this.#holdsWay) {
-      way.began(nowMs);
+    } else if (this.isLight) {
+      way.began(nowMs, !this.#holdsWay);
       this.#holdsWay = true;
     }
     this.#count(1, payload);
@@ -164,11 +166,13 @@ export class ClientAdmission {
     const scheduler = this.#scheduler;
     const cost = REQUEST_COST + this.#readCost;
     const isHeavy = this.#demand > HEAVY_COST;
-    const begin = (): void => void scheduler.read(cost, isHeavy, run);
-    if (!isHeavy) {
-      if (this.#readLine.length === 0 && scheduler.hasRoomForRead) return begin();
-      scheduler.isReadAwaited = true;
-    }
+    if (!isHeavy && this.#readLine.length === 0 && scheduler.hasRoomForRead)
+      return void scheduler.read(cost, false, run);
+    const begin = (): void => {
+      if (!isHeavy) this.#countSmallReads(-1);
+      void scheduler.read(cost, isHeavy, run);
+    };
+    if (!isHeavy) this.#countSmallReads(1);
     scheduler.reads.add(this.#readLine, { cost, begin });
   }
 
@@ -193,6 +197,7 @@ export class ClientAdmission {
     this.#scheduler.requests.remove(this.#requestLine);
     this.#scheduler.payloads.remove(this.#payloadLine);
     this.#scheduler.reads.remove(this.#readLine);
+    this.#countSmallReads(-this.#smallReads);
     this.ended(this.#requests, 0);
     this.closed = true;
   }
@@ -224,6 +229,11 @@ export class ClientAdmission {
     all.bytes += countedBytes - mine.bytes;
     mine.requests = countedRequests;
     mine.bytes = countedBytes;
+  }
+
+  #countSmallReads(change: number): void {
+    this.#smallReads += change;
+    this.#scheduler.smallReads += change;
   }
 
   #leaveWay(): void {

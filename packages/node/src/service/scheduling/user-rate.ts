@@ -4,7 +4,7 @@ import { namesLease, quotaMessage } from "@raftkv/protocol/internal";
 import type { QuotaFigures } from "@raftkv/protocol/internal";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
-import { overPassingQuota } from "../../base/refusals.js";
+import { overPassingQuota, overloaded } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { KeptBytes } from "../../pace/kept-bytes.js";
 import type { PendingCall } from "../service.js";
@@ -18,6 +18,9 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 /** A user may have this much waiting even if the others have used up the node's limit. */
 const WAITING_BYTES_MIN = 1024 * 1024;
 const SLASH = 0x2f;
+const BEHIND_OWN_REQUESTS = overloaded(
+  "the request waited too long behind this client's others: it had no effect",
+);
 
 /** A request that waits for its user's rate. */
 export interface Delayed {
@@ -99,9 +102,10 @@ export class UserRate {
       if (hasEnded(request.call)) due.push([request, this.#refusal()]);
       else if (!request.client.closed) {
         // A request stays here while its client waits for the scheduler, because only here its memory is counted.
-        isBlocked ||= request.client.isWaiting || !this.#take(request.bytes);
-        if (isBlocked && nowMs < givesUpAtMs) continue;
-        const refusal = isBlocked ? this.#refusal() : null;
+        const { isWaiting } = request.client;
+        if (!isWaiting) isBlocked ||= !this.#take(request.bytes);
+        if ((isBlocked || isWaiting) && nowMs < givesUpAtMs) continue;
+        const refusal = isBlocked ? this.#refusal() : isWaiting ? BEHIND_OWN_REQUESTS : null;
         due.push([request, refusal]);
       }
       this.#waiting.delete(request);

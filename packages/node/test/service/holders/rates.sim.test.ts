@@ -37,6 +37,24 @@ describe("a user's rate (F18)", () => {
       expect((await last).message).to.match(/quota of 10 requests a second.*raftkv quota list/);
     }));
 
+  it("does not hold one of its connections behind another that waits for the scheduler", () =>
+    simulate({ nodes: 1, settings: { maxInflightBytes: "64KiB" } }, async (cluster) => {
+      const { reports, root } = await limited(cluster, { requestsPerSecond: 20 });
+      const other = await cluster.connect(as("reports"));
+      await Promise.all([root.put("session", ""), reports.put("k/session", "")]);
+      const release = cluster.holdLog("n1");
+      const large = Buffer.alloc(900 * 1024);
+      const calls: Promise<unknown>[] = [root.put("large", large)];
+      await pause(50);
+      calls.push(...times(22, () => reports.get("k/a", { consistency: "serializable" })));
+      await pause(20);
+      calls.push(reports.put("k/large", large), ...times(3, (at) => reports.put(`k/${at}`, "")));
+      await pause(600);
+      expect(await other.get("k/a", { consistency: "serializable", timeoutMs: 400 })).to.equal(null);
+      release();
+      await Promise.all(calls);
+    }));
+
   it("says when to try again, which a full prefix does not", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { reports, root } = await limited(cluster, { bytesPerSecond: 100 });

@@ -145,6 +145,15 @@ describe("a client's admission (C5, C7)", () => {
     expect(Math.min(...writers.map(({ servedBytes }) => servedBytes / (256 * KIB)))).to.be.at.least(18);
   });
 
+  it("begins what has waited beside a light client once that is silent, although no request ends", () => {
+    const { client } = node();
+    client().send(1).answer();
+    const [slow, next] = [client().send(1, 300 * KIB), client().send(1, 100 * KIB)];
+    expect([slow.running.length, next.running.length]).to.deep.equal([1, 0]);
+    clock.pass(101);
+    expect(next.running).to.have.length(1);
+  });
+
   it("starts nothing of a closed client, and gives back what it held", () => {
     const { client, scheduler } = node();
     const flood = client().send(2_000, 16 * KIB);
@@ -172,6 +181,25 @@ describe("a client's admission (C5, C7)", () => {
         light.send(1);
       }
       expect(clock.nowMs).to.be.within(90, 91);
+    });
+
+    it("takes the way from a light request that is slow", () => {
+      const { flood } = afterLargeWrite();
+      clock.pass(100);
+      expect(flood.answer().send(1, 512 * KIB).running).to.have.length(1);
+    });
+
+    it("keeps no writer waiting for much more than a second, however many there are", () => {
+      const { client } = node();
+      const light = client().send(1);
+      const writers = Array.from({ length: 64 }, () => client().send(1, 256 * KIB));
+      while (writers.some(({ servedBytes }) => servedBytes === 0)) {
+        light.answer().send(1);
+        const running = writers.filter((writer) => writer.running.length > 0);
+        clock.pass(10);
+        for (const writer of running) writer.answer();
+      }
+      expect(clock.nowMs).to.be.below(1_000 + 64 * 10);
     });
 
     it("waits 4 ms for a client that does not return", () => {
