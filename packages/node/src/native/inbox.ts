@@ -81,10 +81,11 @@ export class Inbox {
     const { requests, refused, session } = decodeClientFrame(bytes, this.#limits);
     const requestCount = requests.length + refused.length;
     if (requestCount === 0) throw new ProtocolError("a frame without requests");
-    const bytesEach = bytes.length / requestCount;
     // If a frame holds only writes, they are all answered together, so no single write keeps the frame in memory.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
+    const bytesEach =
+      bytes.length / (pinsFrame ? Math.max(1, requests.filter(isBulkWrite).length) : requestCount);
     return { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };
   }
 

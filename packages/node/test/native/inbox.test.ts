@@ -1,6 +1,13 @@
-import { DEFAULT_LIMITS, ProtocolError, encodeRequests, watchCancelRequest } from "@raftkv/protocol";
+import {
+  DEFAULT_LIMITS,
+  ProtocolError,
+  encodeRequests,
+  getRequest,
+  putRequest,
+  watchCancelRequest,
+} from "@raftkv/protocol";
 import { expect } from "chai";
-import { Inbox } from "../../dist/native/inbox.js";
+import { Inbox, bytesOf } from "../../dist/native/inbox.js";
 
 /** Returns an inbox whose connection is full once it has been offered `room` requests. */
 function inboxWithRoom(room: number) {
@@ -31,6 +38,14 @@ describe("Inbox", () => {
     owner.room = 9;
     inbox.resume();
     expect(owner.seen).to.deep.equal([1, 2, 3]);
+  });
+
+  it("counts a large frame's bytes for its writes, however many reads it has besides (C7)", () => {
+    const [key, sizes] = [Buffer.from("k"), [] as number[]];
+    const frame = encodeRequests([putRequest(1, 0, key, Buffer.alloc(900_000)), getRequest(2, 0, key, true)]);
+    const offer = (...offered: Parameters<typeof bytesOf>) => void sizes.push(bytesOf(...offered));
+    new Inbox({ isFull: false, offer, refuseInTurn() {} }, DEFAULT_LIMITS).add(Buffer.from(frame));
+    expect(sizes).to.deep.equal([frame.length, 0]);
   });
 
   it("rejects a frame without requests, but decodes none before it is next", () => {

@@ -223,7 +223,7 @@ export class Scheduler {
 
   /** Returns false. The room grows when the smaller clients fall silent, which no event shows, so a timer looks again. */
   #noRoom(): false {
-    if (this.#isLookWanted || (this.bound === Infinity && this.#heavyReads === 0)) return false;
+    if (this.#isLookWanted || (this.#smallest === null && this.#heavyReads === 0)) return false;
     this.#isLookWanted = true;
     setTimeout(() => {
       this.#isLookWanted = false;
