@@ -114,7 +114,7 @@ export const THRESHOLD_PATCHES: readonly Patch[] = THRESHOLDS.map(([file, name, 
   const real = `REAL_${field ?? name}`;
   const drawn = `${JSON.stringify(small)}[Math.floor(${2 * small.length} * draw)] ?? ${real}`;
   const variable = `__simulator.variable("${file} ${name}", (draw) => { ${real} ??= ${name}; ${name} = ${drawn}; });`;
-  const original = `const ${constant} =`;
+  const original = `const ${constant}${field === undefined ? " =" : ""}`;
   const declared = field === undefined ? `let ${name} =` : original;
   // If the constant was exported, its `export` now precedes the new variable, so every constant is exported anew.
   return { file: `packages/${file}`, original, replacement: `let ${real}; ${variable} export ${declared}` };

@@ -9,7 +9,7 @@ import type { Watcher } from "./watcher.js";
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 /** A read takes several event-loop turns, in which more large values than that can be written. It then grows to this. */
-const CHUNK_BYTES_MAX = 8 * 1024 * 1024;
+const GROWN_BYTES_MAX = 8 * 1024 * 1024;
 const EVENTS_PER_TURN = 1_024;
 /** `#matchChanges` may yield to the event loop after this many changes, as a transaction can have 100,000 (C5). */
 const CHANGES_PER_CHECK = 256;
@@ -108,7 +108,7 @@ export class CatchingUp {
       if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
       const written = this.#options.publishedRevision() - publishedBefore;
       if (!this.#watchers.has(leadWatcher)) ({ maxBytes } = CHUNK);
-      else if (2 * written > leadWatcher.revision - from) maxBytes = Math.min(2 * maxBytes, CHUNK_BYTES_MAX);
+      else if (2 * written > leadWatcher.revision - from) maxBytes = Math.min(2 * maxBytes, GROWN_BYTES_MAX);
       servesFurthestBehind = !servesFurthestBehind;
     }
   }
