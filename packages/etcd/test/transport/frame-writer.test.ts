@@ -6,7 +6,10 @@ import { FrameWriter } from "../../dist/http2/frame-writer.js";
 function writerAndFrames() {
   const chunks: Buffer[] = [];
   const socket = new Writable({
-    write: (chunk: Buffer, _encoding, done) => void (chunks.push(chunk), done()),
+    write(chunk: Buffer, _encoding, done) {
+      chunks.push(chunk);
+      done();
+    },
   });
   const frames = (): string[] => {
     const [bytes, found] = [Buffer.concat(chunks), [] as string[]];

@@ -6,7 +6,7 @@ import { isBulkWrite } from "./kept-requests.js";
 /** A slow request that points into a frame of this size would keep too much memory. */
 const LARGE_FRAME_BYTES = 128 * 1024;
 
-/** What the requests of one frame share. */
+/** The requests of one frame share these facts. */
 export interface Arrival {
   readonly session: SessionPlace | null;
   readonly arrivedMs: number;

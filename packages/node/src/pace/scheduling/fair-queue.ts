@@ -33,7 +33,7 @@ export class FairQueue {
   #virtualTime = 0;
   #isAdvancing = false;
 
-  /** Whoever makes `hasRoom` true must call `advance`. */
+  /** The owner must call `advance` when `hasRoom` becomes true. */
   constructor(hasRoom: () => boolean) {
     this.#hasRoom = hasRoom;
   }
