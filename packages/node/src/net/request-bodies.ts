@@ -91,7 +91,7 @@ export class RequestBodies {
 /** One body that is being received. It acts as a connection, so that the node's memory limit and scheduler cover it. */
 class Body implements MonitoredConnection, ThrottledSocket {
   readonly unsentBytes = 0;
-  /** `turn` and `turnBytes` are the socket throttle's bookkeeping (see `ThrottledSocket`). */
+  /** `turn` and `turnBytes` are the scheduler's bookkeeping (see `ThrottledSocket`). */
   turn = 0;
   turnBytes = 0;
   refusal: BodyRefusal | null = null;
