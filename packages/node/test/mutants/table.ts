@@ -4,6 +4,7 @@ import { AROUND_THE_CORE } from "./around-the-core.js";
 import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
 import { OUT_OF_STEP } from "./out-of-step.js";
+import { SCHEDULING } from "./scheduling.js";
 import { UPKEEP } from "./upkeep.js";
 
 const opening = mutantsIn("group/open-group.ts", "group/log-format");
@@ -34,6 +35,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...AUTH,
   ...AROUND_THE_CORE,
   ...OUT_OF_STEP,
+  ...SCHEDULING,
   opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
     "await closeStore({ isClean: false });",
     "",

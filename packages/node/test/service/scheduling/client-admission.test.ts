@@ -78,6 +78,29 @@ describe("a client's admission (C5, C7)", () => {
     expect(client().send(500, 64 * KIB).running).to.have.length(4);
   });
 
+  it("divides the requests equally among the heavy clients", () => {
+    const { client } = node();
+    const [first, second] = [client().send(2_000), client().send(2_000)];
+    for (const each of [first.answer(), second]) expect(each.running.length).to.be.closeTo(512, 1);
+  });
+
+  it("begins a small request right behind its client's large one, neither earlier nor later", () => {
+    const { client } = node({ requests: 1_024, bytes: 1 });
+    const writer = client()
+      .send(2, 300 * KIB)
+      .send(1);
+    expect(writer.running).to.deep.equal([300 * KIB]);
+    expect(writer.answer().running).to.deep.equal([300 * KIB, 0]);
+  });
+
+  it("takes a client for light again a second after its flood", () => {
+    const flood = node().client().send(2_000);
+    while (flood.running.length > 0) flood.answer();
+    expect(flood.admission.isLight).to.equal(false);
+    clock.pass(1_000);
+    expect(flood.send(1).admission.isLight).to.equal(true);
+  });
+
   it("starts requests in order and without recursion, even if each ends at once", () => {
     const flood = node().client().send(1_024);
     const order: number[] = [];
@@ -110,6 +133,16 @@ describe("a client's admission (C5, C7)", () => {
     expect((small.servedBytes - before) / large.servedBytes).to.be.within(0.85, 1.1);
   });
 
+  it("does not make a client pay later for the room that nobody else wanted", () => {
+    const { client } = node({ requests: 1_024, bytes: 1 });
+    const [early, late] = [client(), client()];
+    for (let puts = 0; puts < 200; puts += 1) early.send(1, 100 * KIB).answer();
+    const floods = [late, early].map((each) => each.send(500, 100 * KIB));
+    const before = early.servedBytes;
+    for (let round = 0; round < 50; round += 1) for (const flood of floods) flood.answer();
+    expect((early.servedBytes - before) / late.servedBytes).to.be.within(0.9, 1.1);
+  });
+
   it("keeps the heavy clients' work small while a smaller client is active, and no longer", () => {
     for (const [callers, fitting] of [
       [1, 16],
@@ -121,6 +154,14 @@ describe("a client's admission (C5, C7)", () => {
       clock.pass(101);
       expect(flood.answer().running).to.have.length(512);
     }
+  });
+
+  it("goes by the smallest active client, although a larger one has asked since", () => {
+    const { client } = node();
+    const larger = client().send(64);
+    client().send(1);
+    larger.answer().send(64);
+    expect(client().send(2_000, 16 * KIB).running).to.have.length(16);
   });
 
   it("holds no request of one heavy client behind the slow small requests of another", () => {
@@ -152,6 +193,16 @@ describe("a client's admission (C5, C7)", () => {
     expect([slow.running.length, next.running.length]).to.deep.equal([1, 0]);
     clock.pass(101);
     expect(next.running).to.have.length(1);
+  });
+
+  it("looks again whether a light client is silent, if it was not the first time", () => {
+    const { client } = node();
+    const light = client().send(1).answer();
+    const flood = client().send(2, 300 * KIB);
+    for (let puts = 0; puts < 5; puts += 1, clock.pass(60)) light.send(1).answer();
+    expect(flood.running).to.have.length(1);
+    clock.pass(150);
+    expect(flood.running).to.have.length(2);
   });
 
   it("starts nothing of a closed client, and gives back what it held", () => {
@@ -211,6 +262,13 @@ describe("a client's admission (C5, C7)", () => {
       expect(flood.running).to.have.length(1);
     });
 
+    it("takes the way back from a client that had several requests in progress", () => {
+      const { flood, light } = afterLargeWrite();
+      light.send(2).answer();
+      clock.pass(4);
+      expect(flood.running).to.have.length(1);
+    });
+
     it("does not wait for a client whose requests are far apart", () => {
       const { flood, light } = afterLargeWrite();
       light.answer();
@@ -228,6 +286,15 @@ describe("a client's admission (C5, C7)", () => {
       const clients = Array.from({ length: count }, client);
       for (const each of clients) await each.read().reply(1024 * KIB);
       return clients;
+    }
+
+    /** Returns how many of the poller's next three reads run at once while `light` is active. */
+    async function readsBesideLight(light: Client, poller: Client): Promise<number> {
+      light.send(1).answer();
+      clock.pass(20);
+      poller.read(3);
+      for (let turns = 0; turns < 3; turns += 1) await nextTurn();
+      return poller.reads.length;
     }
 
     it("begins one in each turn, and takes the clients in turn", async () => {
@@ -250,6 +317,25 @@ describe("a client's admission (C5, C7)", () => {
       for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.turn.stepped();
       await nextTurn();
       expect(poller.reads).to.have.length(2);
+    });
+
+    it("runs one at a time beside a light client after a long scan has ended", async () => {
+      const { client } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      poller.read();
+      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.turn.stepped();
+      await poller.reply(10);
+      expect(await readsBesideLight(client(), poller)).to.equal(1);
+    });
+
+    it("runs one at a time beside a light client after another has left with reads waiting", async () => {
+      const { client } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      const leaver = client().read(10);
+      expect(leaver.admission.waitingReads).to.equal(2);
+      leaver.admission.close();
+      while (leaver.reads.length > 0) await leaver.reply(10);
+      expect(await readsBesideLight(client(), poller)).to.equal(1);
     });
 
     it("gives way on a follower while entries keep arriving, although it sees no light client", async () => {
@@ -293,6 +379,16 @@ describe("the scheduler's input (C5)", () => {
     const counts = [held()];
     while (held() > 0) counts.push(await nextTurn().then(held));
     expect([counts, slow.isHeld, clock.delays()]).to.deep.equal([[40, 24, 8, 0], false, []]);
+  });
+
+  it("never pauses a socket that delivers little in each turn, however full the turns are", async () => {
+    const { scheduler } = node();
+    const slow = socket();
+    for (let turns = 0; turns < 3; turns += 1, await nextTurn()) {
+      scheduler.received(socket(), 1024 * KIB);
+      scheduler.received(slow, 32 * KIB);
+      expect(slow.isHeld).to.equal(false);
+    }
   });
 
   it("renders one page in a turn", async () => {
