@@ -77,7 +77,9 @@ export class MemtableBlocks {
 
   #giveBack(block: Block): void {
     if (block.bytes.length !== this.#blockBytes) return;
-    if (this.#blockCount <= this.#blocksMax) this.#spares.push(block);
+    // Large entries can leave half of each block empty, so a full memtable may need twice as many blocks.
+    if (this.#blockCount <= this.#blocksMax || 2 * this.#spares.length < this.#blocksMax)
+      this.#spares.push(block);
     else this.#blockCount -= 1;
   }
 }

@@ -5,6 +5,8 @@ import type { Frame } from "raft-ts";
 import { byTier, seeds } from "@raftkv/kit";
 import { FRAME_HEADER_BYTES, sealFrame } from "../../dist/frame.js";
 import { GroupMemtable } from "../../dist/wal/memtable.js";
+import { MemtableBlocks } from "../../dist/wal/memtable-blocks.js";
+import type { Block } from "../../dist/wal/memtable-blocks.js";
 import { random } from "./support.js";
 
 const SEEDS = seeds(byTier(40, 200), 1);
@@ -138,5 +140,26 @@ describe("GroupMemtable", () => {
     const found = memtable.get(logIndex(1), logIndex(4), Infinity) ?? [];
     expect(found.map(nameOf)).to.deep.equal(added.map(nameOf));
     for (const { source } of found) expect(source.length).to.equal(bytesOf(added));
+  });
+});
+
+describe("The memtable's blocks", () => {
+  it("are reused although each entry fills only half of one", () => {
+    const bytesMax = 8 * 1024 * 1024;
+    const entry = Buffer.alloc(256 * 1024 + 100);
+    const blocks = new MemtableBlocks(bytesMax);
+    const held: Block[] = [];
+    const seen = new Set<Block>();
+    for (let batch = 0; batch < 100; batch += 1) {
+      for (let count = 0; count < 8; count += 1) {
+        blocks.roomFor(entry.length);
+        const block = blocks.copy(entry, 0, entry.length);
+        block.runs += 1;
+        held.push(block);
+        seen.add(block);
+      }
+      while (held.length * entry.length > bytesMax) blocks.release(held.shift() as Block);
+    }
+    expect(seen.size).to.be.at.most(40);
   });
 });
