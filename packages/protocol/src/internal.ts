@@ -4,6 +4,7 @@ export { byLoad, loadBetween, usageReply, usageRequest } from "./cluster/usage.j
 export type { ClientLoad, ClientLoads, UsageFigures, WireUsage } from "./cluster/usage.js";
 export type { UsageRequest } from "./request/request.js";
 export { OP_KINDS, opNamesOf } from "./op-kinds.js";
+export { encodePeerFrameUncopied } from "./peer/messages.js";
 export { WORDING } from "./wording.js";
 export {
   QUOTA_LIMITS,

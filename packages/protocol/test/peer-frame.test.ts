@@ -1,7 +1,14 @@
-import { ProtocolError, decodePeerFrame, encodePeerFrame, peerMessageToWire } from "@raftkv/protocol";
+import {
+  ProtocolError,
+  decodePeerFrame,
+  encodePeerFrame,
+  peerMessageToWire,
+  withHead,
+} from "@raftkv/protocol";
 import type { PeerMessage } from "@raftkv/protocol";
 import { expect } from "chai";
 import { groupId, logIndex, serverId, term } from "raft-ts";
+import { encodePeerFrameUncopied } from "../dist/peer/messages.js";
 
 const ends = { from: serverId("a"), to: serverId("b") };
 const common = { ...ends, term: term(3) };
@@ -58,5 +65,38 @@ describe("decodePeerFrame", () => {
           ProtocolError,
         );
     }
+  });
+});
+
+describe("encodePeerFrameUncopied", () => {
+  const append = (bytes: number): PeerMessage =>
+    ({ ...usual[0], entries: Buffer.alloc(bytes, `${bytes}`) }) as PeerMessage;
+
+  it("sends the same bytes as a copied frame, and leaves only large entries at the end in their buffer", () => {
+    const cases: [messages: PeerMessage[], isUncopied: boolean][] = [
+      [[], false],
+      [[append(65_535)], false],
+      [[append(65_536)], true],
+      [[heartbeat, append(9_000), append(300_000)], true],
+      [[append(300_000), heartbeat], false],
+    ];
+    for (const [messages, isUncopied] of cases) {
+      const wire = messages.map(peerMessageToWire);
+      const frame = encodePeerFrameUncopied(groupId(9), wire);
+      expect(frame.tail).to.equal(isUncopied ? wire.at(-1)?.at(-1) : undefined);
+      const sent = Buffer.concat([withHead(frame, true), frame.tail ?? Buffer.alloc(0)]);
+      expect(sent.equals(withHead(encodePeerFrame(groupId(9), wire), true))).to.equal(true);
+    }
+  });
+
+  it("keeps each head whole, wherever in the shared buffer it falls", () => {
+    const wire = [peerMessageToWire(append(65_536))];
+    const head = Buffer.from(encodePeerFrame(groupId(9), wire).subarray(0, -65_536));
+    const frames = Array.from({ length: 40_000 }, (_, at) => {
+      if (at % 1_000 === 0) frameOf(append(at / 1_000));
+      return encodePeerFrameUncopied(groupId(9), wire);
+    });
+    for (const frame of frames) withHead(frame, true);
+    expect(frames.filter((frame) => !frame.equals(head))).to.deep.equal([]);
   });
 });

@@ -221,7 +221,11 @@ export class LaneConnection {
       return false;
     this.#unusedPeriods = 0;
     // Write the header and the frame together. `ws` would use two writes.
+    if (frame.tail !== undefined) this.#rawSocket.cork();
     this.#rawSocket.write(withHead(frame, true));
+    if (frame.tail === undefined) return true;
+    this.#rawSocket.write(frame.tail);
+    this.#rawSocket.uncork();
     return true;
   }
 

@@ -1,6 +1,6 @@
 import type { AppendRequest, GroupId, LogBase, Message, MessageKind, ServerId } from "raft-ts";
 import { ProtocolError } from "../errors.js";
-import { pack } from "../wire/frame-writer.js";
+import { pack, packWithTail } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
 import { count, describe, isByteArray, list, tuple } from "../wire/values.js";
@@ -9,6 +9,9 @@ import { baseFromWire, baseToWire } from "./base.js";
 /** A Raft message as sent between nodes. The entries of an append are their concatenated log frames (W2). */
 export type PeerMessage = Exclude<Message, AppendRequest> | PeerAppendRequest;
 export type PeerAppendRequest = Omit<AppendRequest, "entries"> & { readonly entries: Buffer };
+
+/** Fewer bytes cost less to copy than to pass to the socket separately. */
+const TAIL_BYTES_MIN = 64 * 1024;
 
 export interface PeerFrame {
   readonly group: GroupId;
@@ -136,13 +139,26 @@ export function peerMessageToWire(message: PeerMessage): WirePeerMessage {
 }
 
 export function encodePeerFrame(group: GroupId, messages: readonly WirePeerMessage[]): PackedFrame {
+  return pack([group, messages], expectedBytes(messages));
+}
+
+/** Like `encodePeerFrame`, but large entries at the end stay in their buffer, as the frame's `tail`. */
+export function encodePeerFrameUncopied(group: GroupId, messages: readonly WirePeerMessage[]): PackedFrame {
+  const last = messages.at(-1) ?? [];
+  const entries = last.at(-1);
+  if (!isByteArray(entries) || entries.length < TAIL_BYTES_MIN) return encodePeerFrame(group, messages);
+  const shortened = [...messages.slice(0, -1), [...last.slice(0, -1), entries.subarray(0, 0)]];
+  return packWithTail([group, shortened], entries, expectedBytes(shortened));
+}
+
+function expectedBytes(messages: readonly WirePeerMessage[]): number {
   let bytes = MESSAGE_BYTES_MAX;
   for (const message of messages) {
     // The entries, if any, are the last field.
     const last = message.at(-1);
     bytes += MESSAGE_BYTES_MAX + (isByteArray(last) ? last.length : 0);
   }
-  return pack([group, messages], bytes);
+  return bytes;
 }
 
 /**

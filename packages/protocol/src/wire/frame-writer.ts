@@ -40,7 +40,11 @@ const ARRAY_32 = 0xdd;
 declare const roomInFront: unique symbol;
 
 /** An encoded frame, preceded in its buffer by HEAD_BYTES_MAX reserved bytes. */
-export type PackedFrame = Buffer & { readonly [roomInFront]: true };
+export type PackedFrame = Buffer & {
+  readonly [roomInFront]: true;
+  /** @internal The rest of a frame from `packWithTail`, which must be sent right after it. */
+  readonly tail?: Uint8Array;
+};
 
 /** A pre-encoded value that is copied into a frame verbatim. */
 export class Packed {
@@ -82,6 +86,20 @@ export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame 
   writeArray(value);
   if (target === slab) slabFreeAt = at;
   return target.subarray(start, at) as PackedFrame;
+}
+
+/** Like `pack`, for a value that ends with an empty byte string. `tail` takes that string's place, and is not copied. */
+export function packWithTail(
+  value: readonly unknown[],
+  tail: Uint8Array,
+  expectedBytes: number,
+): PackedFrame {
+  pack(value, expectedBytes);
+  // The empty string took two bytes. The header of a long one takes five, for which `writeBytes` has made room.
+  at -= 2;
+  at = target.writeUInt32BE(tail.length, writeToken(BIN_32));
+  if (target === slab) slabFreeAt = at;
+  return Object.assign(target.subarray(start, at) as PackedFrame, { tail });
 }
 
 function write(value: unknown): void {
@@ -209,10 +227,10 @@ function grow(bytes: number): void {
  * With `masked`, the header has the mask 0, which leaves the payload unchanged.
  */
 export function withHead(frame: PackedFrame, masked: boolean): Buffer {
-  const { length } = frame;
+  const length = frame.length + (frame.tail?.length ?? 0);
   const lengthBytes = extendedLengthBytes(length);
   const headBytes = 2 + lengthBytes + (masked ? 4 : 0);
-  const message = Buffer.from(frame.buffer, frame.byteOffset - headBytes, headBytes + length);
+  const message = Buffer.from(frame.buffer, frame.byteOffset - headBytes, headBytes + frame.length);
   const maskBit = masked ? 0x80 : 0;
   // 0x82 marks a final, binary frame. The length codes 126 and 127 announce a length of 2 and 8 bytes.
   message[0] = 0x82;

@@ -1,7 +1,8 @@
 import { LogCompactedError, LogRangeError, WalClosedError, invariant, logIndex } from "raft-ts";
 import type { AppendRequest, Frame, GroupId, LogIndex, LogWriter, Message, Raft, ServerId } from "raft-ts";
-import { encodePeerFrame, peerMessageToWire } from "@raftkv/protocol";
+import { peerMessageToWire } from "@raftkv/protocol";
 import type { Lane, PackedFrame, PeerMessage, WirePeerMessage } from "@raftkv/protocol";
+import { encodePeerFrameUncopied } from "@raftkv/protocol/internal";
 import { CommitNotices } from "./commit-notices.js";
 import { HeldAppends } from "./held-appends.js";
 import { QuickFollowers } from "./quick-followers.js";
@@ -144,12 +145,12 @@ export class Outgoing {
   #emit(peer: ServerId, lane: Lane, wire: readonly WirePeerMessage[]): void {
     // Send the peer's delayed appends first, because the follower would reject an append that overtook them.
     if (lane === "bulk") this.#sendDelayed(peer);
-    this.#options.send(peer, lane, encodePeerFrame(this.#options.group, wire));
+    this.#options.send(peer, lane, encodePeerFrameUncopied(this.#options.group, wire));
   }
 
   #sendDelayed(peer: ServerId): void {
     const wire = this.#delayedAppends.take(peer);
-    if (wire.length > 0) this.#options.send(peer, "bulk", encodePeerFrame(this.#options.group, wire));
+    if (wire.length > 0) this.#options.send(peer, "bulk", encodePeerFrameUncopied(this.#options.group, wire));
   }
 
   /**

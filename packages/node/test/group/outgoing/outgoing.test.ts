@@ -66,8 +66,11 @@ function outgoingOver(
     spareWaitMs: 10,
     nowMs,
     send: (peer, lane, bytes) => {
-      const { messages } = decodePeerFrame(bytes, { from: SELF, to: peer });
-      sent.push({ peer, lane, bytes: bytes.length, messages });
+      const { messages } = decodePeerFrame(Buffer.concat([bytes, bytes.tail ?? Buffer.alloc(0)]), {
+        from: SELF,
+        to: peer,
+      });
+      sent.push({ peer, lane, bytes: bytes.length + (bytes.tail?.length ?? 0), messages });
     },
     onFailed: (error) => failed.push(error),
   });

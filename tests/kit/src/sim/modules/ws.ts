@@ -29,6 +29,8 @@ export class WebSocket extends EventEmitter {
   readonly #options: Options;
   readonly #isClient: boolean;
   #wasOpen = false;
+  /** The start of a frame whose rest comes with the next write. */
+  #unfinished: Buffer | null = null;
   #handshakeError: Error | null = null;
   #closed: [code: number, reason: Buffer] = [ABNORMAL, EMPTY];
 
@@ -141,8 +143,10 @@ export class WebSocket extends EventEmitter {
     this.#socket.write(Buffer.concat([head, data]));
   }
 
-  /** Every write holds whole frames, and raftkv masks with zeros, so the payloads can be handed on as they are. */
-  #parse(bytes: Buffer): void {
+  /** No write ends inside a frame's header, and raftkv masks with zeros, so the payloads can be handed on as they are. */
+  #parse(written: Buffer): void {
+    const bytes = this.#unfinished === null ? written : Buffer.concat([this.#unfinished, written]);
+    this.#unfinished = null;
     for (let at = 0; at < bytes.length;) {
       const opcode = (bytes[at] as number) & 0x0f;
       const second = bytes[at + 1] as number;
@@ -150,9 +154,13 @@ export class WebSocket extends EventEmitter {
       const length =
         short < 126 ? short : short === 126 ? bytes.readUInt16BE(at + 2) : bytes.readUInt32BE(at + 6);
       const from = at + (short < 126 ? 2 : short === 126 ? 4 : 10) + (second >= 0x80 ? MASK_BYTES : 0);
+      if (length > (this.#options.maxPayload ?? Infinity))
+        throw new Error(`a WebSocket frame of ${length} bytes is too large`);
+      if (from + length > bytes.length) {
+        this.#unfinished = bytes.subarray(at);
+        return;
+      }
       at = from + length;
-      if (length > (this.#options.maxPayload ?? Infinity) || at > bytes.length)
-        throw new Error(`a WebSocket frame of ${length} bytes is too large or incomplete`);
       this.#received(opcode, bytes.subarray(from, at));
     }
   }
