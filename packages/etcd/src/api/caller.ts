@@ -66,9 +66,14 @@ export class Caller {
   wait<Result>(begin: Settle<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const fail = (status: Status): void => reject(new StatusError(status));
+      // A dead caller that has reached V8's old generation would keep the result alive, through `fail` and its promise.
+      const succeed = (result: Result): void => {
+        if (this.#failCurrentWait === fail) this.#failCurrentWait = null;
+        resolve(result);
+      };
       this.#failCurrentWait = fail;
       if (this.#isCanceled) fail(CANCELED);
-      else begin(resolve, fail);
+      else begin(succeed, fail);
     });
   }
 

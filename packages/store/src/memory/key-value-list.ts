@@ -16,11 +16,10 @@ const LEASE_AT = 7;
 const NO_VALUE = -1;
 const ENTRIES_MIN = 1;
 /**
- * A list with fewer entries than this grows 32-fold at a time, because one allocation costs as much as adding ten
- * entries.
+ * A list grows to these sizes, and then doubles. The steps are few, because one allocation costs as much as adding ten
+ * entries, but a page of 100 keys must not pay for the 64 KiB of a page of 1,000.
  */
-const PAGE_ENTRIES = 1_024;
-const GROWTH_IN_PAGE = 32;
+const SIZES = [32, 128, 1_024];
 /**
  * A read buffer holds blocks read from a table. An entry that points into such a buffer keeps all of it in memory. A
  * list may retain read buffers of this total size no matter how little of them its entries use.
@@ -165,7 +164,7 @@ export class KeyValueList {
   }
 
   #grow(): void {
-    const larger = new Float64Array((this.length < PAGE_ENTRIES ? GROWTH_IN_PAGE : 2) * this.numbers.length);
+    const larger = new Float64Array(NUMBERS * (SIZES.find((size) => size > this.length) ?? 2 * this.length));
     larger.set(this.numbers);
     this.numbers = larger;
   }
