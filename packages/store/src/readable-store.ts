@@ -16,7 +16,7 @@ import { oldVersionsShare } from "./read/old-versions.js";
 import { Past } from "./read/past.js";
 import { readRange } from "./read/range.js";
 import type { RangeList, RangeQuery, RangeResult } from "./read/range.js";
-import { peekKey, readKey } from "./read/read-key.js";
+import { peekKey, readKey, viewKey } from "./read/read-key.js";
 import { collectState } from "./checkpoint/small-state.js";
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { sizesOf } from "./disk/sizes.js";
@@ -129,6 +129,11 @@ export abstract class ReadableStore {
    */
   get(key: Uint8Array, options?: { readonly revision?: number }): KeyValue | null {
     return this.#readOne(readKey, key, this.#resolveRevision(options?.revision));
+  }
+
+  /** @internal Like `get`, for a caller that only sends the value on. It must neither change the value nor keep it. */
+  view(key: Uint8Array, revision: number | undefined): KeyValue | null {
+    return this.#readOne(viewKey, key, this.#resolveRevision(revision));
   }
 
   /**

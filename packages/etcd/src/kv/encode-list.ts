@@ -24,7 +24,7 @@ const LARGE_BYTES = 8 * 1024 + 1;
 /** Up to this size, a loop is faster than `Buffer.copy`. */
 const SHORT_BYTES = 48;
 
-const TAG = {
+export const TAG = {
   kvs: 0x12,
   key: 0x0a,
   create: 0x10,

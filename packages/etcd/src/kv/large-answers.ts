@@ -171,7 +171,7 @@ function overlap(a: KeyRange, b: KeyRange): boolean {
 }
 
 /** Prefixes the pieces with a protobuf tag and with their total length as a varint. */
-function field(tag: number, pieces: readonly Piece[]): Piece[] {
+export function field<Part extends Piece>(tag: number, pieces: readonly Part[]): (Part | Uint8Array)[] {
   const head = [tag];
   let rest = pieces.reduce((sum, piece) => sum + piece.length, 0);
   for (; rest >= 128; rest = Math.floor(rest / 128)) head.push((rest & 127) | 128);

@@ -8,9 +8,15 @@ import { statusOfRefused } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import type { Call } from "../calls/call.js";
 import { LeaseIds } from "../api/lease-ids.js";
-import type { PutResponse, RangeRequest, RangeResponse } from "../wire/index.js";
+import { KeyValue, RangeResponse, encode } from "../wire/index.js";
+import type { PutResponse, RangeRequest } from "../wire/index.js";
+import { TAG } from "./encode-list.js";
 import { toKeyValue } from "./keys.js";
+import { field } from "./large-answers.js";
 import { boundsOf, clamped, hasBounds, isWithin } from "./selection.js";
+
+/** A value of this size is sent from the store's own buffer. */
+const UNCOPIED_BYTES_MIN = 32 * 1024;
 
 export class PutAnswer implements WriteAnswer {
   readonly #member: LocalMember;
@@ -55,7 +61,7 @@ export class KeyRead implements Read<Entry | null> {
   run({ store }: ServiceData): Entry | null {
     const { key, revision } = this.#request;
     this.#revision = store.revision;
-    return revision > 0 ? store.get(key, { revision: clamped(revision) }) : store.get(key);
+    return store.view(key, revision > 0 ? clamped(revision) : undefined);
   }
 
   /**
@@ -71,7 +77,12 @@ export class KeyRead implements Read<Entry | null> {
       call.reply({ header, count: entry === null ? 0 : 1 });
       return 0;
     }
-    call.reply({ header, kvs: [toKeyValue(entry, new LeaseIds(this.#member), request.keys_only)], count: 1 });
+    const isLarge = entry.value.length >= UNCOPIED_BYTES_MIN && !request.keys_only;
+    const kv = toKeyValue(entry, new LeaseIds(this.#member), isLarge || request.keys_only);
+    if (isLarge) {
+      const pieces = field(TAG.kvs, [encode(KeyValue, kv), ...field(TAG.value, [entry.value])]);
+      call.replyInPieces([encode(RangeResponse, { header, count: 1 }), ...pieces]);
+    } else call.reply({ header, kvs: [kv], count: 1 });
     return entry.value.length;
   }
 

@@ -1,6 +1,14 @@
 // The tests share one node and run in order: later ones read the keys "a" and "large/…" that earlier ones have put.
 import { expect } from "chai";
-import { COMPARE_RESULT, COMPARE_TARGET, KV, Maintenance, SORT_ORDER, SORT_TARGET } from "@raftkv/etcd";
+import {
+  COMPARE_RESULT,
+  COMPARE_TARGET,
+  KV,
+  Lease,
+  Maintenance,
+  SORT_ORDER,
+  SORT_TARGET,
+} from "@raftkv/etcd";
 import type { Init, RangeRequest, RequestOp } from "@raftkv/etcd";
 import { Served, bytes, failureOf, keysOf, prefix } from "../support/served.js";
 
@@ -92,6 +100,26 @@ describe("etcd's KV service", () => {
       "3: etcdserver: request is too large",
     );
     expect(await failureOf(range(prefix("large/")))).to.match(/^8: raftkv: .*--etcd-response-bytes/);
+  });
+
+  it("answers a get of a large value as it answers a range of that key, also in JSON", async () => {
+    const { ID: lease } = await served.client.call(Lease.LeaseGrant, { TTL: 600 });
+    await served.client.call(KV.Put, { key: bytes("big"), value: Buffer.alloc(100_000, "abc"), lease });
+    for (const options of [{}, { keys_only: true }, { count_only: true }])
+      expect(await range({ key: bytes("big"), ...options })).to.deep.equal(
+        await range({ ...prefix("big"), ...options }),
+      );
+    const inJson = async (keys: object): Promise<unknown> =>
+      (
+        await fetch(`http://${served.cluster.endpoint("n1")}/v3/kv/range`, {
+          method: "POST",
+          body: JSON.stringify(keys),
+        })
+      ).json();
+    expect(await inJson({ key: btoa("big") })).to.deep.equal(
+      await inJson({ key: btoa("big"), range_end: btoa("bih") }),
+    );
+    await served.client.call(Lease.LeaseRevoke, { ID: lease });
   });
 
   it("sends a response that is larger than maxAllUnreadBytes", async () => {

@@ -16,14 +16,27 @@ const NO_VALUE = Buffer.alloc(0);
 /** Reads a key at `revision`, or returns null if it did not exist then. The value is a copy. */
 export function readKey(source: KeySource, key: Uint8Array, revision: number): KeyValue | null {
   const bytes = asBuffer(key);
-  const { latest, history } = source;
+  const found = findWithValue(source, bytes, revision);
+  return found === null ? null : valued(source, found, bytes);
+}
+
+/** Like `readKey`, but the value is a view of the store's memory, which is never written again once it has been read. */
+export function viewKey(source: KeySource, key: Uint8Array, revision: number): KeyValue | null {
+  const bytes = asBuffer(key);
+  const found = findWithValue(source, bytes, revision);
+  return found === null
+    ? null
+    : keyValueOf(found, bytes, found.source.subarray(found.valueStart, found.valueEnd));
+}
+
+function findWithValue({ latest, history }: KeySource, bytes: Buffer, revision: number): Version | null {
   const newest = latest.get(bytes);
   const found = liveAt(history, newest, bytes, revision);
   if (found === null) return null;
   const withValue = history.withValue(found, bytes);
   // A different object means that the value had to be fetched. It is cached for the next read, unless it is an old one.
   if (withValue !== found && found === newest) latest.keep(withValue);
-  return valued(source, withValue, bytes);
+  return withValue;
 }
 
 /** Like `readKey`, but returns an empty value, which may save a read of the history. */

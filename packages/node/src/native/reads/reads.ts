@@ -270,7 +270,7 @@ class NativeRead implements PathRead<Answer> {
     if (request.op !== Op.get) return this.#reads.answerTo(request, this.#requester, data, context);
     const { store } = data;
     const { key, requestId, revision } = request;
-    const entry = revision === 0 ? store.get(key) : store.get(key, { revision });
+    const entry = store.view(key, revision === 0 ? undefined : revision);
     this.#valueBytes = entry === null ? 0 : entry.value.length;
     return getReply(requestId, revision === 0 ? store.revision : revision, entry);
   }
