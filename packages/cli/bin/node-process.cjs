@@ -6,8 +6,11 @@
  * background thread instead of four, which would compete with each other on a machine with few cores.
  */
 const V8_OPTIONS = ["--max-semi-space-size=4", "--v8-pool-size=1"];
-/** These fixed thresholds make glibc return about 20 MiB of freed memory. Other C libraries ignore the variable. */
-const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
+/**
+ * These fixed thresholds make glibc return freed memory, which its own would keep. It keeps LevelDB's two write buffers,
+ * or the kernel would have to supply new pages for every value. Other C libraries ignore the variable.
+ */
+const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=4194304";
 
 /** Returns the options for Node.js that a node still needs, and its environment. The user's own values win. */
 function tuning(/** @type {NodeJS.ProcessEnv} */ env, /** @type {readonly string[]} */ execArgv = []) {

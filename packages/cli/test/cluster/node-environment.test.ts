@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { tuning, withLogStyle } from "../../dist/cluster/node-environment.js";
 
-const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
+const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=4194304";
 
 describe("The environment of a node's process", () => {
   it("tuning adds GLIBC_TUNABLES to the existing variables", () => {
