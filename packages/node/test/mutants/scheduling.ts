@@ -22,16 +22,16 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   way("C5", "light clients keep the way until a writer has waited for a second", [
-    "Math.min(turnEndMs, wantedUntilMs,",
-    "Math.min(wantedUntilMs,",
+    "Math.min(turnEndMs, this",
+    "Math.min(this",
   ]),
   way("C5", "the last of many writers waits for a turn of the light clients after each of the others", [
     ", queue.dueSinceMs + WAIT_MS_MAX)",
     ")",
   ]),
   way("C5", "a light request that waits for something else keeps the way", [
-    "this.#askedAtMs + ANSWER_MS",
-    "Infinity",
+    "if (nowMs < askedAtMs + ANSWER_MS) return askedAtMs + ANSWER_MS;",
+    "if (askedAtMs >= 0) return Infinity;",
   ]),
   way("C5", "the way is taken back only by the timer that was set first", [
     "if (untilMs < this.#timerAtMs) {",
@@ -42,8 +42,12 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   scheduler("C5", "a client of middling demand hides a light one", [
-    "demand <= this.#smallestDemand ||",
-    "demand <= HEAVY_COST ||",
+    "Math.min(one.demandAt(nowMs), other.demandAt(nowMs))",
+    "Math.min(HEAVY_COST, Math.max(one.demandAt(nowMs), other.demandAt(nowMs)))",
+  ]),
+  scheduler("C5", "a heavy client's first request takes the place of a light one", [
+    "place = one;\n",
+    "place = other;\n",
   ]),
   scheduler("C5", "each heavy client gets the whole of the requests as its share", [
     "requests / Math.max(1, heavy.clients));\n    return",
@@ -86,7 +90,7 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   admission("C5", "a light client with two requests in progress never gives the way back", [
-    "way.began(nowMs, !this.#holdsWay);",
-    "way.began(nowMs);",
+    "way.began(this, nowMs);",
+    "way.began(this.#requests === 0 ? this : {}, nowMs);",
   ]),
 ];

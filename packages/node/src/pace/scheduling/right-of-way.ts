@@ -27,9 +27,8 @@ const WAIT_MS_MAX = 1_000;
 export class RightOfWay {
   /** The time until which each queue gives way at most. */
   readonly #turnEndsMs = new Map<FairQueue, number>();
-  /** The number of light clients with a request in progress. */
-  #holders = 0;
-  #askedAtMs = -Infinity;
+  /** The light clients with a request in progress, and when each sent its last. */
+  readonly #holders = new Map<object, number>();
   #answeredAtMs = -Infinity;
   #isReturnLikely = false;
   #timer: Timer | null = null;
@@ -47,9 +46,7 @@ export class RightOfWay {
     const turnEndMs = this.#turnEndsMs.get(queue);
     if (turnEndMs === undefined) return false;
     const nowMs = performance.now();
-    const returnEndMs = this.#isReturnLikely ? this.#answeredAtMs + RETURN_MS : -Infinity;
-    const wantedUntilMs = this.#holders > 0 ? this.#askedAtMs + ANSWER_MS : returnEndMs;
-    const untilMs = Math.min(turnEndMs, wantedUntilMs, queue.dueSinceMs + WAIT_MS_MAX);
+    const untilMs = Math.min(turnEndMs, this.#wantedUntilMs(nowMs), queue.dueSinceMs + WAIT_MS_MAX);
     if (nowMs >= untilMs) return false;
     if (untilMs < this.#timerAtMs) {
       if (this.#timer !== null) clearTimeout(this.#timer);
@@ -59,18 +56,26 @@ export class RightOfWay {
     return true;
   }
 
-  /** Notes a light request. `isFirst` is true if its client had none in progress. */
-  began(nowMs: number, isFirst = true): void {
-    if (this.#holders === 0) this.#isReturnLikely = nowMs - this.#answeredAtMs <= CLOSE_MS;
-    if (isFirst) this.#holders += 1;
-    this.#askedAtMs = nowMs;
+  /** Notes a light request. */
+  began(client: object, nowMs: number): void {
+    if (this.#holders.size === 0) this.#isReturnLikely = nowMs - this.#answeredAtMs <= CLOSE_MS;
+    this.#holders.set(client, nowMs);
   }
 
-  /** Notes that the client has no light request in progress any more. */
-  ended(): void {
-    this.#holders -= 1;
+  /** Notes that the client has no light request in progress. */
+  ended(client: object): void {
+    if (!this.#holders.delete(client)) return;
     this.#answeredAtMs = performance.now();
-    if (this.#holders === 0) this.#advance();
+    this.#advance();
+  }
+
+  /** Returns a time until which the way is wanted at least. It drops the holders whose requests are slow. */
+  #wantedUntilMs(nowMs: number): number {
+    for (const [client, askedAtMs] of this.#holders) {
+      if (nowMs < askedAtMs + ANSWER_MS) return askedAtMs + ANSWER_MS;
+      this.#holders.delete(client);
+    }
+    return this.#isReturnLikely ? this.#answeredAtMs + RETURN_MS : -Infinity;
   }
 
   readonly #timedOut = (): void => {

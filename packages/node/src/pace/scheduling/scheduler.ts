@@ -50,6 +50,19 @@ interface Limits {
   readonly bytes: number;
 }
 
+/** A place for a client that is not heavy. */
+class Smaller {
+  client: object | null = null;
+  demand = 0;
+  atMs = 0;
+
+  /** Returns Infinity if the place is free, which it becomes once its client is silent. */
+  demandAt(nowMs: number): number {
+    if (nowMs - this.atMs > ACTIVE_MS) this.client = null;
+    return this.client === null ? Infinity : this.demand;
+  }
+}
+
 /**
  * Decides how much of the clients' work may run, and whose is next (C5). docs/internals/waiting.md describes it.
  * Work waits in one of four queues, and begins when other work ends or when the event loop turns.
@@ -77,10 +90,8 @@ export class Scheduler {
   readonly #limits: Limits;
   readonly #sockets = new Line();
   readonly #pages = new Line();
-  /** The active client that asks for least, unless all are heavy. */
-  #smallest: object | null = null;
-  #smallestDemand = 0;
-  #smallestAtMs = 0;
+  /** The two active clients that ask for least. One is not enough, as a heavy client's first requests look light. */
+  readonly #smaller = [new Smaller(), new Smaller()] as const;
   #entriesAtMs = -Infinity;
   #runningReads = 0;
   /** The running reads of heavy clients, without the long scans. */
@@ -99,10 +110,10 @@ export class Scheduler {
 
   /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
   get bound(): number {
-    if (this.#smallest !== null && performance.now() - this.#smallestAtMs > ACTIVE_MS) this.#smallest = null;
-    return this.#smallest === null
-      ? Infinity
-      : Math.max(BOUND_MIN, TIMES_THE_SMALLEST * this.#smallestDemand);
+    if (!this.#hasSmaller) return Infinity;
+    const [one, other] = this.#smaller;
+    const nowMs = performance.now();
+    return Math.max(BOUND_MIN, TIMES_THE_SMALLEST * Math.min(one.demandAt(nowMs), other.demandAt(nowMs)));
   }
 
   /** The number of requests that each heavy client may have in progress, whatever the others have. */
@@ -124,26 +135,25 @@ export class Scheduler {
 
   /** Notes a request of a client that has lately asked for `demand` at once. */
   active(client: object, demand: number, nowMs: number): void {
-    const isSmallest = client === this.#smallest;
-    if (demand > HEAVY_COST) {
-      if (isSmallest) this.#smallest = null;
-    } else if (
-      isSmallest ||
-      this.#smallest === null ||
-      demand <= this.#smallestDemand ||
-      nowMs - this.#smallestAtMs > ACTIVE_MS
-    ) {
-      this.#smallest = client;
-      this.#smallestDemand = demand;
-      this.#smallestAtMs = nowMs;
+    const [one, other] = this.#smaller;
+    let place = one.client === client ? one : other;
+    if (place.client !== client) {
+      if (demand > HEAVY_COST) return;
+      // The client may take the place of the larger of the two, or else of the one that has been silent for longer.
+      const [oneDemand, otherDemand] = [one.demandAt(nowMs), other.demandAt(nowMs)];
+      if (demand > Math.max(oneDemand, otherDemand)) return;
+      if (oneDemand > otherDemand || (oneDemand === otherDemand && one.atMs < other.atMs)) place = one;
     }
+    place.client = demand > HEAVY_COST ? null : client;
+    place.demand = demand;
+    place.atMs = nowMs;
   }
 
   /** Notes that this follower has applied entries. */
   followed(): void {
     this.#entriesAtMs = performance.now();
-    this.#entriesWay.began(this.#entriesAtMs);
-    this.#entriesWay.ended();
+    this.#entriesWay.began(this, this.#entriesAtMs);
+    this.#entriesWay.ended(this);
   }
 
   /** Notes the end of a read that has turned out to be a large job. */
@@ -206,6 +216,10 @@ export class Scheduler {
     this.#input.add(this.#pages, { cost: TURN_COST, begin });
   }
 
+  get #hasSmaller(): boolean {
+    return this.#smaller[0].client !== null || this.#smaller[1].client !== null;
+  }
+
   #hasRoomForPayload(): boolean {
     const { bytes, clients } = this.heavy;
     const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), this.bound);
@@ -223,7 +237,7 @@ export class Scheduler {
 
   /** Returns false. The room grows when the smaller clients fall silent, which no event shows, so a timer looks again. */
   #noRoom(): false {
-    if (this.#isLookWanted || (this.#smallest === null && this.#heavyReads === 0)) return false;
+    if (this.#isLookWanted || (!this.#hasSmaller && this.#heavyReads === 0)) return false;
     this.#isLookWanted = true;
     setTimeout(() => {
       this.#isLookWanted = false;

@@ -60,7 +60,6 @@ export class ClientAdmission {
   #demand = 0;
   #halvedAtMs = 0;
   #largeBeganMs = 0;
-  #holdsWay = false;
   #isFull = false;
   #isResuming = false;
   /** The cost of the last large read, which is the estimate for the next. */
@@ -98,10 +97,7 @@ export class ClientAdmission {
     if (this.#demand > HEAVY_COST) {
       if (!this.#hasRoomForRequest || (payload > 0 && !payloads.isOpen)) return false;
       if (payload > 0) payloads.charge(this.#payloadLine, payload);
-    } else if (this.isLight) {
-      way.began(nowMs, !this.#holdsWay);
-      this.#holdsWay = true;
-    }
+    } else if (this.isLight) way.began(this, nowMs);
     this.#count(1, payload);
     return true;
   }
@@ -150,7 +146,7 @@ export class ClientAdmission {
     const { payloads, requests: queue, way } = this.#scheduler;
     if (bytes >= LARGE_COST * requests && bytes > 0)
       way.owe(payloads, this.#largeBeganMs, TIMES_THE_JOB.write);
-    if (this.#requests === 0 || !this.isLight) this.#leaveWay();
+    if (this.#requests === 0 || !this.isLight) way.ended(this);
     payloads.advance();
     queue.advance();
     // A request can end within its `begin`, which calls this method again.
@@ -234,12 +230,6 @@ export class ClientAdmission {
   #countSmallReads(change: number): void {
     this.#smallReads += change;
     this.#scheduler.smallReads += change;
-  }
-
-  #leaveWay(): void {
-    if (!this.#holdsWay) return;
-    this.#holdsWay = false;
-    this.#scheduler.way.ended();
   }
 
   #reportFull(): void {

@@ -156,6 +156,14 @@ describe("a client's admission (C5, C7)", () => {
     }
   });
 
+  it("still knows of a light client after heavy ones have begun with a small request", () => {
+    const { client } = node();
+    client().send(2);
+    const flood = client().send(2_000, 16 * KIB);
+    for (let newcomer = 0; newcomer < 3; newcomer += 1) client().send(65).answer();
+    expect(flood.answer().running).to.have.length(16);
+  });
+
   it("goes by the smallest active client, although a larger one has asked since", () => {
     const { client } = node();
     const larger = client().send(64);
@@ -238,6 +246,17 @@ describe("a client's admission (C5, C7)", () => {
       const { flood } = afterLargeWrite();
       clock.pass(100);
       expect(flood.answer().send(1, 512 * KIB).running).to.have.length(1);
+    });
+
+    it("does not keep the way for a slow light request because another one has come and gone", () => {
+      const { client } = node();
+      client().send(1);
+      clock.pass(300);
+      const light = client().send(1).answer();
+      const flood = client().send(9, 512 * KIB);
+      clock.pass(20);
+      light.send(1).answer();
+      expect(flood.answer().running).to.have.length(1);
     });
 
     it("keeps no writer waiting for much more than a second, however many there are", () => {
