@@ -24,6 +24,8 @@ const LARGE_BYTES = 8 * 1024 + 1;
 /** Up to this size, a loop is faster than `Buffer.copy`. */
 const SHORT_BYTES = 48;
 
+type Entries = RangeList["entries"];
+
 export const TAG = {
   kvs: 0x12,
   key: 0x0a,
@@ -35,16 +37,30 @@ export const TAG = {
 } as const;
 
 /** Encodes entries as the `kvs` field of a `RangeResponse`, without creating an object for each entry. */
-export function encodeList({ length, numbers, sources }: RangeList["entries"], ids: LeaseIds): Buffer {
+export function encodeList(entries: Entries, ids: LeaseIds): Uint8Array {
+  return encodeParts(entries, ids, Infinity)[0] as Uint8Array;
+}
+
+/** Like `encodeList`, but each value of `viewedMin` bytes or more is a part of its own, and is not copied. */
+export function encodeParts(
+  { length, numbers, sources }: Entries,
+  ids: LeaseIds,
+  viewedMin = LARGE_BYTES,
+): Uint8Array[] {
   const number = (at: number): number => numbers[at] as number;
   let bytesMax = length * OVERHEAD_BYTES_MAX;
-  for (let at = 0; at < length * NUMBERS; at += NUMBERS)
-    bytesMax += number(at + KEY_TO) - number(at + KEY_FROM) + number(at + VALUE_TO) - number(at + VALUE_FROM);
+  for (let at = 0; at < length * NUMBERS; at += NUMBERS) {
+    const valueBytes = number(at + VALUE_TO) - number(at + VALUE_FROM);
+    bytesMax += number(at + KEY_TO) - number(at + KEY_FROM) + (valueBytes < viewedMin ? valueBytes : 0);
+  }
   const target = Buffer.allocUnsafe(bytesMax);
+  const parts: Uint8Array[] = [];
+  let from = 0;
   let to = 0;
   for (let index = 0, at = 0; index < length; index += 1, at += NUMBERS) {
     const keyBytes = number(at + KEY_TO) - number(at + KEY_FROM);
     const valueBytes = number(at + VALUE_TO) - number(at + VALUE_FROM);
+    const value = sources[2 * index + 1] as Buffer;
     const lease = unsigned(ids.of(number(at + LEASE)));
     to = writeField(target, to, TAG.kvs, entrySize(numbers, at, lease));
     to = writeField(target, to, TAG.key, keyBytes);
@@ -52,20 +68,22 @@ export function encodeList({ length, numbers, sources }: RangeList["entries"], i
     to = writeField(target, to, TAG.create, number(at + CREATE_REVISION));
     to = writeField(target, to, TAG.mod, number(at + MOD_REVISION));
     to = writeField(target, to, TAG.version, number(at + VERSION));
-    if (valueBytes > 0) {
-      to = writeField(target, to, TAG.value, valueBytes);
-      to = copy(sources[2 * index + 1] as Buffer, number(at + VALUE_FROM), valueBytes, target, to);
+    if (valueBytes > 0) to = writeField(target, to, TAG.value, valueBytes);
+    if (valueBytes < viewedMin) to = copy(value, number(at + VALUE_FROM), valueBytes, target, to);
+    else {
+      parts.push(target.subarray(from, to), value.subarray(number(at + VALUE_FROM), number(at + VALUE_TO)));
+      from = to;
     }
     if (lease !== 0) to = writeField(target, to, TAG.lease, lease);
   }
-  return target.subarray(0, to);
+  return [...parts, target.subarray(from, to)];
 }
 
 /**
  * Returns a piece that encodes the entries only when it is sent, if all their values are large. Most such values stay in
- * the store's memory anyway, whereas their encoded copy would live long enough to need a full garbage collection.
+ * the store's memory anyway, and are sent from there.
  */
-export function deferredList(entries: RangeList["entries"], ids: LeaseIds): Piece {
+export function deferredList(entries: Entries, ids: LeaseIds): Piece {
   const { numbers } = entries;
   let length = 0;
   for (let at = 0; at < entries.length * NUMBERS; at += NUMBERS) {
@@ -74,7 +92,7 @@ export function deferredList(entries: RangeList["entries"], ids: LeaseIds): Piec
     const size = entrySize(numbers, at, unsigned(ids.of(numbers[at + LEASE] as number)));
     length += 1 + sizeOf(size) + size;
   }
-  return { length, read: async () => encodeList(entries, ids) };
+  return { length, read: async () => encodeParts(entries, ids) };
 }
 
 /** Returns the encoded size of the entry whose numbers begin at `at`, without its own tag and length. */

@@ -130,7 +130,10 @@ export async function deletePieces(
   const entries = (await entriesAt(keys, revision, read)).map((piece) =>
     isInMemory(piece)
       ? asPrevious(piece)
-      : { length: piece.length, read: () => piece.read().then(asPrevious) },
+      : {
+          length: piece.length,
+          read: () => piece.read().then((parts) => [asPrevious(Buffer.concat(parts))]),
+        },
   );
   return [encode(DeleteRangeResponse, response), ...entries];
 }

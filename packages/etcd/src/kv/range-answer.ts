@@ -5,7 +5,7 @@ import { STATUS } from "../wire/status.js";
 import { PAGE_BYTES } from "./range-scan.js";
 import type { RangeScan } from "./range-scan.js";
 import type { Reservation, ResponseMemory } from "./response-memory.js";
-import type { Piece } from "./send-pieces.js";
+import type { Piece, ReadPiece } from "./send-pieces.js";
 
 /** Thrown when memory is short after a range's first page. The page is discarded, and the read restarts later. */
 const NO_MEMORY = new Error("there is no room for another large answer");
@@ -66,7 +66,7 @@ export class RangeAnswer {
   }
 
   /** Keeps the piece if there is memory for it. Otherwise only its length is kept, and `again` reads it for sending. */
-  add(piece: Piece, again: () => Promise<Uint8Array>): void {
+  add(piece: Piece, again: ReadPiece): void {
     const { length } = piece;
     this.#bytes += length;
     const isKept = this.#bytes <= KEPT_BYTES_MIN || this.#memory.mayKeep(length);

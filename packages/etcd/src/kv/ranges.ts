@@ -10,7 +10,7 @@ import type { Call } from "../calls/call.js";
 import { NO_BYTES, RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
 import type { RangeRequest, RangeStreamResponse } from "../wire/index.js";
 import { ResponseMemory } from "./response-memory.js";
-import { deferredList, encodeList } from "./encode-list.js";
+import { deferredList, encodeList, encodeParts } from "./encode-list.js";
 import { rangeOf } from "./keys.js";
 import type { ReadRange } from "./large-answers.js";
 import { RangeAnswer } from "./range-answer.js";
@@ -77,7 +77,7 @@ export class Ranges {
         answer.finish();
         totals = pieces.pop() as Uint8Array;
         for (const piece of pieces)
-          await send(isInMemory(piece) ? piece : await piece.read(), piece === pieces.at(-1));
+          await send(isInMemory(piece) ? piece : Buffer.concat(await piece.read()), piece === pieces.at(-1));
       }
     } finally {
       answer?.release();
@@ -132,8 +132,9 @@ export class Ranges {
     if (request.count_only) return { more: false, count: await this.#count(scan, range) };
     if (request.sort_target === SORT_TARGET.KEY)
       return this.#inKeyOrder(job, (entries, isLast, page) => {
-        answer.add((isLast ? encodeList : deferredList)(entries, answer.ids), async () =>
-          encodeList((await scan.page(page)).entries, answer.ids),
+        const isOnlyPage = isLast && page.range === range;
+        answer.add((isOnlyPage ? encodeList : deferredList)(entries, answer.ids), async () =>
+          encodeParts((await scan.page(page)).entries, answer.ids),
         );
         return answer.grow(isLast);
       });

@@ -12,7 +12,9 @@ const JSON_TURN_BYTES = 128 * 1024;
 const IDLE_CHECKS_MAX = 4;
 
 /** A part of a response. A part that is not in memory is read or encoded when its turn comes. */
-export type Piece = Uint8Array | { readonly length: number; readonly read: () => Promise<Uint8Array> };
+export type Piece = Uint8Array | { readonly length: number; readonly read: ReadPiece };
+/** Returns a piece in parts, which may be views of the store's memory and must not be changed. */
+export type ReadPiece = () => Promise<Uint8Array[]>;
 
 export const isInMemory = (piece: Piece): piece is Uint8Array => !("read" in piece);
 
@@ -29,7 +31,11 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Pi
   const send = call.beginInPieces(bytes);
   let turnBytes = 0;
   for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
-    if (!send(isInMemory(piece) ? piece : await piece.read())) await drained(caller, call);
+    const parts = isInMemory(piece) ? [piece] : await piece.read();
+    let hasRoom = true;
+    // The gateway converts only whole entries.
+    for (const part of call.isGateway ? [Buffer.concat(parts)] : parts) hasRoom = send(part);
+    if (!hasRoom) await drained(caller, call);
     turnBytes += piece.length;
     if (!call.isGateway || turnBytes < JSON_TURN_BYTES) continue;
     // Yield to the event loop explicitly. Waiting for a drain is not enough, since a fast socket drains at once.

@@ -103,14 +103,14 @@ function keyOf({ key }: Entry): Uint8Array {
  * Returns a function that reads and encodes a page again, which the answer needs if it had no memory to keep the page.
  * The function retains only the page's keys, packed into one buffer.
  */
-function readerOf(job: RangeJob, joinedKeys: Buffer, lengths: Uint32Array): () => Promise<Uint8Array> {
+function readerOf(job: RangeJob, joinedKeys: Buffer, lengths: Uint32Array): () => Promise<Uint8Array[]> {
   return async () => {
     let at = 0;
     const keys = Array.from(lengths, (length) => joinedKeys.subarray(at, (at += length)));
     const entries: Entry[] = [];
     while (entries.length < keys.length)
       entries.push(...(await job.scan.get(job.range, keys.slice(entries.length), job.request.keys_only)));
-    return encoded(job, entries);
+    return [encoded(job, entries)];
   };
 }
 

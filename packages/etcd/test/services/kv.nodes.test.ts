@@ -122,6 +122,34 @@ describe("etcd's KV service", () => {
     await served.client.call(Lease.LeaseRevoke, { ID: lease });
   });
 
+  it("returns several pages of large values whole, in a range, in JSON and from a deletion", async () => {
+    const { ID: lease } = await served.client.call(Lease.LeaseGrant, { TTL: 600 });
+    // One small value makes one page a mixed one.
+    const values = Array.from({ length: 170 }, (_, at) => `${at};`.repeat(at === 80 ? 1 : 5_000 + at));
+    await Promise.all(
+      values.map((value, at) => served.put(`wide/${1_000 + at}`, value, { lease: at % 2 && lease })),
+    );
+    const { kvs } = await range(prefix("wide/"));
+    expect(kvs.map((kv) => [String(kv.value), kv.lease])).to.deep.equal(
+      values.map((value, at) => [value, at % 2 && lease]),
+    );
+    const body = JSON.stringify({ key: btoa("wide/"), range_end: btoa("wide0") });
+    const response = await fetch(`http://${served.cluster.endpoint("n1")}/v3/kv/range`, {
+      method: "POST",
+      body,
+    });
+    const json = (await response.json()) as { kvs: { value: string }[] };
+    expect(json.kvs.map(({ value }) => atob(value))).to.deep.equal(values);
+    const { header, prev_kvs } = await served.client.call(KV.DeleteRange, {
+      ...prefix("wide/"),
+      prev_kv: true,
+    });
+    expect(prev_kvs).to.deep.equal(kvs);
+    expect((await range({ ...prefix("wide/"), revision: Number(header?.revision) - 1 })).kvs).to.deep.equal(
+      kvs,
+    );
+  });
+
   it("sends a response that is larger than maxAllUnreadBytes", async () => {
     const { kvs } = await range({ ...prefix("large/"), limit: 5 });
     expect(kvs.map(({ value }) => value.length)).to.deep.equal(Array(5).fill(1_536 * 1_024 - 100));
