@@ -7,8 +7,8 @@
  */
 const V8_OPTIONS = ["--max-semi-space-size=4", "--v8-pool-size=1"];
 /**
- * These fixed thresholds make glibc return freed memory, which its own would keep. It keeps LevelDB's two write buffers,
- * or the kernel would have to supply new pages for every value. Other C libraries ignore the variable.
+ * These fixed thresholds make glibc return more freed memory than its defaults do. The second is as large as LevelDB's
+ * two write buffers, or every large value would need new pages. Other C libraries ignore the variable.
  */
 const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=4194304";
 

@@ -131,7 +131,7 @@ export abstract class ReadableStore {
     return this.#readOne(readKey, key, this.#resolveRevision(options?.revision));
   }
 
-  /** @internal Like `get`, for a caller that only sends the value on. It must neither change the value nor keep it. */
+  /** @internal Like `get`, but the value is a view of the store's memory, which the caller must not change. */
   view(key: Uint8Array, revision: number | undefined): KeyValue | null {
     return this.#readOne(viewKey, key, this.#resolveRevision(revision));
   }

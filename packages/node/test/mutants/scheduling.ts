@@ -5,6 +5,7 @@ const TESTS = "service/scheduling/client-admission";
 const queue = mutantsIn("pace/scheduling/fair-queue.ts", TESTS);
 const way = mutantsIn("pace/scheduling/right-of-way.ts", TESTS);
 const scheduler = mutantsIn("pace/scheduling/scheduler.ts", TESTS);
+const smallest = mutantsIn("pace/scheduling/smallest-client.ts", TESTS);
 const admission = mutantsIn("service/scheduling/client-admission.ts", TESTS);
 
 /** Errors in whose work begins next, and when: unfair shares, lost wake-ups, leaked counts and needless waits. */
@@ -30,8 +31,8 @@ export const SCHEDULING: readonly Mutant[] = [
     ")",
   ]),
   way("C5", "a light request that waits for something else keeps the way", [
-    "if (nowMs < askedAtMs + ANSWER_MS) return askedAtMs + ANSWER_MS;",
-    "if (askedAtMs >= 0) return Infinity;",
+    "if (nowMs < sinceMs + ANSWER_MS) return sinceMs + ANSWER_MS;",
+    "if (sinceMs >= 0) return Infinity;",
   ]),
   way("C5", "the way is taken back only by the timer that was set first", [
     "if (untilMs < this.#timerAtMs) {",
@@ -41,13 +42,13 @@ export const SCHEDULING: readonly Mutant[] = [
     "      this.#isLookWanted = false;\n",
     "",
   ]),
-  scheduler("C5", "a client of middling demand hides a light one", [
-    "Math.min(one.demandAt(nowMs), other.demandAt(nowMs))",
-    "Math.min(HEAVY_COST, Math.max(one.demandAt(nowMs), other.demandAt(nowMs)))",
+  smallest("C5", "a client of middling demand hides a light one", [
+    "smallest === null || demand < smallest.demand",
+    "smallest === null || demand !== smallest.demand",
   ]),
-  scheduler("C5", "a heavy client's first request takes the place of a light one", [
-    "place = one;\n",
-    "place = other;\n",
+  smallest("C5", "a client that turns heavy takes the light ones with it", [
+    "this.#smallest?.client === client) this.#search();",
+    "this.#smallest?.client === client) this.#smallest = null;",
   ]),
   scheduler("C5", "each heavy client gets the whole of the requests as its share", [
     "requests / Math.max(1, heavy.clients));\n    return",
@@ -90,7 +91,7 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   admission("C5", "a light client with two requests in progress never gives the way back", [
-    "way.began(this, nowMs);",
-    "way.began(this.#requests === 0 ? this : {}, nowMs);",
+    "this.isLight ? requests : Infinity",
+    "this.isLight ? Math.min(requests, 1 - this.#requests) : Infinity",
   ]),
 ];

@@ -33,7 +33,7 @@ export class MemtableBlocks {
   #blockCount = 0;
   #currentBlock: Block = { bytes: Buffer.alloc(0), used: 0, runs: 0 };
 
-  /** `bytesMax` is the memtable's size limit. Released blocks are pooled up to about that size, and freed beyond it. */
+  /** `bytesMax` is the memtable's size limit. The pool keeps about that size, or half of it in spare blocks. */
   constructor(bytesMax: number) {
     this.#blockBytes = Math.min(Math.max(1, Math.ceil(bytesMax / BLOCKS_MIN)), BLOCK_BYTES_MAX);
     this.#blocksMax = Math.ceil(bytesMax / this.#blockBytes) + EXTRA_BLOCKS;

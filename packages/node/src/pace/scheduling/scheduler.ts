@@ -1,6 +1,7 @@
 import { performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import { FairQueue, Line } from "./fair-queue.js";
 import { RightOfWay } from "./right-of-way.js";
+import { ACTIVE_MS, SmallestClient } from "./smallest-client.js";
 
 /** The fixed part of a request's cost. A small put takes as long as this many bytes of a large one. */
 export const REQUEST_COST = 1024;
@@ -14,8 +15,6 @@ const BOUND_MIN = 256 * REQUEST_COST;
 /** While all clients are heavy, the node has this much room for each, whatever its limits are. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
-/** A client counts as active for this long after its last request. */
-const ACTIVE_MS = 100;
 /** One turn of the event loop reads this much from sockets, and makes as much in replies. Each takes about 0.5 ms. */
 const TURN_COST = 512 * 1024;
 /** Each running read holds its result in memory (C7). */
@@ -50,19 +49,6 @@ interface Limits {
   readonly bytes: number;
 }
 
-/** A place for a client that is not heavy. */
-class Smaller {
-  client: object | null = null;
-  demand = 0;
-  atMs = 0;
-
-  /** Returns Infinity if the place is free, which it becomes once its client is silent. */
-  demandAt(nowMs: number): number {
-    if (nowMs - this.atMs > ACTIVE_MS) this.client = null;
-    return this.client === null ? Infinity : this.demand;
-  }
-}
-
 /**
  * Decides how much of the clients' work may run, and whose is next (C5). docs/internals/waiting.md describes it.
  * Work waits in one of four queues, and begins when other work ends or when the event loop turns.
@@ -90,8 +76,8 @@ export class Scheduler {
   readonly #limits: Limits;
   readonly #sockets = new Line();
   readonly #pages = new Line();
-  /** The two active clients that ask for least. One is not enough, as a heavy client's first requests look light. */
-  readonly #smaller = [new Smaller(), new Smaller()] as const;
+  /** The active client that asks for least, unless all are heavy. */
+  readonly #smallest = new SmallestClient();
   #entriesAtMs = -Infinity;
   #runningReads = 0;
   /** The running reads of heavy clients, without the long scans. */
@@ -110,10 +96,7 @@ export class Scheduler {
 
   /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
   get bound(): number {
-    if (!this.#hasSmaller) return Infinity;
-    const [one, other] = this.#smaller;
-    const nowMs = performance.now();
-    return Math.max(BOUND_MIN, TIMES_THE_SMALLEST * Math.min(one.demandAt(nowMs), other.demandAt(nowMs)));
+    return TIMES_THE_SMALLEST * this.#smallest.demand;
   }
 
   /** The number of requests that each heavy client may have in progress, whatever the others have. */
@@ -135,25 +118,15 @@ export class Scheduler {
 
   /** Notes a request of a client that has lately asked for `demand` at once. */
   active(client: object, demand: number, nowMs: number): void {
-    const [one, other] = this.#smaller;
-    let place = one.client === client ? one : other;
-    if (place.client !== client) {
-      if (demand > HEAVY_COST) return;
-      // The client may take the place of the larger of the two, or else of the one that has been silent for longer.
-      const [oneDemand, otherDemand] = [one.demandAt(nowMs), other.demandAt(nowMs)];
-      if (demand > Math.max(oneDemand, otherDemand)) return;
-      if (oneDemand > otherDemand || (oneDemand === otherDemand && one.atMs < other.atMs)) place = one;
-    }
-    place.client = demand > HEAVY_COST ? null : client;
-    place.demand = demand;
-    place.atMs = nowMs;
+    if (demand > HEAVY_COST) this.#smallest.forget(client);
+    else this.#smallest.note(client, Math.max(demand, BOUND_MIN / TIMES_THE_SMALLEST), nowMs);
   }
 
   /** Notes that this follower has applied entries. */
   followed(): void {
     this.#entriesAtMs = performance.now();
     this.#entriesWay.began(this, this.#entriesAtMs);
-    this.#entriesWay.ended(this);
+    this.#entriesWay.ended(this, 1);
   }
 
   /** Notes the end of a read that has turned out to be a large job. */
@@ -216,10 +189,6 @@ export class Scheduler {
     this.#input.add(this.#pages, { cost: TURN_COST, begin });
   }
 
-  get #hasSmaller(): boolean {
-    return this.#smaller[0].client !== null || this.#smaller[1].client !== null;
-  }
-
   #hasRoomForPayload(): boolean {
     const { bytes, clients } = this.heavy;
     const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), this.bound);
@@ -237,7 +206,7 @@ export class Scheduler {
 
   /** Returns false. The room grows when the smaller clients fall silent, which no event shows, so a timer looks again. */
   #noRoom(): false {
-    if (this.#isLookWanted || (!this.#hasSmaller && this.#heavyReads === 0)) return false;
+    if (this.#isLookWanted || (!this.#smallest.isKnown && this.#heavyReads === 0)) return false;
     this.#isLookWanted = true;
     setTimeout(() => {
       this.#isLookWanted = false;

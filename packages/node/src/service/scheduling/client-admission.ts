@@ -59,6 +59,7 @@ export class ClientAdmission {
   #backlog = 0;
   #demand = 0;
   #halvedAtMs = 0;
+  #askedAtMs = -Infinity;
   #largeBeganMs = 0;
   #isFull = false;
   #isResuming = false;
@@ -146,7 +147,7 @@ export class ClientAdmission {
     const { payloads, requests: queue, way } = this.#scheduler;
     if (bytes >= LARGE_COST * requests && bytes > 0)
       way.owe(payloads, this.#largeBeganMs, TIMES_THE_JOB.write);
-    if (this.#requests === 0 || !this.isLight) way.ended(this);
+    way.ended(this, this.isLight ? requests : Infinity);
     payloads.advance();
     queue.advance();
     // A request can end within its `begin`, which calls this method again.
@@ -207,6 +208,9 @@ export class ClientAdmission {
       this.#demand = Math.floor(this.#demand / 2 ** ((nowMs - this.#halvedAtMs) / HALF_LIFE_MS));
       this.#halvedAtMs = nowMs;
     }
+    // The requests of one frame have one time, and most of them tell the scheduler nothing new.
+    if (nowMs === this.#askedAtMs && Math.min(cost, DEMAND_MAX) <= this.#demand) return;
+    this.#askedAtMs = nowMs;
     this.#demand = Math.max(this.#demand, Math.min(cost, DEMAND_MAX));
     this.#scheduler.active(this, this.#demand, nowMs);
   }

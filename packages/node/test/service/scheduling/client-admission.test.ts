@@ -158,18 +158,23 @@ describe("a client's admission (C5, C7)", () => {
 
   it("still knows of a light client after heavy ones have begun with a small request", () => {
     const { client } = node();
+    const newcomers = Array.from({ length: 3 }, client);
+    newcomers[0]?.send(1);
     client().send(2);
     const flood = client().send(2_000, 16 * KIB);
-    for (let newcomer = 0; newcomer < 3; newcomer += 1) client().send(65).answer();
+    for (const newcomer of newcomers) newcomer.send(1);
+    for (const newcomer of newcomers.toReversed()) newcomer.send(1, 100 * KIB).admission.close();
     expect(flood.answer().running).to.have.length(16);
   });
 
   it("goes by the smallest active client, although a larger one has asked since", () => {
     const { client } = node();
+    const flood = client().send(2_000, 16 * KIB);
     const larger = client().send(64);
     client().send(1);
+    clock.pass(1);
     larger.answer().send(64);
-    expect(client().send(2_000, 16 * KIB).running).to.have.length(16);
+    expect(flood.answer().running).to.have.length(16);
   });
 
   it("holds no request of one heavy client behind the slow small requests of another", () => {
@@ -256,6 +261,17 @@ describe("a client's admission (C5, C7)", () => {
       const flood = client().send(9, 512 * KIB);
       clock.pass(20);
       light.send(1).answer();
+      expect(flood.answer().running).to.have.length(1);
+    });
+
+    it("does not keep it for a slow request of the same client either", () => {
+      const { client } = node();
+      const light = client().send(1);
+      clock.pass(300);
+      light.send(1).answer(1);
+      const flood = client().send(9, 512 * KIB);
+      clock.pass(20);
+      light.send(1).answer(1);
       expect(flood.answer().running).to.have.length(1);
     });
 
