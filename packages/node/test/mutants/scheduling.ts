@@ -31,8 +31,8 @@ export const SCHEDULING: readonly Mutant[] = [
     ")",
   ]),
   way("C5", "a light request that waits for something else keeps the way", [
-    "if (nowMs < sinceMs + ANSWER_MS) return sinceMs + ANSWER_MS;",
-    "if (sinceMs >= 0) return Infinity;",
+    "if (nowMs < askedAtMs + ANSWER_MS) return askedAtMs + ANSWER_MS;",
+    "if (askedAtMs >= 0) return Infinity;",
   ]),
   way("C5", "the way is taken back only by the timer that was set first", [
     "if (untilMs < this.#timerAtMs) {",
@@ -47,7 +47,7 @@ export const SCHEDULING: readonly Mutant[] = [
     "smallest === null || demand !== smallest.demand",
   ]),
   smallest("C5", "a client that turns heavy takes the light ones with it", [
-    "this.#smallest?.client === client) this.#search();",
+    "this.#smallest?.client === client) this.#isOutgrown = true;",
     "this.#smallest?.client === client) this.#smallest = null;",
   ]),
   scheduler("C5", "each heavy client gets the whole of the requests as its share", [
@@ -91,7 +91,7 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   admission("C5", "a light client with two requests in progress never gives the way back", [
-    "this.isLight ? requests : Infinity",
-    "this.isLight ? Math.min(requests, 1 - this.#requests) : Infinity",
+    "way.began(this, nowMs);",
+    "way.began(this.#requests === 0 ? this : {}, nowMs);",
   ]),
 ];

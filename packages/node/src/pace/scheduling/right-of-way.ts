@@ -27,8 +27,8 @@ const WAIT_MS_MAX = 1_000;
 export class RightOfWay {
   /** The time until which each queue gives way at most. */
   readonly #turnEndsMs = new Map<FairQueue, number>();
-  /** The light clients with requests in progress. `requests` counts only those that began at `sinceMs` or later. */
-  readonly #holders = new Map<object, { readonly sinceMs: number; requests: number }>();
+  /** The light clients with a request in progress, and when each sent its last. */
+  readonly #holders = new Map<object, number>();
   #answeredAtMs = -Infinity;
   #isReturnLikely = false;
   #timer: Timer | null = null;
@@ -59,24 +59,20 @@ export class RightOfWay {
   /** Notes a light request. */
   began(client: object, nowMs: number): void {
     if (this.#holders.size === 0) this.#isReturnLikely = nowMs - this.#answeredAtMs <= CLOSE_MS;
-    const holder = this.#holders.get(client);
-    if (holder !== undefined && nowMs < holder.sinceMs + ANSWER_MS) holder.requests += 1;
-    else this.#holders.set(client, { sinceMs: nowMs, requests: 1 });
+    this.#holders.set(client, nowMs);
   }
 
-  /** Notes the answers to a client's requests. */
-  ended(client: object, requests: number): void {
-    const holder = this.#holders.get(client);
-    if (holder === undefined || (holder.requests -= requests) > 0) return;
-    this.#holders.delete(client);
+  /** Notes that the client has no light request in progress. */
+  ended(client: object): void {
+    if (!this.#holders.delete(client)) return;
     this.#answeredAtMs = performance.now();
     this.#advance();
   }
 
   /** Returns a time until which the way is wanted at least. It drops the holders whose requests are slow. */
   #wantedUntilMs(nowMs: number): number {
-    for (const [client, { sinceMs }] of this.#holders) {
-      if (nowMs < sinceMs + ANSWER_MS) return sinceMs + ANSWER_MS;
+    for (const [client, askedAtMs] of this.#holders) {
+      if (nowMs < askedAtMs + ANSWER_MS) return askedAtMs + ANSWER_MS;
       this.#holders.delete(client);
     }
     return this.#isReturnLikely ? this.#answeredAtMs + RETURN_MS : -Infinity;

@@ -126,7 +126,7 @@ export class Scheduler {
   followed(): void {
     this.#entriesAtMs = performance.now();
     this.#entriesWay.began(this, this.#entriesAtMs);
-    this.#entriesWay.ended(this, 1);
+    this.#entriesWay.ended(this);
   }
 
   /** Notes the end of a read that has turned out to be a large job. */
@@ -206,12 +206,14 @@ export class Scheduler {
 
   /** Returns false. The room grows when the smaller clients fall silent, which no event shows, so a timer looks again. */
   #noRoom(): false {
-    if (this.#isLookWanted || (!this.#smallest.isKnown && this.#heavyReads === 0)) return false;
+    const { silentAtMs } = this.#smallest;
+    if (this.#isLookWanted || (silentAtMs === Infinity && this.#heavyReads === 0)) return false;
+    const waitMs = Math.min(ACTIVE_MS, Math.max(0, silentAtMs - performance.now()));
     this.#isLookWanted = true;
     setTimeout(() => {
       this.#isLookWanted = false;
       for (const queue of [this.payloads, this.requests, this.reads]) queue.advance();
-    }, ACTIVE_MS + 1).unref();
+    }, waitMs + 1).unref();
     return false;
   }
 

@@ -17,15 +17,17 @@ export class SmallestClient {
   readonly #notes = new Map<object, Note>();
   /** This note is not renewed by its client's later requests, so a search regularly drops the silent clients. */
   #smallest: Note | null = null;
+  /** Is true if that note's client has grown. The search can wait, as it may grow with each request of a burst. */
+  #isOutgrown = false;
 
-  /** Is true until `demand` has found that all clients are silent. */
-  get isKnown(): boolean {
-    return this.#smallest !== null;
+  /** The time at which `demand` may grow without any request. It is Infinity once all clients were found silent. */
+  get silentAtMs(): number {
+    return (this.#smallest?.atMs ?? Infinity) + ACTIVE_MS;
   }
 
   /** Is Infinity if no client is active. */
   get demand(): number {
-    if (this.#smallest !== null && performance.now() - this.#smallest.atMs > ACTIVE_MS) this.#search();
+    if (this.#smallest !== null && (this.#isOutgrown || performance.now() > this.silentAtMs)) this.#search();
     return this.#smallest?.demand ?? Infinity;
   }
 
@@ -33,13 +35,13 @@ export class SmallestClient {
     const note = { client, demand, atMs };
     const smallest = this.#smallest;
     this.#notes.set(client, note);
-    if (smallest === null || demand < smallest.demand) this.#smallest = note;
-    else if (atMs - smallest.atMs > ACTIVE_MS || (smallest.client === client && demand > smallest.demand))
-      this.#search();
+    if (atMs > this.silentAtMs) this.#search();
+    else if (smallest === null || demand < smallest.demand) this.#smallest = note;
+    else if (smallest.client === client && demand > smallest.demand) this.#isOutgrown = true;
   }
 
   forget(client: object): void {
-    if (this.#notes.delete(client) && this.#smallest?.client === client) this.#search();
+    if (this.#notes.delete(client) && this.#smallest?.client === client) this.#isOutgrown = true;
   }
 
   /** Takes the newest among equals, so that the next search is far off. */
@@ -51,5 +53,6 @@ export class SmallestClient {
       else if (best === null || (note.demand - best.demand || best.atMs - note.atMs) < 0) best = note;
     }
     this.#smallest = best;
+    this.#isOutgrown = false;
   }
 }

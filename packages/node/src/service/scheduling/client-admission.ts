@@ -147,7 +147,7 @@ export class ClientAdmission {
     const { payloads, requests: queue, way } = this.#scheduler;
     if (bytes >= LARGE_COST * requests && bytes > 0)
       way.owe(payloads, this.#largeBeganMs, TIMES_THE_JOB.write);
-    way.ended(this, this.isLight ? requests : Infinity);
+    if (this.#requests === 0 || !this.isLight) way.ended(this);
     payloads.advance();
     queue.advance();
     // A request can end within its `begin`, which calls this method again.

@@ -218,6 +218,18 @@ describe("a client's admission (C5, C7)", () => {
     expect(flood.running).to.have.length(2);
   });
 
+  it("uses the room as soon as a light client has been silent for long enough", () => {
+    const { client } = node();
+    const light = client().send(1).answer();
+    const flood = client().send(2_000, 16 * KIB);
+    clock.pass(2);
+    light.send(1).answer();
+    clock.pass(99);
+    expect(flood.running).to.have.length(16);
+    clock.pass(3);
+    expect(flood.running).to.have.length(512);
+  });
+
   it("starts nothing of a closed client, and gives back what it held", () => {
     const { client, scheduler } = node();
     const flood = client().send(2_000, 16 * KIB);
@@ -264,15 +276,19 @@ describe("a client's admission (C5, C7)", () => {
       expect(flood.answer().running).to.have.length(1);
     });
 
-    it("does not keep it for a slow request of the same client either", () => {
+    it("keeps the way for a client whose quick requests always overlap", () => {
       const { client } = node();
-      const light = client().send(1);
-      clock.pass(300);
-      light.send(1).answer(1);
+      const light = client().send(2);
       const flood = client().send(9, 512 * KIB);
-      clock.pass(20);
-      light.send(1).answer(1);
-      expect(flood.answer().running).to.have.length(1);
+      clock.pass(30);
+      flood.answer();
+      while (clock.nowMs < 250) {
+        light.answer(1);
+        clock.pass(6);
+        expect(flood.running).to.have.length(0);
+        light.send(1);
+        clock.pass(10);
+      }
     });
 
     it("keeps no writer waiting for much more than a second, however many there are", () => {
