@@ -22,14 +22,14 @@ const RUNS = {
   sizes: {
     name: "compare",
     script: "bench.js",
-    minutes: 8,
-    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 1,4,16 --rounds 3 --seconds 2`,
+    minutes: 11,
+    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 1,4,16 --rounds 5 --seconds 2`,
   },
   heavy: {
     name: "compare",
     script: "bench.js",
-    minutes: 5,
-    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 3 --seconds 1`,
+    minutes: 6,
+    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 5 --seconds 1`,
   },
   design: {
     name: "design",
