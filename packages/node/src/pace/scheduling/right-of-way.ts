@@ -11,7 +11,7 @@ const TURN_MS_MAX = 250;
 /** The way stays free for `RETURN_MS` after an answer, if the request came within `CLOSE_MS` of the answer before. */
 const RETURN_MS = 4;
 const CLOSE_MS = 10;
-/** A light request that takes longer than this waits for something else, and loses the way. */
+/** A light client that is still unanswered this long after its last request waits for something else, and loses the way. */
 const ANSWER_MS = 100;
 /** A job that has waited this long gives way no more, because its client's renewals are behind it. */
 const WAIT_MS_MAX = 1_000;
@@ -69,7 +69,7 @@ export class RightOfWay {
     this.#advance();
   }
 
-  /** Returns a time until which the way is wanted at least. It drops the holders whose requests are slow. */
+  /** Returns a time until which the way is wanted at least. It drops the holders that have lost it. */
   #wantedUntilMs(nowMs: number): number {
     for (const [client, askedAtMs] of this.#holders) {
       if (nowMs < askedAtMs + ANSWER_MS) return askedAtMs + ANSWER_MS;

@@ -17,10 +17,10 @@ export class SmallestClient {
   readonly #notes = new Map<object, Note>();
   /** This note is not renewed by its client's later requests, so a search regularly drops the silent clients. */
   #smallest: Note | null = null;
-  /** Is true if that note's client has grown. The search can wait, as it may grow with each request of a burst. */
+  /** Is true if a search is due because the smallest client has grown. It may do so with each request of a burst. */
   #isOutgrown = false;
 
-  /** The time at which `demand` may grow without any request. It is Infinity once all clients were found silent. */
+  /** The time at which `demand`, which must be read first, may grow without any request. It is Infinity if none is active. */
   get silentAtMs(): number {
     return (this.#smallest?.atMs ?? Infinity) + ACTIVE_MS;
   }

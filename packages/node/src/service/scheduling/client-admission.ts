@@ -7,7 +7,7 @@ import type { ReadTurn, Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { PendingCall } from "../service.js";
 import type { UserRate } from "./user-rate.js";
 
-/** A client is light if it has lately asked for at most this much at once. */
+/** A client is light if it has lately asked for at most this. The gap to `HEAVY_COST` keeps equal clients on one side. */
 const LIGHT_COST = 16 * REQUEST_COST;
 /** A client's demand halves in this time. It is capped, so the heaviest client is light again after a second. */
 const HALF_LIFE_MS = 250;
