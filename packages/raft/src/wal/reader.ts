@@ -16,6 +16,9 @@ import { SEGMENT_HEADER_BYTES, retryOnEmfile } from "./segment.js";
 /** The offset of the index in a frame header (see frame.ts). */
 const INDEX_OFFSET = 24;
 
+/** Verifying this much takes a few milliseconds (C5). */
+const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
+
 export interface EntryRequest {
   readonly group: GroupId;
   readonly from: LogIndex;
@@ -24,8 +27,8 @@ export interface EntryRequest {
 }
 
 /**
- * Reads entries from the segment files. A scan starts at the nearest indexed location (a `Mark`) and reads 1 MiB at a
- * time, so that the event loop is never blocked for long (C5). The requested entries must be durable and not being
+ * Reads entries from the segment files. A scan starts at the nearest indexed location (a `Mark`) and reads 1 to 4 MiB at
+ * a time, so that the event loop is never blocked for long (C5). The requested entries must be durable and not being
  * overwritten.
  *
  * A segment holds batches, a batch holds records of any group, and an entries record holds frames, one for each entry.
@@ -69,6 +72,7 @@ export class EntryReader {
       try {
         const cached = this.#lastRead?.segment === segment.number ? this.#lastRead.read : undefined;
         const window = new FileWindow(file, segment.bytes, true, cached);
+        window.windowBytes = Math.max(window.windowBytes, Math.min(walk.bytesLeft, WINDOW_BYTES_MAX));
         while (offset < segment.bytes && !walk.isDone(to)) {
           offset += await walk.scanBatch(window, segment, { offset, record }, to);
           // Only the mark's own batch is entered in the middle.
@@ -105,6 +109,10 @@ class EntryWalk {
 
   get isFull(): boolean {
     return this.#isFull;
+  }
+
+  get bytesLeft(): number {
+    return this.#request.bytesMax - this.#bytes;
   }
 
   get next(): LogIndex {

@@ -16,10 +16,11 @@ export interface ReadBytes {
   readonly bytes: Buffer;
 }
 
-/** Reads a file through a cached window of 1 MiB, or of one batch if that is larger. */
+/** Reads a file through a cached window of `windowBytes`, or of one batch if that is larger. */
 export class FileWindow {
   readonly file: LogFile;
   readonly fileBytes: number;
+  windowBytes = CHUNK_BYTES;
   /** The buffer shared by all reads, or null if each read allocates its own. */
   readonly #sharedBuffer: Buffer<ArrayBuffer> | null;
   #bytes: Buffer;
@@ -43,7 +44,7 @@ export class FileWindow {
   async read(offset: number, length: number): Promise<Buffer> {
     const end = Math.min(offset + length, this.fileBytes);
     if (offset < this.#offset || end > this.#offset + this.#bytes.length) {
-      const windowBytes = Math.max(0, Math.min(Math.max(length, CHUNK_BYTES), this.fileBytes - offset));
+      const windowBytes = Math.max(0, Math.min(Math.max(length, this.windowBytes), this.fileBytes - offset));
       const sharedBuffer = this.#sharedBuffer;
       const target =
         sharedBuffer !== null && windowBytes <= sharedBuffer.length

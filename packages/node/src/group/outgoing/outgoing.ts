@@ -9,6 +9,11 @@ import { QuickFollowers } from "./quick-followers.js";
 
 /** The most entry bytes in one frame to a peer, unless a single entry is larger. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
+/**
+ * One read of the log takes up to this much, for as many queued appends. Each read lasts several turns of a busy event
+ * loop, so with a read for each append a follower would fall further behind under large writes.
+ */
+const READ_BYTES_MAX = 8 * 1024 * 1024;
 const NO_ENTRIES = Buffer.alloc(0);
 
 export interface OutgoingOptions {
@@ -38,6 +43,15 @@ interface Batch {
   mayWait: boolean;
 }
 
+/** One peer's appends that need a disk read. */
+interface DiskQueue {
+  waiting: number;
+  last: Promise<void>;
+  /** The end of the last append in the queue, and the entries that have been read ahead for the next ones. */
+  to: LogIndex;
+  ahead: readonly Frame[];
+}
+
 /**
  * Adds entry bodies to the core's messages and packs them into frames. Heartbeats use a separate lane (C5).
  *
@@ -50,7 +64,7 @@ export class Outgoing {
   readonly #delayedAppends: HeldAppends;
   readonly #notices = new CommitNotices((notices) => this.#send(notices));
   /** Each peer's queue of appends that need a disk read. One read runs at a time, to leave room for other work (C5). */
-  readonly #diskQueues = new Map<ServerId, { waiting: number; last: Promise<void> }>();
+  readonly #diskQueues = new Map<ServerId, DiskQueue>();
   /** The total number of appends in `#diskQueues`. */
   #diskQueuedCount = 0;
   /** The term of the append that was last queued for a disk read. Queued appends of other terms are dropped. */
@@ -170,30 +184,35 @@ export class Outgoing {
   }
 
   #queueForDisk(message: AppendRequest): void {
-    const queue = this.#diskQueues.get(message.to) ?? { waiting: 0, last: Promise.resolve() };
+    const { to } = message.entries;
+    const queue = this.#diskQueues.get(message.to) ?? { waiting: 0, last: Promise.resolve(), to, ahead: [] };
     this.#diskQueues.set(message.to, queue);
+    queue.to = to;
     queue.waiting += 1;
     this.#diskQueuedCount += 1;
     queue.last = queue.last
-      .then(() => (message.term === this.#diskQueuedTerm ? this.#sendFromDisk(message) : undefined))
+      .then(() => (message.term === this.#diskQueuedTerm ? this.#sendFromDisk(message, queue) : undefined))
       .catch((error: unknown) => {
         if (!isOutdated(error)) this.#options.onFailed(error);
       })
       .finally(() => {
         queue.waiting -= 1;
         this.#diskQueuedCount -= 1;
+        if (queue.waiting === 0) this.#diskQueues.delete(message.to);
       });
   }
 
-  async #sendFromDisk(message: AppendRequest): Promise<void> {
+  async #sendFromDisk(message: AppendRequest, queue: DiskQueue): Promise<void> {
     const { group, log } = this.#options;
     const { from, to, runs } = message.entries;
-    const frames: Frame[] = [];
-    let next = from;
-    while (next < to) {
-      frames.push(...(await log.read(group, { from: next, to }, { maxBytes: FRAME_BYTES_TARGET })));
-      next = logIndex((frames.at(-1)?.index ?? next) + 1);
+    let read = queue.ahead[0]?.index === from ? queue.ahead : [];
+    while (from + read.length < to) {
+      const range = { from: logIndex(from + read.length), to: logIndex(Math.max(to, queue.to)) };
+      const maxBytes = Math.min(queue.waiting * FRAME_BYTES_TARGET, READ_BYTES_MAX);
+      read = read.concat(await log.read(group, range, { maxBytes }));
     }
+    const frames = read.slice(0, to - from);
+    queue.ahead = read.slice(to - from);
     // Another leader may have replaced the entries during the read, which makes the message obsolete.
     let at = 0;
     for (const run of runs) {

@@ -5,6 +5,8 @@ import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@ra
 
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
+/** A read of the disk lasts several turns of a busy event loop, so it fetches several batches. */
+const READ_BYTES_MAX = 8 * APPLY_BYTES_MAX;
 /**
  * When no client is waiting, entries are collected until there are this many or `LAZY_BATCH_MS` has passed. Small
  * batches cost about 50% more per entry, because each batch starts with cold CPU caches.
@@ -153,9 +155,7 @@ export class Applier implements Applies {
     // The state machine may stop early, at `ANSWER_BYTES_MAX`. It returns one result for each entry that it applied.
     for (let at = 0; at < frames.length && !this.#isStoppedOrSuspended;) {
       const startMs = performance.now();
-      const results = await this.#options
-        .machine()
-        .apply(at === 0 ? frames : frames.slice(at), ANSWER_BYTES_MAX);
+      const results = await this.#options.machine().apply(batchAt(frames, at), ANSWER_BYTES_MAX);
       this.#options.onTook(performance.now() - startMs);
       this.#reportApplied(frames.slice(at, at + results.length), results);
       at += results.length;
@@ -182,7 +182,7 @@ export class Applier implements Applies {
     try {
       return (
         log.cached(group, range.from, range.to, APPLY_BYTES_MAX) ??
-        (await log.read(group, range, { maxBytes: APPLY_BYTES_MAX }))
+        (await log.read(group, range, { maxBytes: READ_BYTES_MAX }))
       );
     } catch (error) {
       const isGone = error instanceof LogCompactedError || error instanceof LogRangeError;
@@ -190,4 +190,14 @@ export class Applier implements Applies {
       throw error;
     }
   }
+}
+
+/** Returns the frames from position `from` on that fit in `APPLY_BYTES_MAX`, but at least one. */
+function batchAt(frames: readonly Frame[], from: number): Frame[] {
+  let to = from;
+  for (let bytes = 0; to < frames.length; to += 1) {
+    bytes += (frames[to] as Frame).size;
+    if (bytes > APPLY_BYTES_MAX && to > from) break;
+  }
+  return frames.slice(from, to);
 }

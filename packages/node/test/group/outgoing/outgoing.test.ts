@@ -246,6 +246,19 @@ describe("Outgoing", () => {
       expect(await isSentWithTerms(replaced), `with the terms ${replaced.join()} in the log`).to.equal(false);
   });
 
+  it("reads the disk once for a peer's queued appends, and again for one that goes back", async () => {
+    const onDisk = [1, 2, 3, 4, 5].map((index) => entry(index));
+    const reads: string[] = [];
+    const { sent, send } = outgoingOver({
+      cached: () => null,
+      read: async (_group, { from, to }) => (reads.push(`${from} to ${to}`), onDisk.slice(from - 1, to - 1)),
+    });
+    send([append("b", [1, 2]), append("b", [3]), append("b", [2]), append("b", [3, 4])]);
+    await until("all are sent", () => sent.length === 4);
+    expect(entriesOf(sent)).to.deep.equal(["b: 1 2", "b: 3", "b: 2", "b: 3 4"]);
+    expect(reads).to.deep.equal(["1 to 5", "2 to 5"]);
+  });
+
   it("sends each peer its own range of entries when the ranges overlap (W2)", () => {
     const frames = [1, 2, 3, 4].map((index) => entry(index));
     const { sent, send } = outgoingOver({ cached: (_group, from, to) => frames.slice(from - 1, to - 1) });

@@ -81,6 +81,27 @@ describe("Applier", () => {
     ]);
   });
 
+  it("reads several batches from the disk at once, and applies them one by one (C5)", async () => {
+    const header = { group: groupId(1), term: term(1), kind: "command" } as const;
+    const frames = [200, 200, 200, 900, 1].map((kibibytes, at) =>
+      encodeFrame({ ...header, index: logIndex(at + 1) }, Buffer.alloc(kibibytes * 1024)),
+    );
+    const told: string[] = [];
+    const apply = async (entries: Entries) => (told.push(indexesOf(entries)), entries.map(() => null));
+    const { applier, commit } = applierOver(apply, {
+      log: {
+        cached: () => null,
+        read: async (_group, { from }, { maxBytes }) => {
+          told.push("read");
+          return frames.slice(from - 1, maxBytes > 2e6 ? undefined : from);
+        },
+      },
+    });
+    commit({ from: 1, to: 6 });
+    await until("all is applied", () => applier.appliedIndex === 5);
+    expect(told).to.deep.equal(["read", "1,2", "3", "4", "5"]);
+  });
+
   describe("while snapshots are installed (S10)", () => {
     /** Returns an applier whose batch blocks until `finishBatch` is called. */
     function withBlockingMachine() {
