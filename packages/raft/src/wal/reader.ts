@@ -16,7 +16,7 @@ import { SEGMENT_HEADER_BYTES, retryOnEmfile } from "./segment.js";
 /** The offset of the index in a frame header (see frame.ts). */
 const INDEX_OFFSET = 24;
 
-/** Verifying this much takes a few milliseconds (C5). */
+/** Verifying this much of large entries takes a few milliseconds. A caller with small ones limits their number (C5). */
 const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface EntryRequest {
@@ -72,7 +72,8 @@ export class EntryReader {
       try {
         const cached = this.#lastRead?.segment === segment.number ? this.#lastRead.read : undefined;
         const window = new FileWindow(file, segment.bytes, true, cached);
-        window.windowBytes = Math.max(window.windowBytes, Math.min(walk.bytesLeft, WINDOW_BYTES_MAX));
+        if (walk.bytesLeft > window.windowBytes)
+          window.windowBytes = Math.min(walk.bytesLeft, WINDOW_BYTES_MAX);
         while (offset < segment.bytes && !walk.isDone(to)) {
           offset += await walk.scanBatch(window, segment, { offset, record }, to);
           // Only the mark's own batch is entered in the middle.

@@ -14,6 +14,8 @@ const FRAME_BYTES_TARGET = 1024 * 1024;
  * loop, so with a read for each append a follower would fall further behind under large writes.
  */
 const READ_BYTES_MAX = 8 * 1024 * 1024;
+/** Each entry is verified, so the read-ahead is also limited by their number (C5). */
+const READ_ENTRIES_MAX = 4_096;
 const NO_ENTRIES = Buffer.alloc(0);
 
 export interface OutgoingOptions {
@@ -206,8 +208,11 @@ export class Outgoing {
     const { group, log } = this.#options;
     const { from, to, runs } = message.entries;
     let read = queue.ahead[0]?.index === from ? queue.ahead : [];
+    // A read fails if the entries have been replaced, and those that were read ahead are then stale too.
+    queue.ahead = [];
+    const aheadTo = logIndex(Math.max(to, Math.min(queue.to, from + READ_ENTRIES_MAX)));
     while (from + read.length < to) {
-      const range = { from: logIndex(from + read.length), to: logIndex(Math.max(to, queue.to)) };
+      const range = { from: logIndex(from + read.length), to: aheadTo };
       const maxBytes = Math.min(queue.waiting * FRAME_BYTES_TARGET, READ_BYTES_MAX);
       read = read.concat(await log.read(group, range, { maxBytes }));
     }

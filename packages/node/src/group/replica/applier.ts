@@ -6,7 +6,9 @@ import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@ra
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
 /** A read of the disk lasts several turns of a busy event loop, so it fetches several batches. */
-const READ_BYTES_MAX = 8 * APPLY_BYTES_MAX;
+const READ_BYTES_MAX = 4 * 1024 * 1024;
+/** Each entry is verified, so a read is also limited by their number (C5). */
+const READ_ENTRIES_MAX = 4_096;
 /**
  * When no client is waiting, entries are collected until there are this many or `LAZY_BATCH_MS` has passed. Small
  * batches cost about 50% more per entry, because each batch starts with cold CPU caches.
@@ -179,10 +181,11 @@ export class Applier implements Applies {
   async #read(): Promise<Frame[] | null> {
     const { group, log } = this.#options;
     const range = { from: logIndex(this.#appliedIndex + 1), to: logIndex(this.#commitIndex + 1) };
+    const onDisk = { from: range.from, to: logIndex(Math.min(range.to, range.from + READ_ENTRIES_MAX)) };
     try {
       return (
         log.cached(group, range.from, range.to, APPLY_BYTES_MAX) ??
-        (await log.read(group, range, { maxBytes: READ_BYTES_MAX }))
+        (await log.read(group, onDisk, { maxBytes: READ_BYTES_MAX }))
       );
     } catch (error) {
       const isGone = error instanceof LogCompactedError || error instanceof LogRangeError;

@@ -259,6 +259,18 @@ describe("Outgoing", () => {
     expect(reads).to.deep.equal(["1 to 5", "2 to 5"]);
   });
 
+  it("completes an append that was partly read ahead, and reads only so many entries at once (C5)", async () => {
+    const reads: string[] = [];
+    const { sent, send } = outgoingOver({
+      cached: () => null,
+      read: async (_group, { from, to }) => (reads.push(`${from} to ${to}`), [entry(from), entry(from + 1)]),
+    });
+    send([append("b", [1]), append("b", [2, 3]), append("b", [9_000])]);
+    await until("all are sent", () => sent.length === 3);
+    expect(entriesOf(sent)).to.deep.equal(["b: 1", "b: 2 3", "b: 9000"]);
+    expect(reads).to.deep.equal(["1 to 4097", "3 to 4098", "9000 to 9001"]);
+  });
+
   it("sends each peer its own range of entries when the ranges overlap (W2)", () => {
     const frames = [1, 2, 3, 4].map((index) => entry(index));
     const { sent, send } = outgoingOver({ cached: (_group, from, to) => frames.slice(from - 1, to - 1) });
