@@ -16,7 +16,7 @@ import { SEGMENT_HEADER_BYTES, retryOnEmfile } from "./segment.js";
 /** The offset of the index in a frame header (see frame.ts). */
 const INDEX_OFFSET = 24;
 
-/** Verifying this much of large entries takes a few milliseconds. A caller with small ones limits their number (C5). */
+/** Verifying this much takes a few milliseconds (C5), unless the entries are tiny and the range has very many. */
 const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface EntryRequest {

@@ -208,7 +208,7 @@ export class Outgoing {
     const { group, log } = this.#options;
     const { from, to, runs } = message.entries;
     let read = queue.ahead[0]?.index === from ? queue.ahead : [];
-    // A read fails if the entries have been replaced, and those that were read ahead are then stale too.
+    // If a read fails, the log may have been truncated, so nothing that was read ahead is kept.
     queue.ahead = [];
     const aheadTo = logIndex(Math.max(to, Math.min(queue.to, from + READ_ENTRIES_MAX)));
     while (from + read.length < to) {

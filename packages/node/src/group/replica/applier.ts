@@ -5,7 +5,7 @@ import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@ra
 
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
-/** A read of the disk lasts several turns of a busy event loop, so it fetches several batches. */
+/** A read of the disk lasts several turns of a busy event loop, so it fetches several batches of large entries. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 /** Each entry is verified, so a read is also limited by their number (C5). */
 const READ_ENTRIES_MAX = 4_096;
