@@ -53,6 +53,13 @@ export const RELEASES = [
     logFormat: 10,
     queueLayout: "v1",
   },
+  {
+    version: "0.7.0",
+    commit: "adbe09738983fef64df7a9abae5b289d49d742f2",
+    storeFormat: 7,
+    logFormat: 11,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */
