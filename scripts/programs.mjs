@@ -72,6 +72,7 @@ export const PROGRAMS = {
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
+    returning: [13, "a member dies and returns under a steady load, and then another dies, beside etcd", bench("returning/main")],
     streams: [30, "appends beside puts; long streams, many streams, trimming", bench("by-turns/streams")],
     counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
     queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers", bench("queue/main")],

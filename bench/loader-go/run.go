@@ -46,12 +46,14 @@ type run struct {
 	outage       *outage
 	lag          histogram
 	due          chan time.Time
+	pacing       sync.Mutex
+	nextTurn     time.Time
 }
 
 func newRun(job Job, pool *pool) *run {
 	r := &run{job: job, pool: pool, stopping: make(chan struct{}), due: make(chan time.Time, openMax)}
 	r.byConnection = make([]int64, job.Connections)
-	if job.Mode == "outage" {
+	if job.Mode == "outage" || job.Mode == "steady" {
 		r.outage = newOutage(job.Clients)
 	}
 	return r
@@ -197,7 +199,7 @@ func cpuSeconds() float64 {
 }
 
 // modes holds the shapes of load. Each returns once the run has stopped and no request is in flight.
-var modes = map[string]func(*run){"closed": closedLoop, "fill": fill, "open": openLoop, "outage": outageLoop}
+var modes = map[string]func(*run){"closed": closedLoop, "fill": fill, "open": openLoop, "outage": outageLoop, "steady": closedLoop}
 
 func (r *run) operation() operation {
 	op, ok := operations[r.job.Operation]
@@ -205,6 +207,21 @@ func (r *run) operation() operation {
 		fail(fmt.Errorf("no operation %q", r.job.Operation))
 	}
 	return op
+}
+
+// awaitTurn holds the clients of a steady job to its rate. After a stall they make up for one second at most.
+func (r *run) awaitTurn() {
+	if r.job.Mode != "steady" || r.job.RatePerSecond == 0 {
+		return
+	}
+	r.pacing.Lock()
+	turn := r.nextTurn
+	if earliest := time.Now().Add(-time.Second); turn.Before(earliest) {
+		turn = earliest
+	}
+	r.nextTurn = turn.Add(time.Duration(float64(time.Second) / r.job.RatePerSecond))
+	r.pacing.Unlock()
+	time.Sleep(time.Until(turn))
 }
 
 // closedLoop runs clients that each wait for a response before they send the next request.
@@ -216,6 +233,7 @@ func closedLoop(r *run) {
 		go func(w *worker) {
 			defer callers.Done()
 			for !r.stopped() {
+				r.awaitTurn()
 				ctx, cancel := r.context()
 				begin := time.Now()
 				err := op(ctx, w)

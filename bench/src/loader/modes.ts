@@ -23,6 +23,7 @@ export const MODES: Record<Job["mode"], Mode> = {
   closed: (run) => (run.job.operation === "append" ? appendLoop(run) : closedLoop(run)),
   "closed-watched": (run) => whileWatchingKeys(run, closedLoop),
   outage: outageLoop,
+  steady: () => Promise.reject(new Error("only the loader in Go runs steady jobs")),
   fill,
   open: openLoop,
   "open-watched": (run) => whileWatchingKeys(run, openLoop),

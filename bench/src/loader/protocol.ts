@@ -8,6 +8,7 @@ export interface Job {
    * - `fill`: every key is put once.
    * - `open`: requests are sent at a fixed rate. `open-watched` also keeps a watch on each key.
    * - `outage`: a closed loop that measures the gaps after the mark.
+   * - `steady`: like `outage`, but without probes, and held to `ratePerSecond` unless that is 0. Only Go's loader has it.
    * - `watch`, `stream-follow`: one writer, and `clients` watchers or followers.
    * - `stream-writer`: one writer keeps `clients` appends in flight.
    * - `stream-read`: one reader reads a whole stream.
@@ -19,6 +20,7 @@ export interface Job {
     | "open"
     | "open-watched"
     | "outage"
+    | "steady"
     | "watch"
     | "stream-writer"
     | "stream-follow"

@@ -20,6 +20,7 @@ const MODES: readonly Job["mode"][] = [
   "open",
   "open-watched",
   "outage",
+  "steady",
   "watch",
 ];
 
@@ -58,7 +59,10 @@ export function etcdLoader(addresses: readonly string[]): LoaderCommand {
 }
 
 /** Starts etcd with its defaults for every setting that affects speed or durability. */
-async function startEtcd(program: string, { directory, nodes, signal }: StartOptions): Promise<RunningSide> {
+async function startEtcd(
+  program: string,
+  { directory, historySeconds, nodes, signal }: StartOptions,
+): Promise<RunningSide> {
   const ports = await freePorts(2 * nodes);
   const members = Array.from({ length: nodes }, (_, index) => ({
     name: `e${index + 1}`,
@@ -77,6 +81,7 @@ async function startEtcd(program: string, { directory, nodes, signal }: StartOpt
       "initial-cluster": members.map((member) => `${member.name}=${member.peer}`).join(","),
       "initial-cluster-state": "new",
       "quota-backend-bytes": String(QUOTA_BYTES),
+      ...(historySeconds === undefined ? {} : { "auto-compaction-retention": `${historySeconds}s` }),
       logger: "zap",
       "log-level": "error",
     };

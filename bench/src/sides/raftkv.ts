@@ -91,10 +91,11 @@ async function startRaftkv(
   build: Build | null,
   more: NodeJS.ProcessEnv = {},
 ): Promise<RunningSide> {
-  const { directory, nodes, signal, profileDirectory } = options;
+  const { directory, historySeconds, nodes, signal, profileDirectory } = options;
   const home = homeIn(directory);
+  const history = historySeconds === undefined ? {} : { RAFTKV_HISTORY_KEEP_MS: `${historySeconds}s` };
   const env = await withProfiler(
-    build === null ? { ...process.env, ...more } : plainEnvironment(),
+    { ...(build === null ? { ...process.env, ...more } : plainEnvironment()), ...history },
     profileDirectory,
   );
   const slow: string[] = [];

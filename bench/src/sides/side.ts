@@ -8,6 +8,8 @@ export interface StartOptions {
   readonly directory: string;
   readonly nodes: number;
   readonly signal: AbortSignal;
+  /** History older than this is compacted. By default, each store does as it does without a setting. */
+  readonly historySeconds?: number;
   /** The directory for CPU profiles, or null for no profiling. Only raftkv supports profiling. */
   readonly profileDirectory: string | null;
 }

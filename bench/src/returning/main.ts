@@ -1,0 +1,76 @@
+// `npm run bench returning`: measures how soon a member is back under a steady load.
+import type { Values } from "@raftkv/kit";
+import { DIRECTORY, EXIT_FAILED, OUT, runCommand, someOf } from "../command.js";
+import { describeThisRun } from "../machine.js";
+import { Progress } from "../progress.js";
+import { saveResults } from "../report/files.js";
+import { plainTable } from "../report/plain.js";
+import { installedSides, withSide } from "../running.js";
+import { SIDES } from "../sides/index.js";
+import { SCENES, playScene } from "./scene.js";
+import type { Figures } from "./scene.js";
+
+const OPTIONS = {
+  only: someOf("the scenes", Object.keys(SCENES) as (keyof typeof SCENES)[]),
+  peers: someOf("the other side", ["etcd"]),
+  directory: DIRECTORY,
+  outDirectory: OUT,
+};
+
+interface Run extends Figures {
+  readonly scene: string;
+  readonly side: string;
+}
+
+async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
+  const { directory, only, outDirectory, peers } = options;
+  const sides = await installedSides([SIDES.grpc, ...peers.map((name) => SIDES[name])]);
+  const origin = describeThisRun();
+  const scenes = only.map((name) => SCENES[name]);
+  const progress = new Progress(sides.length * scenes.reduce((seconds, { at }) => seconds + at.end, 0));
+  const runs: Run[] = [];
+  const onSecond = (second: number): void => {
+    progress.detail(`${second} s`);
+    progress.done();
+  };
+  try {
+    for (const scene of scenes)
+      for (const side of sides) {
+        progress.begin(`${side.title}: ${scene.title}`);
+        const start = {
+          directory,
+          nodes: 3,
+          signal,
+          historySeconds: scene.historySeconds,
+          profileDirectory: null,
+        };
+        const figures = await withSide(side, start, (running) =>
+          playScene(running, scene, { signal, onSecond }),
+        );
+        runs.push({ scene: scene.title, side: side.title, ...figures });
+      }
+  } finally {
+    progress.stop();
+  }
+  const versions = sides.map((side) => ({ title: side.title, version: side.version() }));
+  const path = await saveResults(outDirectory, "returning", { ...origin, sides: versions, runs });
+  const head = ["load", "store", "caught up, s", "pause, ms", "p99, ms", "puts a second", "failed"];
+  const rows = runs.map((run) => [
+    run.scene,
+    run.side,
+    String(run.caughtUpSeconds ?? "never"),
+    ...[run.pauseMs, run.p99Ms, run.putsPerSecond, run.failed].map((figure) => figure.toFixed(0)),
+  ]);
+  process.stdout.write(
+    `${plainTable({ title: "A member returns", head, rows })}\n${path} has each second.\n`,
+  );
+  return runs.length > 0 && runs.every(({ caughtUpSeconds }) => caughtUpSeconds !== null) ? 0 : EXIT_FAILED;
+}
+
+await runCommand({
+  name: "bench returning",
+  about: `Kills a follower under a steady load, starts it again, and later kills another member. Prints how soon the follower
+has caught up, and the longest pause of the writes from the second kill on.`,
+  options: OPTIONS,
+  run: main,
+});

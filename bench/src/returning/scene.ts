@@ -1,0 +1,117 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { Latencies } from "../loader/latencies.js";
+import { epochMicros } from "../loader/outage.js";
+import { JOB_DEFAULTS } from "../loader/protocol.js";
+import type { Job } from "../loader/protocol.js";
+import { withLoaders } from "../running.js";
+import type { RunningSide } from "../sides/side.js";
+
+const STATUS_TIMEOUT_MS = 800;
+
+export interface Scene {
+  readonly title: string;
+  readonly load: Pick<Job, "clients" | "keys" | "ratePerSecond" | "valueBytes">;
+  readonly historySeconds: number;
+  /** The seconds at which a follower dies and returns, a second member dies, and the run ends. */
+  readonly at: Readonly<Record<"kill" | "start" | "secondKill" | "end", number>>;
+  readonly second: "leader" | "follower";
+}
+
+export const SCENES = {
+  small: {
+    title: "3,000 puts of 1 KiB a second, away for 30 s",
+    load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
+    historySeconds: 3_600,
+    at: { kill: 5, start: 35, secondKill: 55, end: 70 },
+    second: "follower",
+  },
+  large: {
+    title: "1,000 puts of 16 KiB a second, away for 30 s",
+    load: { clients: 64, keys: 20_000, ratePerSecond: 1_000, valueBytes: 16_384 },
+    historySeconds: 30,
+    at: { kill: 30, start: 60, secondKill: 150, end: 200 },
+    second: "leader",
+  },
+  flood: {
+    title: "a flood of 256-byte puts, away for 10 s",
+    load: { clients: 256, keys: 100_000, ratePerSecond: 0, valueBytes: 256 },
+    historySeconds: 3_600,
+    at: { kill: 10, start: 20, secondKill: 70, end: 90 },
+    second: "follower",
+  },
+} as const satisfies Record<string, Scene>;
+
+export interface Figures {
+  /** Null if the follower never caught up. */
+  readonly caughtUpSeconds: number | null;
+  /** The longest time without an acknowledged put, from the second kill on. */
+  readonly pauseMs: number;
+  readonly p99Ms: number;
+  readonly putsPerSecond: number;
+  readonly failed: number;
+  /** The puts that had been acknowledged by the end of each second. */
+  readonly totals: readonly number[];
+}
+
+export async function playScene(
+  running: RunningSide,
+  { at, load, second }: Scene,
+  { onSecond, signal }: { readonly onSecond: (second: number) => void; readonly signal: AbortSignal },
+): Promise<Figures> {
+  const leader = await running.leader();
+  const [away = "", other = ""] = [...running.pids().keys()].filter((name) => name !== leader);
+  const [survivor, doomed] = second === "leader" ? [other, leader] : [leader, other];
+  return withLoaders(running.loaderOf([survivor]), { count: 1, signal }, async (loaders) => {
+    const times = { warmupSeconds: 0, seconds: at.end, afterMarkSeconds: at.end };
+    let total = 0;
+    const hooks = { onMeasuring() {}, onRecovered() {}, onProgress: (puts: number) => void (total = puts) };
+    const totals: number[] = [];
+    const direct = async (): Promise<number | null> => {
+      const beganMs = performance.now();
+      let caughtUpSeconds: number | null = null;
+      let earlier = Infinity;
+      for (let now = 1; now <= at.end; now += 1) {
+        await delay(Math.max(0, beganMs + 1_000 * now - performance.now()), null, { signal });
+        totals.push(total);
+        onSecond(now);
+        if (now === at.kill) running.signal(away, "SIGKILL");
+        if (now === at.start) await running.restart(away);
+        if (now === at.secondKill) {
+          running.signal(doomed, "SIGKILL");
+          loaders.control({ mark: Math.round(epochMicros()) });
+        }
+        if (now < at.start || caughtUpSeconds !== null) continue;
+        const askedSeconds = (performance.now() - beganMs) / 1_000;
+        const [own, latest] = await Promise.all([revisionAt(running, away), revisionAt(running, survivor)]);
+        if (own >= earlier) caughtUpSeconds = Math.round(askedSeconds) - at.start;
+        earlier = latest;
+      }
+      return caughtUpSeconds;
+    };
+    const [result, caughtUpSeconds] = await Promise.all([
+      loaders.run({ ...JOB_DEFAULTS, ...load, ...times, mode: "steady", connections: 4 }, hooks),
+      direct(),
+    ]);
+    const latencies = new Latencies();
+    latencies.add(result.latencies);
+    return {
+      caughtUpSeconds,
+      pauseMs: (result.outage?.gapMicros ?? NaN) / 1_000,
+      p99Ms: latencies.percentile(99) / 1_000,
+      putsPerSecond: result.operations / result.seconds,
+      failed: Object.values(result.errors).reduce((sum, count) => sum + count, 0),
+      totals,
+    };
+  });
+}
+
+/** Returns NaN if the member does not answer in time. */
+async function revisionAt(running: RunningSide, name: string): Promise<number> {
+  const request = { method: "POST", body: "{}", signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) };
+  try {
+    const answer = await fetch(`http://${running.address(name)}/v3/maintenance/status`, request);
+    return Number(((await answer.json()) as { header?: { revision?: string } }).header?.revision);
+  } catch {
+    return NaN;
+  }
+}
