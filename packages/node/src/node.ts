@@ -196,6 +196,7 @@ export class Node implements RunningNode {
       space: this.#assembly.space,
       room: () => this.#assembly.clusterSpace.room,
       isStranded: (member) => this.#assembly.recovery.isStranded(member),
+      watermarkOf: (member) => this.#transport.watermarkOf(member),
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
       logFormat: this.#formation.identity().logFormat,
       logFormatOf: (server) => this.#transport.logFormatOf(server),

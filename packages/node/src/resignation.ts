@@ -1,5 +1,6 @@
 import type { ServerId } from "raft-ts";
 import type { Backup } from "./backup/ship/backup.js";
+import { lagText } from "./base/lag.js";
 import type { HungDisks } from "./data-dir/hung-disks.js";
 import type { Logger } from "./log-lines/logger.js";
 import { hungDiskText } from "./service/disk-findings.js";
@@ -14,6 +15,11 @@ import { HandOver } from "./group/hand-over.js";
  * this long, and for this many times as long as that member needed.
  */
 const STUCK = { ms: 10_000, factor: 2 };
+/**
+ * A hung disk is a reason to go once it has held up the applying for `haltMs`. Each new term renews all leases, so the
+ * leader waits for `lastingMs` if writes go on, or if the successor's disk has hung lately too.
+ */
+const HUNG = { haltMs: 1_000, lastingMs: 30_000 };
 
 export interface ResignationParts {
   readonly backup: Pick<Backup, "lackedIndex"> | null;
@@ -32,6 +38,8 @@ export class Resignation {
   readonly #handOver: HandOver;
   /** When applying came to a halt at `index`, and since when another member has been ahead without a break. */
   #halt = { index: -1, sinceMs: 0, overtakenMs: 0 };
+  /** The last time at which none of the disks hung. */
+  #soundAtMs = 0;
 
   constructor(group: Group, parts: ResignationParts) {
     this.#group = group;
@@ -40,7 +48,8 @@ export class Resignation {
   }
 
   tick(nowMs: number): void {
-    const { logger, nameOf, space } = this.#parts;
+    const { hungDisks, logger, nameOf, space } = this.#parts;
+    if (hungDisks.folders.length === 0) this.#soundAtMs = nowMs;
     const [why, to] = (this.#group.leads && this.#reason(nowMs)) || [];
     if (!this.#group.leads) this.#halt.index = -1;
     if (to === undefined) {
@@ -56,14 +65,25 @@ export class Resignation {
     const roomier = clusterSpace.betterLeaders(this.#group);
     if (roomier.length > 0)
       return ["a majority has more disk space", this.#best(FLAW.fullDisk, ({ id }) => roomier.includes(id))];
+    const isStuck = this.#isStuck(nowMs);
     if (hungDisks.folders.length > 0) {
       // If the others commit nothing without this log, they could elect nobody either, and reads would end too.
       const { isLogStalled, status } = this.#group;
       const isNeeded = isLogStalled && status.commitIndex <= status.durableIndex;
-      return [hungDiskText(hungDisks.folders), this.#best(FLAW.behind, () => !isNeeded)];
+      const holdsUpWrites = isLogStalled || nowMs - this.#halt.sinceMs >= HUNG.haltMs;
+      const isLasting = nowMs - this.#soundAtMs >= HUNG.lastingMs;
+      const helps = ({ hasHungLately = false }: Candidate): boolean =>
+        !isNeeded && (isLasting || (holdsUpWrites && !hasHungLately));
+      return [hungDiskText(hungDisks.folders), this.#best(FLAW.behind, helps)];
     }
-    if (this.#isStuck(nowMs))
-      return [`this node cannot apply entry ${this.#halt.index + 1}`, this.#best(FLAW.behind)];
+    if (isStuck) return [`this node cannot apply entry ${this.#halt.index + 1}`, this.#best(FLAW.behind)];
+    // A log can be far ahead of its store and win an election. Clients would wait until the store has caught up.
+    const lag = this.#group.isCaughtUpLeader ? null : this.#group.lag;
+    if (lag !== null)
+      return [
+        `this node is ${lagText(lag)}`,
+        this.#best(FLAW.behind, ({ hasHungLately = false, hasReported }) => hasReported && !hasHungLately),
+      ];
     const lackedIndex = backup?.lackedIndex ?? null;
     if (lackedIndex === null) return null;
     const holder = this.#best(FLAW.behind, ({ shipsFromIndex = NaN }) => shipsFromIndex <= lackedIndex);

@@ -38,6 +38,27 @@ describe("etcd's API at a node whose cluster has not formed", () => {
     }));
 });
 
+describe("etcd's Status at a member that has just restarted (S3)", () => {
+  it("shows no older revision than before", () =>
+    simulate({}, async (cluster, { name }) => {
+      const { Maintenance } = etcdOf(cluster);
+      const [follower = ""] = cluster.others(name);
+      const { revision } = await (await cluster.connect()).put("k", "v");
+      await cluster.settled();
+      cluster.kill(follower);
+      // A new leader tells the commit index only after an append has shown that the logs match.
+      await cluster.stop(name);
+      await cluster.start(name);
+      const mend = cluster.cut((await cluster.leader()).name, follower, "bulk");
+      cluster.launch(follower);
+      await until("it follows", async () => (await cluster.status(follower)).leader !== null);
+      const status = simulatedClient(cluster, follower).call(Maintenance.Status, {});
+      await pause(200);
+      mend();
+      expect((await status).header?.revision).to.equal(revision);
+    }));
+});
+
 describe("EarlyConnections, given a connection that arrived while the node was starting", () => {
   /** Runs the ticks, and returns after each one whether the connection has been served. */
   function servedAfter(ticks: readonly (readonly [nowMs: number, leader: object | null])[]): boolean[] {

@@ -5,6 +5,8 @@ export interface Standing {
   /** Whether the member could serve as the leader right now. */
   readonly isFit: boolean;
   readonly isStopping: boolean;
+  /** Whether one of its disks has hung within the last minute. A member before 0.8.0 never says so. */
+  readonly hasHungLately?: boolean;
   /** A member before 0.7.0 leaves this and the following fields out. The member counts itself. */
   readonly reachedVoters?: number;
   /** The time of the quickest among its log's latest syncs. */
@@ -14,16 +16,17 @@ export interface Standing {
 }
 
 /**
- * A report travels in two pings. The short one has the priority and the two flags. The long one repeats them, and adds
+ * A report travels in two pings. The short one has the priority and the flags. The long one repeats them, and adds
  * the other fields in 1, 2 and 8 bytes. Each release ignores the pings whose length it does not know.
  */
 const PING_BYTES = { short: 2, long: 13 };
-const [FIT, STOPPING] = [1, 2];
+const [FIT, STOPPING, HUNG_LATELY] = [1, 2, 4];
 
 export function encodeStandingPings(standing: Standing): Buffer[] {
   const { isFit, isStopping, priority, reachedVoters = 0, shipsFromIndex = NaN, syncMs = 0 } = standing;
   const bytes = Buffer.alloc(PING_BYTES.long);
-  bytes.set([priority, (isFit ? FIT : 0) | (isStopping ? STOPPING : 0), reachedVoters]);
+  const flags = (isFit ? FIT : 0) | (isStopping ? STOPPING : 0) | (standing.hasHungLately ? HUNG_LATELY : 0);
+  bytes.set([priority, flags, reachedVoters]);
   bytes.writeUInt16BE(Math.min(Math.round(syncMs), 0xffff), 3);
   bytes.writeDoubleBE(shipsFromIndex, 5);
   // The long one goes first, so that nobody takes the member for an older one in between.
@@ -38,6 +41,7 @@ export function decodeStandingPing(bytes: Buffer): Standing | null {
     priority: bytes.readUInt8(0),
     isFit: (flags & FIT) !== 0,
     isStopping: (flags & STOPPING) !== 0,
+    hasHungLately: (flags & HUNG_LATELY) !== 0,
   };
   if (bytes.length === PING_BYTES.short) return short;
   const [reachedVoters, syncMs] = [bytes.readUInt8(2), bytes.readUInt16BE(3)];

@@ -184,6 +184,12 @@ export class DiskSpace {
     return this.#allows.spare;
   }
 
+  get surplusBytes(): number {
+    return this.hasSpare
+      ? Math.max(0, this.#freeBytes - Math.max(this.#warningBytes, this.#thresholds.spare))
+      : 0;
+  }
+
   /** The free space required to accept client writes. */
   get neededBytes(): number {
     return withHysteresis(this.#thresholds.writes, this.admits);

@@ -10,6 +10,8 @@ import type { Group } from "./group.js";
 const LOOK_MS = 1_000;
 /** A disk is far slower if its syncs take longer by this factor and by this time. */
 const FAR_SLOWER = { factor: 4, ms: 20 };
+/** A disk that has hung is likely to hang again within this time. */
+const LATELY_MS = 60_000;
 /** A member before 0.6.0 sends no report. */
 const UNREPORTED: Standing = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
 
@@ -55,6 +57,7 @@ export class Fitness {
   readonly #options: FitnessOptions;
   #own: Standing;
   #nextLookMs = 0;
+  #hungAtMs = -Infinity;
   /** The commit indexes of the last look and of the one before. The last may be too recent for a distant member. */
   #commitIndexes = { last: Infinity, earlier: Infinity };
   /** The voters as of the last judgement. */
@@ -72,8 +75,9 @@ export class Fitness {
     return this.#own;
   }
 
-  tick(nowMs: number, group: Pick<Group, "appliedIndex" | "status">): void {
+  tick(nowMs: number, group: Pick<Group, "appliedIndex" | "lag" | "status">): void {
     if (this.#own.isStopping) return;
+    if (this.#options.hasHungDisk()) this.#hungAtMs = nowMs;
     // A member says at once that it has become fitter, because a rolling restart stops the leader next. A fit one is
     // not judged between looks, because it need not have applied what was committed a moment ago.
     if (this.#own.isFit && nowMs < this.#nextLookMs) {
@@ -89,11 +93,15 @@ export class Fitness {
     this.#voters = voters;
     this.#self = self;
     const reachedVoters = this.#reachedVoters();
-    const hasCaughtUp = leader !== null && appliedIndex >= Math.min(commitIndex, this.#commitIndexes.last);
+    const hasCaughtUp =
+      leader !== null &&
+      group.lag === null &&
+      appliedIndex >= Math.min(commitIndex, this.#commitIndexes.last);
     const isFit =
       hasCaughtUp && !hasHungDisk() && !isStoreDamaged && reachedVoters >= majority(voters.length);
     const shipsFromIndex = backupEnd() === null ? NaN : base.index;
-    this.#report({ isFit, reachedVoters, shipsFromIndex, syncMs: syncMs() });
+    const hasHungLately = nowMs - this.#hungAtMs < LATELY_MS;
+    this.#report({ isFit, hasHungLately, reachedVoters, shipsFromIndex, syncMs: syncMs() });
     if (nowMs < this.#nextLookMs) return;
     this.#nextLookMs = nowMs + LOOK_MS;
     this.#commitIndexes = { last: commitIndex, earlier: this.#commitIndexes.last };
@@ -149,6 +157,7 @@ export class Fitness {
     if (isBehind) return FLAW.behind;
     if (reachedVoters < ownVoters) return FLAW.fewerVoters;
     if (shipsFromIndex > Math.max(ownIndex, backupEnd() ?? 0)) return FLAW.backupGap;
+    if (standing.hasHungLately === true) return FLAW.slowDisk;
     return syncMs >= Math.max(ownMs * FAR_SLOWER.factor, ownMs + FAR_SLOWER.ms) ? FLAW.slowDisk : FLAW.none;
   }
 

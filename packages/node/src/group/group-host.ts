@@ -23,6 +23,8 @@ export interface GroupHost
   readonly room: () => Room;
   /** Returns whether a member's disk is too full for the log, so that only a snapshot can free space there (W15). */
   readonly isStranded: (member: ServerId) => boolean;
+  /** Returns the index up to which another member has said that its log is synced and committed, or 0 (R27). */
+  readonly watermarkOf: (member: ServerId) => number;
   readonly send: (peer: ServerId, lane: Lane, frame: PackedFrame) => void;
   /** The newest log format that this node supports. */
   readonly logFormat: number;

@@ -10,6 +10,8 @@ export interface SpaceForEntries {
   readonly takesSnapshot: boolean;
   /** Whether there is enough space to keep optional data, such as spare log segments. */
   readonly hasSpare: boolean;
+  /** The free bytes that may be used before the operator is warned of the disk. */
+  readonly surplusBytes: number;
   /** Records that `bytes` bytes of entries were accepted. */
   spend(bytes: number): void;
 }

@@ -25,7 +25,8 @@ import { Reached } from "./reached.js";
 import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
 import type { TakePiece } from "../group/snapshot/save.js";
-import { KNOBS } from "../settings/knobs/knobs.js";
+import { hasOwnBandwidth } from "../settings/operator-limits.js";
+import { lagText } from "../base/lag.js";
 import { ResumableSaves } from "./resumable-saves.js";
 import { sendSaved } from "./snapshot-response.js";
 import { announceSize } from "./snapshot-size.js";
@@ -355,14 +356,10 @@ function saveOptionsOf(
   { options }: HttpRoutesOptions,
   query: URLSearchParams,
 ): { readonly withStamps: boolean; readonly asksAuto: boolean } {
-  const { hasDefaultBandwidth = false, snapshotBytesPerSecond } = options;
-  // A program may have changed the limit in the options after they were parsed.
-  const isDefaultBandwidth =
-    hasDefaultBandwidth && snapshotBytesPerSecond === KNOBS.snapshotBytesPerSecond.default;
   return {
     // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
     withStamps: query.get("stamps") === "true",
-    asksAuto: isDefaultBandwidth && query.get("bandwidth") === "auto",
+    asksAuto: !hasOwnBandwidth(options) && query.get("bandwidth") === "auto",
   };
 }
 
@@ -387,11 +384,13 @@ async function unreadyReason(options: HttpRoutesOptions): Promise<string | null>
   if (healing !== null) return receiving === null ? healing : `${healing}; ${receiving}`;
   if (receiving !== null) return receiving;
   if (await confirmsRead(serving.group)) return null;
+  const { lag, leader } = serving.group;
+  if (lag !== null && leader !== null) return `this node is ${lagText(lag)}`;
   const { formation } = options;
   const emptyNodes = formation.members
     .map(({ name }) => name)
     .filter((name) => formation.successorOf(name) !== null);
-  if (emptyNodes.length === 0 || serving.group.leader !== null) return "no leader confirmed a read";
+  if (emptyNodes.length === 0 || leader !== null) return "no leader confirmed a read";
   return `no leader confirmed a read. The empty nodes (${emptyNodes.join(", ")}) cannot join, because ${WITHOUT_MAJORITY}`;
 }
 

@@ -219,6 +219,10 @@ export class PeerTransport {
   }
 
   /** Tells all members this node's fitness to lead, if that has changed, and whenever one reconnects (R36). */
+  watermarkOf(member: ServerId): number {
+    return this.#watermarks.indexOf(member);
+  }
+
   reportStanding(standing: Standing): void {
     const pings = encodeStandingPings(standing);
     const changed = pings.filter((ping, at) => this.#standingPings[at]?.equals(ping) !== true);

@@ -65,6 +65,10 @@ export class Watermarks {
     return [this.own(), ...this.#ofMembers()];
   }
 
+  indexOf(member: string): number {
+    return this.#peerWatermarks.get(member)?.index ?? 0;
+  }
+
   /** Records the watermark that a server reported for itself. */
   heard({ index, serverId, term }: LogFloor): void {
     const before = this.#peerWatermarks.get(serverId) ?? { serverId, term: 0, index: 0 };

@@ -4,6 +4,7 @@
 import { backupConcerns } from "./backup-concerns.js";
 import { diskFindings } from "./disk-findings.js";
 import { limitFindings } from "./holders/limit-findings.js";
+import { holdBackFindings, lagFindings } from "./lag-findings.js";
 import type { NodeStatus } from "./status.js";
 
 /** A certificate is reported this long before it expires, as in contrib/prometheus/alerts.yaml. */
@@ -53,6 +54,7 @@ export function findingsOf(
   return [
     ...statuses.flatMap((status) => [
       ...servingFindings(status, lagOf(status)),
+      ...holdBackFindings(status),
       ...diskFindings(status),
       ...certificateFindings(status, nowMs),
     ]),
@@ -68,7 +70,8 @@ export function findingLine({ advice, label, reason, title }: Finding): string {
   return `${label ?? title}: ${reason}. ${advice}`;
 }
 
-function* servingFindings({ failure, healing, name }: NodeStatus, lag: number | null): Generator<Finding> {
+function* servingFindings(status: NodeStatus, missing: number | null): Generator<Finding> {
+  const { failure, healing, name } = status;
   if (failure)
     yield {
       ...headline(name, "bad", "failed", "has failed"),
@@ -84,12 +87,12 @@ function* servingFindings({ failure, healing, name }: NodeStatus, lag: number | 
       reason: healing,
       advice: "Wait until it has another member's snapshot, then check its disk.",
     };
-  else if (lag !== null)
-    yield {
-      ...headline(name, "warn", "lagging", "is lagging"),
-      reason: `it lacks ${lag.toLocaleString("en")} log entries`,
-      advice: "If the lag does not shrink, look for a slow disk with `raftkv top`.",
-    };
+  // A disk that hangs or is full has a finding of its own, which explains the lag.
+  else if (
+    missing !== null ||
+    !(status.diskFull || status.hungDisks?.length || status.snapshotShortage?.isWaiting)
+  )
+    yield* lagFindings(status, missing);
 }
 
 function* certificateFindings({ certificateEnd, name }: NodeStatus, nowMs: number): Generator<Finding> {

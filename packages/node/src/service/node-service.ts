@@ -1,6 +1,6 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
 import type { ClientLoads } from "@raftkv/protocol/internal";
-import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { SaveWishes, TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";
@@ -20,6 +20,8 @@ import { ClientState, Connection } from "./connection.js";
 import type { ConnectionOptions } from "./connection.js";
 import type { MemberVitals, ServiceClient, ServiceConnection, ServiceData, Service } from "./service.js";
 import type { VitalsExchange } from "./vitals/vitals-exchange.js";
+
+const REPLAY_POLL_MS = 10;
 
 export interface NodeServiceOptions extends ConnectionOptions {
   readonly options: NodeOptions;
@@ -46,6 +48,11 @@ export function clientsOf(service: Service): Promise<ClientLoads> {
 /** Asks every member who holds what. Only root may see the result (A10). */
 export function holdersOf(service: Service): ReturnType<VitalsExchange["holders"]> {
   return (service as NodeService).allHolders();
+}
+
+/** Waits until a restarted node has applied its own log again, but no longer than half of a request's timeout (S3). */
+export function whenReplayed(service: Service): Promise<void> {
+  return (service as NodeService).whenReplayed();
 }
 
 /** Implements `Service`, the interface through which protocols use the node. service.ts documents its members. */
@@ -119,6 +126,12 @@ export class NodeService implements Service {
 
   allHolders(): ReturnType<VitalsExchange["holders"]> {
     return this.#parts.vitals.holders();
+  }
+
+  async whenReplayed(): Promise<void> {
+    const { requestTimeoutMs, serving } = this.#parts;
+    const untilMs = performance.now() + requestTimeoutMs / 2;
+    while (serving()?.group.isReplaying === true && performance.now() < untilMs) await delay(REPLAY_POLL_MS);
   }
 
   async saveSnapshot(

@@ -17,6 +17,7 @@ import type { DiskSpace } from "../data-dir/disk-space.js";
 import { setAsideFolders } from "../data-dir/move-aside.js";
 import type { CertificateEnd } from "../settings/certificate-end.js";
 import type { NodeOptions } from "../settings/options.js";
+import type { Lag } from "../base/lag.js";
 import { VERSION } from "../base/version.js";
 import type { NearLimit } from "./holders/limit-findings.js";
 
@@ -42,6 +43,15 @@ export interface NodeStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
+  /** Null while this node has applied everything that was committed a second ago. */
+  readonly lag?: Lag | null;
+  /** Describes the progress of the snapshot that this node is receiving, or is null. */
+  readonly receiving?: string | null;
+  /** The members that a setting of this node keeps from catching up. */
+  readonly holdsBack?: readonly {
+    readonly name: string;
+    readonly setting: "snapshot-bytes-per-second" | "log-keep-snapshot-bytes";
+  }[];
   readonly revision: number;
   /** The number of keys at the latest revision. */
   readonly keys: number;
@@ -167,6 +177,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     commitIndex: raft?.commitIndex ?? 0,
     appliedIndex: serving?.group.appliedIndex ?? 0,
     lastIndex: raft?.lastIndex ?? 0,
+    ...catchingUpOf(failure === null ? serving?.group : undefined, formation),
     revision: serving?.store?.revision ?? 0,
     keys: serving?.store?.keys ?? 0,
     hash: hashes?.contents ?? null,
@@ -199,6 +210,23 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     lookupTroubles: source.lookupTroubles?.() ?? [],
     members: formation.members,
     foreignMembers: formation.foreign.all,
+  };
+}
+
+function catchingUpOf(
+  group: Group | undefined,
+  formation: Formation,
+): Pick<NodeStatus, "lag" | "receiving" | "holdsBack"> {
+  const held = <Setting extends string>(setting: Setting, members: readonly string[] = []) =>
+    members.map((id) => ({ name: formation.member(id)?.name ?? id, setting }));
+  return {
+    // Without a leader, the lag is not this member's fault.
+    lag: group?.leader ? group.lag : null,
+    receiving: group?.data?.snapshots.progress ?? null,
+    holdsBack: [
+      ...held("snapshot-bytes-per-second", group?.data?.snapshots.heldBack),
+      ...held("log-keep-snapshot-bytes", group?.outrunMembers),
+    ],
   };
 }
 

@@ -43,6 +43,7 @@ const OPTION_NAMES = [
   "isHeartbeatGiven",
   "isBackupKeepGiven",
   "hasDefaultBandwidth",
+  "hasDefaultLogTail",
   "clientCertificates",
   "peerCertificates",
 ];

@@ -21,8 +21,6 @@ import { openSoleLeader } from "../support/sole-leader.js";
 const DAMAGE = new StoreCorruptError("table", "a checksum", "another");
 const READ = { granted() {}, refused() {} };
 const CLOCK_REQUEST = { kind: "clockRequest", group: FIRST_GROUP, sentMs: 1 } as const;
-/** An append with this commit index is throttled. */
-const FAR = 100_000;
 
 function append(member: LoneMember, commands: Command[], commitIndex: number, after = 0): void {
   member.receiveAppend(
@@ -161,26 +159,19 @@ describe("Group", () => {
     await until("it heals", () => group.healing?.isUnderWay === true);
     expect(group).to.include({ unappliedBytes: 0, idleTicks: 1 });
 
-    append(member, [put("k")], FAR, 9_000);
-    clock.pass(500);
+    append(member, [put("k")], 100_000, 9_000);
     expect(group.status.lastIndex).to.equal(9_001);
   });
 
-  it("delays the appends of a member that is far behind, and drops them only with their connection", async () => {
-    const member = await LoneMember.open();
-    for (const [kind, lastIndex] of [
-      ["connectionLost", 0],
-      ["unreachable", 1],
-    ] as const) {
-      append(member, [put("k")], FAR);
-      member.group.happened({ kind, peer: OLD_LEADER });
-      clock.pass(500);
-      expect(member.group.status.lastIndex, kind).to.equal(lastIndex);
-    }
-  });
-
   it("drops an append on a full disk, and remembers its commit index until one fits (W12)", async () => {
-    const space = { admits: true, entryBytesMax: 0, takesSnapshot: true, hasSpare: true, spend() {} };
+    const space = {
+      admits: true,
+      entryBytesMax: 0,
+      takesSnapshot: true,
+      hasSpare: true,
+      surplusBytes: 0,
+      spend() {},
+    };
     const member = await LoneMember.open({ space });
     const state = () => [member.group.status.lastIndex, member.group.missedIndex];
     append(member, [put("k")], 7);

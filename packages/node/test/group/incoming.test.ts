@@ -12,6 +12,7 @@ function groupWith(entryBytesMax: number, hasData = true) {
     admits: true,
     takesSnapshot: true,
     hasSpare: true,
+    surplusBytes: 0,
     entryBytesMax,
     spent: 0,
     spend: (bytes: number) => (space.spent += bytes),

@@ -10,7 +10,6 @@ import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { InstallSnapshot, LogBase, ServerId } from "raft-ts";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../dist/group/snapshot/bandwidth.js";
-import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
 import { SnapshotReceiver } from "../../dist/group/snapshot/receiver.js";
 import type { ReceivedSnapshot } from "../../dist/group/snapshot/receiver.js";
 import { SnapshotSender } from "../../dist/group/snapshot/sender.js";
@@ -45,21 +44,6 @@ interface OnTheWay {
   readonly message: SnapshotMessage;
 }
 
-/** A throttle that never pauses, and counts its calls. */
-class CountingThrottle extends CpuThrottle {
-  hurried = 0;
-  asked = 0;
-
-  override pauseMs(): number {
-    this.asked += 1;
-    return 0;
-  }
-
-  override hurry(): void {
-    this.hurried += 1;
-  }
-}
-
 /** A leader and a follower with real stores, and a connection between them that a test can cut, damage and read. */
 export class SnapshotLink {
   readonly root = temporaryDirectory();
@@ -67,13 +51,11 @@ export class SnapshotLink {
   readonly sender: SnapshotSender;
   receiver: SnapshotReceiver;
   nowMs = 1;
-  readonly cpuThrottle = new CountingThrottle();
   readonly delivered: SnapshotMessage[] = [];
   readonly reports: { readonly peer: ServerId; readonly ok: boolean }[] = [];
   readonly announcements: InstallSnapshot[] = [];
   readonly received: ReceivedSnapshot[] = [];
   streamsOpened = 0;
-  isQuiet = { sender: false, receiver: false };
   hasRoom: (bytes: number) => boolean = () => true;
   /** Whether the follower's core awaits a snapshot from `LEADER` in `TERM`. It never awaits one from another. */
   coreExpectsLeader = true;
@@ -88,7 +70,8 @@ export class SnapshotLink {
   private constructor() {
     const options = {
       bandwidth: new Bandwidth(1e12),
-      isQuiet: () => this.isQuiet.sender,
+      mayHurry: () => false,
+      isRateFixed: false,
       idleMs: NEVER_IDLE_MS,
       openSnapshot: () => {
         this.streamsOpened += 1;
@@ -136,8 +119,6 @@ export class SnapshotLink {
       idleMs: IDLE_MS,
       expects: (from, ofTerm) => this.coreExpectsLeader && from === LEADER && ofTerm === TERM,
       hasRoom: (bytes) => this.hasRoom(bytes),
-      cpuThrottle: this.cpuThrottle,
-      isQuiet: () => this.isQuiet.receiver,
       send: (to, message) => this.#carry(to, { group: GROUP, ...toWire(message) }),
       onReceived: (received) => this.received.push(received),
       logger: createLogger("silent", "n2", () => ({ group: 1, term: 1 })),

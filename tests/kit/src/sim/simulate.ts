@@ -18,7 +18,12 @@ const TEST_MS_MAX = 60 * 60_000;
 /** `leader` is the leader's status when the test begins. */
 type Test = (cluster: SimulatedCluster, leader: NodeStatus) => Promise<void>;
 
-let loading: Promise<Product> | null = null;
+interface Options extends SimulatedClusterOptions {
+  /** Changes to the source, which scale a constant down. Tests that pass the same array share a bundle. */
+  readonly patches?: readonly Patch[];
+}
+
+const products = new Map<Options["patches"], Promise<Product>>();
 
 export function formatLine({ atMs, source, text }: Line): string {
   return `${(atMs / 1000).toFixed(4).padStart(9)} s  ${source.padEnd(7)} ${text}`;
@@ -28,10 +33,14 @@ export function formatLine({ atMs, source, text }: Line): string {
  * Starts a simulated cluster and runs a test on it in virtual time. The test may await only things of the simulation:
  * the cluster, its clients, `until` and `pause`. It must hold for every seed, and `RAFTKV_SEEDS=N` tries N of them.
  */
-export async function simulate(options: SimulatedClusterOptions, test: Test): Promise<void> {
+export async function simulate(options: Options, test: Test): Promise<void> {
   // `npm run mutants whole` plants its bugs through this variable.
-  const patches = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
-  const product = await (loading ??= bundle({ patches }).then(loadProduct));
+  const planted = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
+  const loading =
+    products.get(options.patches) ??
+    bundle({ patches: [...planted, ...(options.patches ?? [])] }).then(loadProduct);
+  products.set(options.patches, loading);
+  const product = await loading;
   const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";
   if (!/^[1-9]\d*$/.test(count))
     throw new Error(`RAFTKV_SEEDS is "${count}", but must be a whole number from 1`);

@@ -69,6 +69,8 @@ export class Applier implements Applies {
   #stopped = false;
   #idleWaiters: (() => void)[] = [];
   #lazyBatchTimer: Timer | null = null;
+  /** This read of the disk runs while the entries before it are applied. */
+  #readAhead: Promise<Frame[] | null> | null = null;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -179,19 +181,35 @@ export class Applier implements Applies {
 
   /** Returns the next entries, or null if a snapshot replaced them during the read. */
   async #read(): Promise<Frame[] | null> {
-    const { group, log } = this.#options;
-    const range = { from: logIndex(this.#appliedIndex + 1), to: logIndex(this.#commitIndex + 1) };
-    const onDisk = { from: range.from, to: logIndex(Math.min(range.to, range.from + READ_ENTRIES_MAX)) };
+    const from = logIndex(this.#appliedIndex + 1);
+    const readAhead = this.#readAhead;
+    this.#readAhead = null;
     try {
-      return (
-        log.cached(group, range.from, range.to, APPLY_BYTES_MAX) ??
-        (await log.read(group, onDisk, { maxBytes: READ_BYTES_MAX }))
-      );
+      const cached = this.#cached(from, APPLY_BYTES_MAX);
+      if (cached !== null) return cached;
+      const ahead = await readAhead;
+      const frames = ahead?.[0]?.index === from ? ahead : await this.#readDisk(from);
+      const next = logIndex(from + frames.length);
+      // If the read-ahead fails, the entries are read again when they are due, and that read reports the error.
+      if (next <= this.#commitIndex && !this.#isStoppedOrSuspended && this.#cached(next, 1) === null)
+        this.#readAhead = this.#readDisk(next).catch(() => null);
+      return frames;
     } catch (error) {
       const isGone = error instanceof LogCompactedError || error instanceof LogRangeError;
       if (isGone && this.#suspensions > 0) return null;
       throw error;
     }
+  }
+
+  #cached(from: LogIndex, maxBytes: number): Frame[] | null {
+    const { group, log } = this.#options;
+    return log.cached(group, from, logIndex(this.#commitIndex + 1), maxBytes);
+  }
+
+  #readDisk(from: LogIndex): Promise<Frame[]> {
+    const { group, log } = this.#options;
+    const to = logIndex(Math.min(this.#commitIndex + 1, from + READ_ENTRIES_MAX));
+    return log.read(group, { from, to }, { maxBytes: READ_BYTES_MAX });
   }
 }
 

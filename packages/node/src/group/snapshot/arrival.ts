@@ -1,3 +1,4 @@
+import { timeLeftText } from "../../base/lag.js";
 import type { Logger } from "../../log-lines/logger.js";
 
 const REPORT_EVERY_MS = 10_000;
@@ -32,8 +33,7 @@ export class Arrival {
     if (tookMs < LASTING_MS) return null;
     // Without a usable estimate or rate, only the amount received can be reported.
     if (bytes === 0 || bytes >= total) return `receiving a snapshot: ${Math.round(bytes / MIB)} MiB so far`;
-    const seconds = Math.ceil((tookMs * (total - bytes)) / bytes / 1_000);
-    const left = seconds < 120 ? `${seconds}s` : `${Math.round(seconds / 60)}m`;
-    return `receiving a snapshot: ${Math.floor((100 * bytes) / total)}% of ${Math.ceil(total / MIB)} MiB, about ${left} left`;
+    const left = timeLeftText((tookMs * (total - bytes)) / bytes / 1_000);
+    return `receiving a snapshot: ${Math.floor((100 * bytes) / total)}% of ${Math.ceil(total / MIB)} MiB, ${left}`;
   }
 }

@@ -15,7 +15,7 @@ export const NO_STREAM = 0;
 type StreamMessage = { readonly term: Term; readonly transfer: number } & SnapshotBody;
 
 type Notice =
-  /** The sender has no active clients, so the next chunk may be written at full speed. */
+  /** A receiver before 0.8.0 may write the next chunk at full speed. */
   | { readonly kind: "quiet" }
   /** The sender estimates the snapshot's size, so that the receiver can show progress. */
   | { readonly kind: "size"; readonly bytes: number }

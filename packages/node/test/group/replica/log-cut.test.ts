@@ -42,6 +42,10 @@ interface Case {
   /** The index after which a snapshot's receiver, and the backup, need the log. */
   readonly heldIndex?: number;
   readonly backupIndex?: number;
+  readonly watermarks?: Readonly<Record<string, number>>;
+  readonly absent?: string;
+  readonly keepsForAbsent?: boolean;
+  readonly surplusBytes?: number;
   /** Receives the warnings. */
   readonly warned?: string[];
 }
@@ -87,6 +91,10 @@ async function compactedTo(given: Case) {
     isWitness: dataDurableIndex !== undefined,
     hasSpare: () => hasSpare,
     isFull: () => given.isFull === true,
+    surplusBytes: () => given.surplusBytes ?? 100,
+    keepsForAbsent: given.keepsForAbsent ?? true,
+    watermarkOf: (id) => given.watermarks?.[id] ?? 0,
+    reaches: (id) => id !== given.absent,
     isStranded: (id: string) => id === given.stranded,
     logger: loggerInto({ warn: warned }),
     coveredFor: (peer: string) =>
@@ -107,6 +115,26 @@ async function compactedTo(given: Case) {
 describe("LogCompaction and the applied index (S4)", () => {
   it("stops at the core's applied index, even if the checkpoint is beyond it", async () => {
     expect(await compactedTo({ appliedIndex: 7 })).to.equal(7);
+  });
+});
+
+describe("LogCompaction on a follower (R35)", () => {
+  const watermarks = { b: 92, c: 95 };
+
+  it("keeps what each other member lacks, even beside one that is too far behind", async () => {
+    expect(await compactedTo({ watermarks })).to.equal(92);
+    expect(await compactedTo({ watermarks: { ...watermarks, b: 100 - KEEP_ACTIVE_BYTES - 1 } })).to.equal(95);
+  });
+
+  it("keeps it for an absent member only if the operator has not limited the tail", async () => {
+    expect(await compactedTo({ watermarks, absent: "b" })).to.equal(92);
+    expect(await compactedTo({ watermarks, absent: "b", keepsForAbsent: false })).to.equal(95);
+  });
+
+  it("gives way to the disk, and to a member that needs a snapshot to free its own (W15)", async () => {
+    expect(await compactedTo({ watermarks, surplusBytes: 6 })).to.equal(95);
+    expect(await compactedTo({ watermarks, surplusBytes: 0 })).to.equal(100);
+    expect(await compactedTo({ watermarks, stranded: "c" })).to.equal(100);
   });
 });
 
@@ -259,6 +287,10 @@ describe("LogCompaction without a newer checkpoint (W15)", () => {
         isWitness: false,
         hasSpare: () => hasSpare,
         isFull: () => false,
+        surplusBytes: () => 0,
+        keepsForAbsent: true,
+        watermarkOf: () => 0,
+        reaches: () => true,
         isStranded: () => false,
         logger: SILENT,
         coveredFor: () => null,

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
-import { stopClock, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { serverId } from "raft-ts";
 import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
 import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
@@ -17,22 +17,20 @@ import { chunksOfEmptyStore } from "./empty-store-chunks.js";
 const IDLE_MS = 5_000;
 /** The receiver repeats its fetch after this much silence. */
 const FETCH_AGAIN_MS = 500;
-/** The receiver loosens its CPU throttle, with a "hurry", at this interval of a transfer. */
-const HURRY_MS = 15_000;
 
 describe("SnapshotReceiver (R23, S10)", () => {
   afterEach(() => receiver.stop());
   const directory = scratchDirectory();
   const actions: string[] = [];
-  // `beforeWrite` runs just before a chunk is written, and `pauseMs` is the CPU throttle's answer.
-  const node = { hasRoom: true, expects: true, beforeWrite: () => {}, pauseMs: (): number => 0 };
+  // `beforeWrite` runs just before a chunk is written.
+  const node = { hasRoom: true, expects: true, beforeWrite: () => {} };
   let chunks: Buffer[];
   let receiver: SnapshotReceiver;
 
   before(async () => void (chunks = await chunksOfEmptyStore()));
   // Each test starts after "a", the leader of term 1, has announced a snapshot of index 10.
   beforeEach(() => {
-    Object.assign(node, { hasRoom: true, expects: true, beforeWrite() {}, pauseMs: () => 0 });
+    Object.assign(node, { hasRoom: true, expects: true, beforeWrite() {} });
     receiver = new SnapshotReceiver({
       directory: directory.path,
       storeOptions: {},
@@ -42,11 +40,6 @@ describe("SnapshotReceiver (R23, S10)", () => {
       hasRoom(bytes) {
         if (bytes > 0) node.beforeWrite();
         return node.hasRoom;
-      },
-      isQuiet: () => true,
-      cpuThrottle: {
-        pauseMs: () => node.pauseMs(),
-        hurry: () => actions.push("hurry"),
       },
       send: (to, { kind }) => actions.push(`${kind} to ${to}`),
       onReceived: ({ term }) => actions.push(`offer in term ${term}`),
@@ -94,31 +87,12 @@ describe("SnapshotReceiver (R23, S10)", () => {
     receiver.tick(FETCH_AGAIN_MS);
     expect(await drainActions()).to.deep.equal([]);
 
-    // The right chunk comes, late enough to cause a "hurry". The sender then repeats both of its messages.
-    sendChunk(0, { nowMs: HURRY_MS });
+    // The right chunk comes. The sender then repeats both of its messages.
+    sendChunk(0);
     beginStream();
     sendChunk(0);
-    expect(await drainActions()).to.deep.equal(["hurry", "ack to a", "ack to a"]);
+    expect(await drainActions()).to.deep.equal(["ack to a", "ack to a"]);
     expect(receiver.receivedBytes).to.equal(chunks[0]?.length);
-  });
-
-  it("pauses as long as the CPU throttle asks before it acknowledges a chunk", async () => {
-    const clock = stopClock();
-    beginStream();
-    await drainActions();
-    await new Promise<void>((asked) => {
-      node.pauseMs = () => {
-        asked();
-        return 100;
-      };
-      sendChunk(0);
-    });
-    node.pauseMs = () => 0;
-    clock.pass(99);
-    await nextTurn();
-    const duringPause = [...actions];
-    clock.pass(1);
-    expect([duringPause, await drainActions()]).to.deep.equal([[], ["ack to a"]]);
   });
 
   it("queues at most 64 chunks for the disk", async () => {

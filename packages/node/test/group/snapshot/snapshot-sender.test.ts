@@ -25,7 +25,8 @@ async function senderWithThreeStreams() {
   const streamIds = new Map<string, number>();
   const sender = new SnapshotSender({
     bandwidth: new Bandwidth(1e12),
-    isQuiet: () => false,
+    mayHurry: () => false,
+    isRateFixed: false,
     idleMs: IDLE_MS,
     openSnapshot: async () => {
       const reader = await store.openSnapshot();

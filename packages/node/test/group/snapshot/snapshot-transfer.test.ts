@@ -335,52 +335,6 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     expect(readdirSync(link.directory)).to.include("checkpoint.incoming");
   });
 
-  it("is throttled less the longer it takes", async () => {
-    const link = await SnapshotLink.open();
-    await link.writeOnLeader(2_000);
-    // The number of resent chunks depends on the machine, so each chunk counts once.
-    const numbers = new Set<number>();
-    link.onWay = ({ message }) => {
-      if (message.kind !== "chunk" || numbers.has(message.number)) return message;
-      numbers.add(message.number);
-      link.nowMs += 400;
-      return message;
-    };
-    link.announce();
-    await link.finishAndCompare();
-    const chunks = numbers.size;
-    expect(chunks).to.be.above(60);
-    expect(link.cpuThrottle.hurried)
-      .to.be.at.least(Math.floor(chunks / 25) - 1)
-      .and.below(chunks / 2);
-  });
-
-  for (const { sender, receiver, isThrottled } of [
-    { sender: true, receiver: true, isThrottled: false },
-    { sender: true, receiver: false, isThrottled: true },
-    { sender: false, receiver: true, isThrottled: true },
-  ]) {
-    it(`is throttled unless both ends are without clients (sender: ${sender}, receiver: ${receiver})`, async () => {
-      const link = await SnapshotLink.open();
-      link.isQuiet = { sender, receiver };
-      link.announce();
-      await link.finishAndCompare();
-      expect(link.cpuThrottle.asked > 0).to.equal(isThrottled);
-    });
-  }
-
-  it("is throttled again once the sender has clients", async () => {
-    const link = await SnapshotLink.open();
-    link.isQuiet = { sender: true, receiver: true };
-    link.onWay = ({ message }) => {
-      if (message.kind === "chunk") link.isQuiet.sender = false;
-      return message;
-    };
-    link.announce();
-    await link.finishAndCompare();
-    expect(link.cpuThrottle.asked).to.be.above(0);
-  });
-
   it("R23: from an earlier term is dropped if it does not reach the next leader's base", async () => {
     const link = await SnapshotLink.open();
     link.dropIf((message) => message.kind === "ack");

@@ -19,7 +19,7 @@ function stream(chunk = async (number: number) => (number < 10 ? Buffer.alloc(1)
     askedMs: 0,
     reader: readerOf([], { chunk }),
     bandwidth: new Bandwidth(1e12),
-    isQuiet: () => false,
+    isUnlimited: () => false,
     send: (body) => body.kind === "chunk" && numbers.push(body.number),
     onSent() {},
     onFailed: (error) => failures.push(error),

@@ -1,6 +1,7 @@
 // Deliberate bugs that random seeds must find. `file` is a path below `packages`.
 import type { Mutant } from "@raftkv/kit";
 import { AUTO_MUTANTS } from "./auto.js";
+import { AVAILABILITY_MUTANTS } from "./availability.js";
 import { BACKUP_MUTANTS } from "./backup.js";
 import { CALL_MUTANTS } from "./calls.js";
 import { CLIENT_MUTANTS } from "./clients.js";
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USER_MUTANTS,
   ...UPKEEP_MUTANTS,
   ...AUTO_MUTANTS,
+  ...AVAILABILITY_MUTANTS,
   ...PAST_MUTANTS,
   ...BACKUP_MUTANTS,
   ...RELEASE_MUTANTS,

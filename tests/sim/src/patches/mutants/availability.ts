@@ -1,0 +1,49 @@
+// Bugs that lose no data, but keep a member out or stop the writes while the cluster is busy.
+import type { Mutant } from "@raftkv/kit";
+
+const tests = ["packages/node/test/group/availability.sim.test.ts"];
+const COMPACTION = "node/src/group/replica/log-compaction.ts";
+const SNAPSHOTS = "node/src/group/snapshot/group-snapshots.ts";
+
+export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
+  {
+    rule: "R35",
+    says: "only the leader keeps the log for a member that is behind",
+    file: COMPACTION,
+    original: "if (others.some(isStranded)) return [];",
+    replacement: 'if (raft.status().role !== "leader") return [];',
+    tests,
+  },
+  {
+    rule: "R35",
+    says: "nobody keeps the log for an absent member",
+    file: COMPACTION,
+    original: "return keepsForAbsent &&",
+    replacement: "return false &&",
+    tests,
+  },
+  {
+    rule: "R39",
+    says: "a snapshot is paced although the log piles up behind it",
+    file: SNAPSHOTS,
+    original: "index < tailStart(",
+    replacement: "Infinity < tailStart(",
+    tests,
+  },
+  {
+    rule: "R39",
+    says: "a snapshot is paced although nothing commits",
+    file: SNAPSHOTS,
+    original: ">= COMMIT_WAIT_MS_MAX",
+    replacement: ">= Infinity",
+    tests,
+  },
+  {
+    rule: "R39",
+    says: "an overdue snapshot exceeds the operator's rate",
+    file: "node/src/group/snapshot/sender.ts",
+    original: "!isRateFixed && mayHurry",
+    replacement: "mayHurry",
+    tests,
+  },
+];
