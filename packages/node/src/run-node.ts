@@ -1,7 +1,8 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
-import { EXIT, exitCodeOf } from "./base/errors.js";
+import { DataDirectoryError, EXIT, exitCodeOf } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";
+import { OWN_SETTINGS } from "./data-dir/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
@@ -47,7 +48,7 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     ...parentStop,
   ]).catch((error: unknown) => {
     collector.stop();
-    throw withRemedy(error, options);
+    throw withRemedy(error, options, parts);
   });
   // There is no node if the parent has asked for a stop during the startup.
   if (node === undefined) process.exit(0);
@@ -58,7 +59,7 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     await Promise.race([stop, node.ended, crash]);
     await Promise.race([closeNode(node), crash]);
   } catch (error) {
-    process.stderr.write(`error: ${visibleLines(describe(withRemedy(error, options)))}\n`);
+    process.stderr.write(`error: ${visibleLines(describe(withRemedy(error, options, parts)))}\n`);
     process.exit(exitCodeOf(error));
   }
   process.exit(0);
@@ -70,8 +71,10 @@ function signalled(): Promise<void> {
   });
 }
 
-/** Appends recovery instructions to an error about damaged data, because a restart will not fix it. */
-function withRemedy(error: unknown, options: StartOptions): unknown {
+/** Completes the instructions in an error that a restart will not fix. */
+function withRemedy(error: unknown, options: StartOptions, { settingsText }: NodeParts): unknown {
+  if (error instanceof DataDirectoryError && settingsText !== undefined)
+    error.message = error.message.replace(OWN_SETTINGS, () => settingsText);
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
   // The OLDER_COPY message has its own instructions.
   if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;

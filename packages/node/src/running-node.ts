@@ -34,6 +34,8 @@ export interface NodeParts {
   readonly protocols?: readonly ((service: Service) => Protocol)[];
   /** @internal Whether the node runs beside a service that has started it. */
   readonly isEmbedded?: boolean;
+  /** @internal The node's arguments, quoted for a shell, for the commands that it suggests. */
+  readonly settingsText?: string;
   /** @deprecated Use `protocols`. */
   readonly lendTo?: (node: Service) => Borrower;
 }

@@ -20,6 +20,7 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { withNodeErrors } from "../base/node-errors.js";
 import { usesTerminal } from "../base/nohup.js";
 import { say, sayTable } from "../output/output.js";
+import { shellWord } from "../output/shell-word.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 
 /** The settings that `--help` shows, by heading. `--help-all` adds the others. */
@@ -143,7 +144,8 @@ export function run(context: Context, raw: RawNodeOptions): Promise<never> {
     if (context.env[EMBEDDED_VARIABLE] === "1")
       return (await import("../embed/child.js")).runEmbedded(options);
     const { runNode } = await import("../server/node.js");
-    return runNode(options);
+    const words = Object.entries(raw).map(([name, value]) => shellWord(`${flagOf(name)}=${value}`));
+    return runNode(options, { settingsText: words.join(" ") });
   });
 }
 

@@ -1,8 +1,8 @@
 // Follows "Recover from a lost majority" for nodes that run from the folders of `raftkv setup`, with TLS, users and a
 // backup. Every command of a step is taken from the output of the step before it.
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { closeWithTest, until } from "@raftkv/kit";
@@ -90,6 +90,11 @@ describe("raftkv recover (R37)", () => {
       return lines?.length === 2 && lines;
     });
     await until("n2 serves", async () => (await run("kv", "get", "orders/1")).text.includes("paid"));
+    const returned = spawnSync(process.execPath, [BIN, "node", "start", ...configOf("n3")], {
+      timeout: 60_000,
+    });
+    expect(returned.status).to.equal(77);
+    commands[1] = `${/`raftkv (recover --config.*?)`/.exec(returned.stderr.toString())?.[1]} --start`;
     for (const command of commands) keepRunning(command.trim().split(" "));
     await allVote();
 
@@ -98,6 +103,12 @@ describe("raftkv recover (R37)", () => {
     const data = join(cwd(), "raftkv-setup/nodes/n3/data");
     const aside = readdirSync(data).find((name) => name.startsWith("before-restore-")) ?? "";
     expect(await must("export", "--snapshot", join(data, aside), "orders/", "--prefix")).to.include("paid");
+    // A folder that is a disk of its own keeps its part of the data.
+    for (const part of ["wal", "groups"]) {
+      renameSync(join(data, aside, part), join(data, part, aside));
+      mkdirSync(join(data, aside, part));
+      expect(await must("export", "--snapshot", join(data, aside), "orders/", "--prefix")).to.include("paid");
+    }
     expect((await run("export", "--snapshot", data)).text).to.include("WAL_LOCKED");
   });
 });

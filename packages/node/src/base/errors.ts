@@ -12,7 +12,14 @@ export const EXIT = {
 /** The data directory cannot be used as requested. The message says what is wrong and what to do. */
 export class DataDirectoryError extends Error {
   override readonly name = "DataDirectoryError";
-  readonly code: "NO_DATA" | "NOT_MOUNTED" | "FOREIGN_DATA" | "DAMAGED" | "REMOVED" | "UNFINISHED";
+  readonly code:
+    | "NO_DATA"
+    | "NOT_MOUNTED"
+    | "FOREIGN_DATA"
+    | "DAMAGED"
+    | "REMOVED"
+    | "RECOVERED"
+    | "UNFINISHED";
 
   constructor(code: DataDirectoryError["code"], message: string) {
     super(message);
@@ -89,6 +96,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   BACKUP_UNAVAILABLE: EXIT.notYet,
   WAL_LOCKED: EXIT.inUse,
   REMOVED: EXIT.removed,
+  RECOVERED: EXIT.removed,
   DAMAGED: EXIT.damaged,
   REPLICA_DIFFERS: EXIT.damaged,
   WAL_CORRUPT: EXIT.damaged,

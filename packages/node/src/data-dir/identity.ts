@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { checkedJson, parseCheckedJson } from "./checked-json.js";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
 import { OlderCopyError } from "./older-copy.js";
+import { readRecovered, recoveredError } from "./recovered-file.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { holdsStore } from "../settings/holds-data.js";
 import { formatHostPort } from "../settings/host-port.js";
@@ -66,6 +67,8 @@ export interface NodeRecord {
   readonly round?: number;
   /** The only cluster that the node may join, after its earlier data was moved aside. */
   readonly rejoins?: string;
+  /** The clusters whose nodes this one tells to stop, because a recovery has put its own in their place (R38). */
+  readonly replaces?: readonly string[];
 }
 
 export function recordPath(dataDir: string): string {
@@ -96,6 +99,8 @@ function checkRecord(record: NodeRecord, options: NodeOptions): void {
   if (record.name !== name)
     throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
   if (record.removed) throw removedError(name);
+  const recoveredAs = readRecovered(dataDir, record);
+  if (recoveredAs !== null) throw recoveredError(name, recoveredAs);
   const wantedClusterId = options.clusterId ?? null;
   if (record.clusterId !== null && wantedClusterId !== null && record.clusterId !== wantedClusterId) {
     const allowed = `${record.clusterId}, the cluster whose data ${dataDir} holds`;
@@ -333,6 +338,11 @@ function isMember(value: unknown): boolean {
 export function standbysOf({ members, restored }: NodeRecord): MemberRecord[] {
   const standbys = members.filter(({ name }) => restored?.standbys?.includes(name));
   return members.some((member) => !member.witness && !standbys.includes(member)) ? standbys : [];
+}
+
+/** A survivor that 0.7.0 has recovered has no list, but knows the last of these clusters. */
+export function replacedBy({ replaces, restored }: NodeRecord): readonly string[] {
+  return replaces ?? (restored?.recovers === undefined ? [] : [restored.recovers]);
 }
 
 export function isWitness({ name, members }: NodeRecord): boolean {

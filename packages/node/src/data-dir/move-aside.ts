@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, renameSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { NodeOptions } from "../settings/options.js";
 import { syncDirectory } from "./durable-file.js";
 import {
@@ -72,6 +72,12 @@ export function setAsideFolders(dataDir: string): string[] {
 
 function isSetAside(name: string): boolean {
   return name.startsWith(PREFIX) || name.startsWith(BEFORE_RESTORE);
+}
+
+/** Returns where a node's folder is. If the node was set aside, one on a disk of its own has stayed on that disk. */
+export function partOf(dataDir: string, part: "wal" | "groups"): string {
+  const stayed = join(dataDir, "..", part, basename(dataDir));
+  return isSetAside(basename(dataDir)) && existsSync(stayed) ? stayed : join(dataDir, part);
 }
 
 /** Moves the entries of `from` to `to`. If `from` is on a disk of its own, they go to its subdirectory `fallback`. */

@@ -8,6 +8,7 @@ import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.
 import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
+import { RECOVERED_FILE } from "../data-dir/recovered-file.js";
 import { hasOrigin, restoringOf, stagedOf } from "../data-dir/restored.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
 import type { NodeOptions } from "../settings/options.js";
@@ -24,6 +25,7 @@ const NODE_FILES = [
   "addresses.json",
   "quarantine.json",
   "root-reset.json",
+  RECOVERED_FILE,
 ];
 
 /**

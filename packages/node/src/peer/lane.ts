@@ -51,7 +51,7 @@ export interface LaneOptions {
   readonly identity: () => PeerIdentity;
   /** Checks the peer's welcome. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity) => string | null;
-  readonly onRefused: (code: string, message: string) => void;
+  readonly onRefused: (code: string, message: string, address: string) => void;
   readonly onUp: (peer: PeerAcceptance) => void;
   /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
   readonly onFrame?: (bytes: Buffer) => void;
@@ -280,7 +280,7 @@ export class LaneConnection {
       );
     if (!welcome.accepted) {
       this.#refused(socket, welcome.message);
-      this.#options.onRefused(welcome.code, welcome.message);
+      this.#options.onRefused(welcome.code, welcome.message, this.address);
       return;
     }
     const refusal = this.#options.meet(welcome);
@@ -301,7 +301,7 @@ export class LaneConnection {
   #isStranger(welcome: ReturnType<typeof decodePeerWelcome>): boolean {
     const { identity, peerName } = this.#options;
     if (!this.#isOnlyRemembered) return false;
-    if (!welcome.accepted) return welcome.code === "WRONG_CLUSTER";
+    if (!welcome.accepted) return welcome.code === "WRONG_CLUSTER" || welcome.code === "RECOVERED";
     return identity().members.find(({ name }) => name === peerName)?.serverId !== welcome.serverId;
   }
 

@@ -16,6 +16,7 @@ import type { RoomReport } from "../base/room.js";
 import { decodeStandingPing, encodeStandingPings } from "../base/standing.js";
 import type { Standing } from "../base/standing.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
+import { recoveredError, saveRecovered } from "../data-dir/recovered-file.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { MemberRecord } from "../data-dir/identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
@@ -344,6 +345,18 @@ export class PeerTransport {
     if (clusterId !== null) this.#metForeign({ name, peer, clusterId });
   }
 
+  /** A copy of a member can call this node and advertise any address, so only the committed address is believed (R38). */
+  #stopIfRecovered(name: string, address: string, clusterId: string | null): void {
+    const { formation, onFailed, options } = this.#options;
+    const member = formation.record.members.find((one) => one.name === name);
+    if (clusterId === null || member?.peer !== address || member.serverId === null) return;
+    try {
+      saveRecovered(options.dataDir, formation.record, clusterId);
+    } finally {
+      onFailed(recoveredError(options.name, clusterId));
+    }
+  }
+
   #metForeign(member: ForeignMember): void {
     const { formation, logger } = this.#options;
     if (!formation.formed || member.clusterId === formation.record.clusterId) return;
@@ -420,7 +433,8 @@ export class PeerTransport {
       peerName: member.name,
       logger,
       meet: (peer, address) => this.#meet(peer, address)?.message ?? null,
-      onRefused: (code, message) => {
+      onRefused: (code, message, address) => {
+        if (code === "RECOVERED") this.#stopIfRecovered(member.name, address, clusterIn(message));
         formation.refusals.refusedBy(member.name, { code, message });
         this.#refusedBy(member.name, member.peer, message);
         if (code === "REMOVED") onRemoved();

@@ -30,6 +30,8 @@ interface Evidence {
   readonly clusters: readonly ClusterBackup[];
   /** The last entry that the recovery would keep. */
   readonly end: Position;
+  /** The cluster that is known to have replaced the survivor's, or null (R38). */
+  readonly recoveredAs: string | null;
 }
 
 export function whyWritten(
@@ -89,8 +91,11 @@ export function whyNotAllowed({ answers, end, logs, record }: Evidence): Recover
 }
 
 /** Returns all that only the operator can judge, as one obstacle, so that --force overrides nothing unseen. */
-export function whyDoubtful({ answers, clusters, end, logs, record }: Evidence): RecoveryError | null {
+export function whyDoubtful(evidence: Evidence): RecoveryError | null {
+  const { answers, clusters, end, logs, record, recoveredAs } = evidence;
   const doubts: RecoveryError[] = [];
+  if (recoveredAs !== null)
+    doubts.push(newer(`the cluster has been recovered already: give --rejoin ${recoveredAs}`));
   for (const [name, answer] of answers) {
     if ("code" in answer && answer.code !== null)
       doubts.push(lives(`${name} may be running, but refuses this node (${answer.message})`));

@@ -1,9 +1,9 @@
-import { join } from "node:path";
 import { nodeFileSystem } from "raft-ts";
 import { storeOf } from "../backup/founding/restore-in-place.js";
 import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { isWitness, openRecordOf } from "../data-dir/identity.js";
+import { partOf } from "../data-dir/move-aside.js";
 import { requireOwner } from "../offline/force-new-cluster.js";
 import { SurvivorLog } from "./survivor-log.js";
 
@@ -13,7 +13,7 @@ export async function withNodeState<T>(dataDir: string, read: (replay: Replay) =
   const record = openRecordOf(dataDir);
   if (isWitness(record))
     throw new DataDirectoryError("NO_DATA", `${dataDir} holds a witness, which has no keys`);
-  const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
+  const lock = await nodeFileSystem.lock(partOf(dataDir, "wal"));
   let replay: Replay | null = null;
   try {
     const log = await SurvivorLog.read(record.name, dataDir);

@@ -12,6 +12,7 @@ import { DataDirectoryError } from "../base/errors.js";
 import { isWitness, openRecordOf, recordPath } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
+import { readRecovered } from "../data-dir/recovered-file.js";
 import { requireNamed } from "../offline/replace-data.js";
 import { identityOf } from "../peer/formation/member-lists.js";
 import { rollCall } from "../peer/roll-call.js";
@@ -125,7 +126,7 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
     backupText(destination, backup, end),
   ];
   const lookAgain = async (): Promise<RecoveryError | null> => whyWritten(clusters, await list());
-  const evidence = { record, logs, answers, clusters, end };
+  const evidence = { record, logs, answers, clusters, end, recoveredAs: readRecovered(dataDir, record) };
   const obstacle =
     (await lookAgain()) ?? whyNotAllowed(evidence) ?? (sources.force ? null : whyDoubtful(evidence));
   return { record, remains, clusters, findings, newest, end, lastWrite, obstacle, lookAgain };

@@ -1,7 +1,7 @@
-import { join } from "node:path";
 import { inspectLog } from "raft-ts";
 import type { Configuration, Frame, LogBase } from "raft-ts";
 import { DataDirectoryError } from "../base/errors.js";
+import { partOf } from "../data-dir/move-aside.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { configurationOf } from "../group/writes/entry-bodies.js";
 
@@ -42,7 +42,7 @@ export class SurvivorLog {
   }
 
   static async read(name: string, dataDir: string): Promise<SurvivorLog> {
-    const dir = join(dataDir, "wal");
+    const dir = partOf(dataDir, "wal");
     let base = null as LogBase | null;
     let terms: Position[] = [];
     let configurations: { readonly index: number; readonly configuration: Configuration }[] = [];

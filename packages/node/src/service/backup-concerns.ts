@@ -28,7 +28,7 @@ const FINDINGS: Readonly<Record<BackupFinding["kind"], Wording>> = {
   retention: { subject: "member", predicate: "asks for a shorter backup", advice: OR_ACCEPT },
   strayKey: { subject: "backup", predicate: "needs a second key", advice: `Add it to every key file, also to the one that you keep, and run ${ACCEPT}. Without that key, the command gives up the earlier moments.` },
   loss: { subject: "backup", predicate: "has lost a part of its period", advice: `Put the objects back, or give up those moments with ${ACCEPT}.` },
-  shared: { subject: "backup", predicate: "shares its location", advice: `Give the copy a backup-to of its own. Then delete its folder there, or run ${ACCEPT}.` },
+  shared: { subject: "backup", predicate: "shares its location", advice: `Give a copy a backup-to of its own, or after a recovery, rejoin the old members. Then run ${ACCEPT} on the cluster that stays.` },
   unverified: { subject: "backup", predicate: "is not being verified", advice: "Give every member backup-verify-ms, and read the followers' logs." },
 };
 /** A newer node may know further kinds. */

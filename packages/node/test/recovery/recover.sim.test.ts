@@ -164,6 +164,8 @@ describe("raftkv recover (R37)", () => {
               [chosen, other] = [other, chosen];
             }
             const { record } = await recover(cluster, chosen);
+            cluster.onFailed = (name, error) =>
+              expect({ name, error }).to.nested.include({ name: other, "error.code": "RECOVERED" });
             const kept = [...acknowledged].flatMap(([key, revision]) => (revision <= held ? key : []));
             await expectRecovered(cluster, chosen, kept, acknowledged);
 

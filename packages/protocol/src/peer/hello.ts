@@ -75,6 +75,8 @@ export interface PeerIdentity {
   readonly quietMs?: number;
   /** The last entry of the log, once that is open. Versions before 0.7.0 omit it (R37). */
   readonly logEnd?: { readonly term: number; readonly index: number };
+  /** The clusters whose place the node's own has taken by `raftkv recover` (R38). */
+  readonly replaces?: readonly string[];
   /** Present only in a hello to a last known address that no lookup confirms (C25). */
   readonly dialsFromMemory?: true;
 }
@@ -99,6 +101,7 @@ export interface PeerHello extends PeerIdentity {
 export type PeerRefusalCode =
   | "WRONG_CLUSTER"
   | "REMOVED"
+  | "RECOVERED"
   | "WRONG_KIND"
   | "UNKNOWN_MEMBER"
   | "IDENTITY_CHANGED"
@@ -156,7 +159,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 }
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
-  const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
+  const { clusterId, name, serverId, advertisePeer, advertiseClient, members, replaces } = identity;
   const { membersIndex, restored, logFormat, floors, auto, voters, quietMs, dialsFromMemory } = identity;
   const wireMembers = members.map((member) => [
     member.name,
@@ -168,7 +171,7 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const rounds = auto && [auto.round, auto.nextRound];
   const end = identity.logEnd && [identity.logEnd.term, identity.logEnd.index];
   // The optional fields are identified by position, so an absent one is sent as a placeholder if a later one follows.
-  const optional = [floors && floorsToWire(floors), rounds, voters, quietMs, dialsFromMemory, end];
+  const optional = [floors && floorsToWire(floors), rounds, voters, quietMs, dialsFromMemory, end, replaces];
   const sent = optional.slice(0, optional.findLastIndex((field) => field !== undefined) + 1);
   const tailFields = [
     membersIndex,
@@ -191,6 +194,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     quietMs = null,
     dialsFromMemory,
     logEnd = null,
+    replaces = null,
   ] = fields.slice(5);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
@@ -208,6 +212,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     ...(quietMs === null ? {} : { quietMs: count(quietMs, "the quiet pause") }),
     ...(dialsFromMemory === true ? { dialsFromMemory } : {}),
     ...(logEnd === null ? {} : { logEnd: logEndFromWire(logEnd) }),
+    ...(replaces === null ? {} : { replaces: list(replaces, "the clusters").map((id) => text(id, "an id")) }),
   };
 }
 

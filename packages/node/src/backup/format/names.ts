@@ -48,6 +48,11 @@ export function parseName(kind: Kind, name: string): Stored | null {
   return { name: `${kind}/${name}`, index, first, revision, timeMs, bytes, id };
 }
 
+/** An empty object of this name says that its cluster has taken the location over from one that ended at `index` (B15). */
+export function followsName(clusterId: string, index: number): string {
+  return `follows/${clusterId}-${index}`;
+}
+
 /** The parts of a snapshot are numbered from 1. */
 export function partName({ id, index }: Pick<Stored, "id" | "index">, number: number): string {
   return `parts/${sortable(index)}-${id}-${number}`;

@@ -6,6 +6,7 @@ import type { Checkpoint, Store } from "@raftkv/store";
 import { syncDirectory } from "../../data-dir/durable-file.js";
 import { createDirectory } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
+import { partOf } from "../../data-dir/move-aside.js";
 import { stagedOf } from "../../data-dir/restored.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import { changedHead, replayedDigest, sourceOf } from "../../group/snapshot/restored-head.js";
@@ -13,7 +14,7 @@ import { standbysIn } from "../promise/record.js";
 
 /** While this folder exists, an empty node's store is a part of an unfinished restore (B11). */
 const stagingOf = (dataDir: string): string => join(dataDir, "auto-restore");
-export const storeOf = (dataDir: string): string => join(dataDir, "groups", String(FIRST_GROUP));
+export const storeOf = (dataDir: string): string => join(partOf(dataDir, "groups"), String(FIRST_GROUP));
 
 /** Marks an automatic restore as unfinished. */
 export function beginRestore(dataDir: string): void {

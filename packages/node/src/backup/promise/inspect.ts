@@ -9,7 +9,7 @@
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
-import { indexOf, parseName, sortable } from "../format/names.js";
+import { followsName, indexOf, parseName, sortable } from "../format/names.js";
 import type { Stored } from "../format/names.js";
 import { Coverage } from "./coverage.js";
 import type { BackupRecord } from "./record.js";
@@ -143,13 +143,15 @@ function withUnreadable({ unreadable, unnamedIndex }: Damage, name: string): Dam
  * Finds the clusters that have written to the location since it was first listed (B15). It compares no clocks.
  * The first search, at which `record.neighbours` is null, notes the highest index of every other cluster there. A
  * cluster that is later found beyond its noted index, which is 0 for a newcomer, is a rival.
- * @param turn counts the calls. Each call rechecks at most one known cluster, so their number does not raise the cost.
+ * @param turn counts the calls. Turn 0 rechecks every known cluster, and stores the noted indexes in the location, so
+ * that a restore sees no rival where the status shows none. Other turns recheck at most one, which bounds their cost.
  */
 export async function findRivals(
-  { clusterId: ownId, location }: Folder,
+  folder: Folder,
   record: BackupRecord,
   turn: number,
 ): Promise<Pick<BackupRecord, "neighbours" | "rivals">> {
+  const { clusterId: ownId, location } = folder;
   const otherClusters = (await clustersIn(location)).filter((id) => id !== ownId);
   const neighbours: Record<string, number> = {};
   const rivals = otherClusters.filter((id) => record.rivals.includes(id));
@@ -158,7 +160,7 @@ export async function findRivals(
   for (const [at, clusterId] of otherClusters.entries()) {
     const recordedIndex = record.neighbours?.[clusterId] ?? 0;
     neighbours[clusterId] = recordedIndex;
-    const waitsForItsTurn = recordedIndex > 0 && at !== turn % turnsPerRound;
+    const waitsForItsTurn = turn > 0 && recordedIndex > 0 && at !== turn % turnsPerRound;
     if (rivals.includes(clusterId) || waitsForItsTurn) continue;
     const place = { location, clusterId };
     let highestIndex = recordedIndex || ((await listStored(place, "snapshots")).at(-1)?.index ?? 0);
@@ -166,6 +168,8 @@ export async function findRivals(
     await visitStored(place, "log", { after }, ({ index }) => (highestIndex = Math.max(highestIndex, index)));
     if (record.neighbours === null) neighbours[clusterId] = highestIndex;
     else if (highestIndex > recordedIndex) rivals.push(clusterId);
+    if (turn === 0 && !rivals.includes(clusterId))
+      await folder.write(followsName(clusterId, highestIndex), []);
   }
   return { neighbours, rivals: rivals.sort() };
 }

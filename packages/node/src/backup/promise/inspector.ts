@@ -59,8 +59,9 @@ export class Inspector {
   readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
   /** The `auditTriggers` when the last audit began. */
   #auditedTriggers = "";
-  /** The number of searches for rivals so far. */
+  /** The number of searches for rivals since the record was made anew or the members changed. */
   #rivalSearches = 0;
+  #membersIndex = 0;
   /** The record's `sinceMs` at the last tick. It changes when the record is made anew. */
   #recordSinceMs = 0;
   /** The outcome of this member's last verification, and the record that it began with. */
@@ -88,12 +89,19 @@ export class Inspector {
   /** Starts a task if one is due. `view` is null unless this member is the leader that uploads the log. */
   tick(nowMs: number, record: BackupRecord, view: View | null): void {
     if (!this.task.isFree(nowMs)) return;
+    const { membersIndex } = this.#host.formation.record;
+    // A member that rejoins after a recovery may have written to the location for its old cluster until now.
+    if (record.sinceMs !== this.#recordSinceMs || membersIndex !== this.#membersIndex)
+      this.#rivalSearches = this.#next.rivals = 0;
+    this.#membersIndex = membersIndex;
     if (record.sinceMs !== this.#recordSinceMs) {
       this.#recordSinceMs = record.sinceMs;
       // A renewed record does not wait for the pause after the last verification.
       this.#next.verify = 0;
     }
-    if (view !== null && this.#isAuditDue(nowMs, record, view)) this.#startAudit(nowMs, record, view);
+    // The first search precedes the audit, so that a restore takes this cluster once its promised period has begun.
+    const mayAudit = view !== null && (record.neighbours !== null || nowMs < this.#next.rivals);
+    if (mayAudit && this.#isAuditDue(nowMs, record, view)) this.#startAudit(nowMs, record, view);
     else if (view !== null && nowMs >= this.#next.rivals) void this.task.run(() => this.#findRivals(record));
     else if (nowMs >= this.#next.verify) this.#verifyIfDue(nowMs, record);
   }
@@ -148,10 +156,15 @@ export class Inspector {
   }
 
   async #findRivals(recordAtStart: BackupRecord, folder = this.#host.folder): Promise<void> {
-    const search = findRivals(folder, recordAtStart, (this.#rivalSearches += 1));
+    const search = findRivals(
+      folder,
+      recordAtStart,
+      recordAtStart.neighbours === null ? 0 : this.#rivalSearches,
+    );
     const searchResult = await search.finally(
       () => (this.#next.rivals = performance.now() + this.#host.slowMs),
     );
+    this.#rivalSearches += 1;
     // Another member may have found a rival meanwhile.
     await this.#host.record.update(recordAtStart, (record) =>
       record.rivals.join() === recordAtStart.rivals.join() ? { ...record, ...searchResult } : record,

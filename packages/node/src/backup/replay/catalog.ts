@@ -1,9 +1,11 @@
 // Lists the clusters in a backup location, and chooses the one to restore.
 import { BackupError } from "../errors.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
+import { followsName } from "../format/names.js";
 import type { Mark, Stored } from "../format/names.js";
 import { markText, periodsOf } from "../format/periods.js";
 import type { Period } from "../format/periods.js";
+import { namesIn } from "../location/location.js";
 import type { Location } from "../location/location.js";
 
 /**
@@ -23,13 +25,16 @@ export interface ClusterBackup {
   readonly fromMs: number;
   readonly toMs: number;
   readonly highestIndex: number;
+  /** The clusters that have stored nothing since this one began in the location, or its backup was accepted (B15). */
+  readonly follows?: readonly string[];
 }
 
 /** The point to restore: a revision, a time, or null for the latest state. */
 export type Point = number | Date | null;
 
 /**
- * Returns the clusters that have any object, in the order in which they were last written.
+ * Returns the clusters that have any object, in the order in which they were last written, but each after those that
+ * it follows.
  * @param depth is "recent" to omit the log before the second-newest snapshot, and "sizes" to check all sizes (B13).
  */
 export async function catalogOf(
@@ -57,7 +62,16 @@ export async function catalogOf(
     const span = { fromMs: first.timeMs, toMs: last.timeMs, highestIndex: last.index };
     clusters.push({ clusterId, snapshots, logs, periods, incomplete: [...incomplete], ...span });
   }
-  return clusters.sort((a, b) => a.toMs - b.toMs);
+  const ranked = [];
+  for (const cluster of clusters) {
+    const names = clusters.length > 1 ? await namesIn(location, `${cluster.clusterId}/follows`) : [];
+    const followed = clusters.filter(({ clusterId, highestIndex }) =>
+      names.some((name) => `follows/${name}` === followsName(clusterId, highestIndex)),
+    );
+    const lastMs = Math.max(cluster.toMs, ...followed.map(({ toMs }) => toMs));
+    ranked.push({ ...cluster, follows: followed.map(({ clusterId }) => clusterId), lastMs });
+  }
+  return ranked.sort((a, b) => a.lastMs - b.lastMs || a.follows.length - b.follows.length);
 }
 
 /** Returns the first revision of a restored cluster. It exceeds every fencing token of the clusters before it (B9). */
@@ -106,11 +120,13 @@ export function choose(
       "BACKUP_GAP",
       `the backup in ${url} lacks that time: ${periodsText(matchingClusters)}. --cluster ${choice.clusterId} takes the last moment before it`,
     );
+  const hasGivenWay = ({ clusterId, follows = [] }: ClusterBackup): boolean =>
+    choice.follows?.includes(clusterId) === true && !follows.includes(choice.clusterId);
   // The choice is ambiguous if several clusters cover the revision, or else if another ran at the same time.
   const rivals =
     coveringClusters.length > 0
       ? coveringClusters
-      : startedClusters.filter(({ toMs }) => toMs >= choice.fromMs);
+      : startedClusters.filter((other) => other.toMs >= choice.fromMs && !hasGivenWay(other));
   if (rivals.every((rival) => rival === choice)) return choice;
   throw new BackupError(
     "BACKUP_AMBIGUOUS",

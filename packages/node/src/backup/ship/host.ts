@@ -13,6 +13,7 @@ const RARE_PERIODS = 60;
 export interface BackupHost {
   readonly options: NodeOptions;
   readonly logger: Logger;
+  readonly formation: { readonly record: { readonly membersIndex: number } };
   /** This cluster's folder in the backup location. Failed requests are not retried. */
   readonly folder: Folder;
   /** The same folder with retries of reads, for work that is too long to restart after each failed request. */

@@ -1,5 +1,6 @@
 // The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import { replacedBy } from "../../data-dir/identity.js";
 import type { NodeRecord } from "../../data-dir/identity.js";
 import type { Callers } from "./callers.js";
 import type { PeerRefusal } from "./peer-refusals.js";
@@ -71,7 +72,7 @@ export function afterLoss(clusterFile: string, { restoreCommand }: OwnState): st
   );
 }
 
-/** Extracts the peer's cluster id from a WRONG_CLUSTER message, or returns null. All releases use this wording. */
+/** Extracts the peer's cluster id from a refusal's message, or returns null. All releases use this wording. */
 export function clusterIn(refusal: string): string | null {
   return /^\S+ belongs to cluster ([\da-f]{32}), but /.exec(refusal)?.[1] ?? null;
 }
@@ -81,6 +82,10 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
   const { record } = formation;
   const peerAsKnownHere = formation.members.find((member) => member.name === peer.name);
   const wrongCluster = differentClusters(record, peer) ?? differentLists(record, peer);
+  if (wrongCluster !== null && replacedBy(record).some((id) => id === peer.clusterId)) {
+    const remedy = `stop ${peer.name}, and run \`raftkv recover --rejoin ${record.clusterId}\` with its settings`;
+    return { code: "RECOVERED", message: `${wrongCluster}, which was recovered: ${remedy}` };
+  }
   if (wrongCluster !== null) return { code: "WRONG_CLUSTER", message: wrongCluster };
   if (formation.wasRemoved(peer.serverId)) {
     return {

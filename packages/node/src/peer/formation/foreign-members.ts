@@ -45,6 +45,6 @@ export function foreignWarning(members: readonly ForeignMember[] = []): string |
   );
   return (
     `a listed member is of another cluster, so clients may write to both: ${found.join("; ")}. ` +
-    "Stop the nodes of the wrong cluster and add them with empty directories, or correct --initial-cluster"
+    'Delete nothing, and follow "Two clusters" in docs/troubleshoot.md'
   );
 }

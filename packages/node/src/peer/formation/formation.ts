@@ -272,6 +272,7 @@ export class Formation extends Roster {
       this.#answered.set(peer.name, { id: serverId(id), peer: address, client });
     }
     this.#remember(peer);
+    this.#learnReplaced(peer);
     this.#learnAddresses(peer, address);
     if (this.formed) return;
     const confirms = this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer);
@@ -321,6 +322,12 @@ export class Formation extends Roster {
   /** Learns addresses from a peer that dialled this node by mistake, as happens when two members swap addresses. */
   overhear(peer: PeerIdentity): void {
     if (checkPeer(this, peer) === null) this.#learnAddresses(peer, null);
+  }
+
+  /** An empty node may have joined a drill's copy that called it, so only one that was told its cluster does this (R38). */
+  #learnReplaced({ clusterId, replaces }: PeerIdentity): void {
+    if (replaces !== undefined && this.record.replaces === undefined && clusterId === this.record.rejoins)
+      this.save({ ...this.record, replaces });
   }
 
   /** Only members of this cluster are trusted to report addresses (R25). */

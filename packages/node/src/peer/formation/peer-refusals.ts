@@ -80,6 +80,9 @@ export class PeerRefusals {
   of(record: NodeRecord, wait: Wait): Refused | null {
     // A wiped peer has no say in who is a member, however many of them there are.
     if (record.clusterId !== null) for (const name of this.#emptyMembers) this.#refusals.delete(name);
+    // Neither has a node in the place of a member that is yet to join, such as a lost one after a recovery (R38).
+    for (const { name, serverId } of record.members)
+      if (record.clusterId !== null && serverId === null) this.#refusals.delete(name);
     const refusals = this.#freshRefusals().filter(({ code }) => this.#showsExclusion(code, record));
     // A member stays in its cluster even if a minority of the others has been wiped or misconfigured.
     if (record.clusterId !== null && refusals.length * 2 <= record.members.length) return null;

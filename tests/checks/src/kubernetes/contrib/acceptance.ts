@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import type { ApiServer } from "@raftkv/bench/kubernetes/api-server";
-import { MANIFESTS, NAMESPACE, memberTemplate, restoreJobs, verifyTemplate } from "./manifests.js";
+import {
+  MANIFESTS,
+  NAMESPACE,
+  memberTemplate,
+  recoverJob,
+  restoreJobs,
+  verifyTemplate,
+} from "./manifests.js";
 import type { Manifest, PodTemplate } from "./manifests.js";
 
 const POD_SECURITY = {
@@ -27,12 +34,13 @@ function podOf(name: string, { spec }: PodTemplate, changes: object = {}): Manif
 export async function checkAcceptance(api: ApiServer): Promise<void> {
   await api.call("POST", "/api/v1/namespaces", { metadata: { name: NAMESPACE, labels: POD_SECURITY } });
   const member = memberTemplate("raftkv-0");
+  const jobs = [...restoreJobs(), recoverJob("raftkv-1")];
   const pods = [
     podOf("member", member),
     podOf("verify", verifyTemplate()),
-    ...restoreJobs().map(({ metadata, spec }) => podOf(metadata.name, spec.template)),
+    ...jobs.map(({ metadata, spec }) => podOf(metadata.name, spec.template)),
   ];
-  for (const manifest of [...MANIFESTS, ...restoreJobs(), ...pods]) {
+  for (const manifest of [...MANIFESTS, ...jobs, ...pods]) {
     const objection = await objectionTo(api, manifest);
     assert.equal(objection, null, `${manifest.kind} ${manifest.metadata.name}: ${objection}`);
   }

@@ -109,6 +109,12 @@ export function restoreJobs(): readonly Manifest<Specs["Job"]>[] {
   ).items;
 }
 
+export function recoverJob(survivor: string): Manifest<Specs["Job"]> {
+  return parse(contribText("kubernetes/recover.yaml").replaceAll("SURVIVOR", survivor)) as Manifest<
+    Specs["Job"]
+  >;
+}
+
 /** Returns the template of a member's pod, with the volumes that the StatefulSet controller adds. */
 export function memberTemplate(pod: string): PodTemplate {
   const { template, volumeClaimTemplates } = manifestOf("StatefulSet", "raftkv").spec;

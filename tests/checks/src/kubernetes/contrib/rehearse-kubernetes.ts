@@ -1,4 +1,4 @@
-// Plays the life of the StatefulSet in the sandbox: forming, an update, a lost volume, a backup and a restore.
+// Plays the life of the StatefulSet in the sandbox: forming, an update, a lost volume, a backup, a recovery and a restore.
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -7,7 +7,15 @@ import { until } from "@raftkv/kit";
 import { startS3Server } from "@raftkv/kit/harness/s3-server";
 import { Kubelet } from "./kubelet.js";
 import type { Pod } from "./kubelet.js";
-import { NAMESPACE, manifestOf, memberTemplate, restoreJobs, verifyTemplate } from "./manifests.js";
+import {
+  NAMESPACE,
+  manifestOf,
+  memberTemplate,
+  recoverJob,
+  restoreJobs,
+  verifyTemplate,
+} from "./manifests.js";
+import type { PodTemplate } from "./manifests.js";
 import { Writer, forward } from "./one-address.js";
 import type { Sandbox } from "./sandbox.js";
 import { OPERATOR, commandInManual, createSecrets } from "./secrets.js";
@@ -60,6 +68,12 @@ class Members {
   pod(name: string): Pod {
     return this.pods.get(name) ?? assert.fail(`there is no pod named ${name}`);
   }
+}
+
+function withOptions(template: PodTemplate, value: string): PodTemplate {
+  const [container] = template.spec.containers;
+  const env = [...container.env, { name: "OPTIONS", value }];
+  return { ...template, spec: { ...template.spec, containers: [{ ...container, env }] } };
 }
 
 export async function rehearseKubernetes(sandbox: Sandbox, step: Step): Promise<void> {
@@ -159,23 +173,34 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     const { revision } = await client.put("written/by mistake", "-1");
     await client.close();
     await stopAll();
-    for (const {
-      metadata,
-      spec: { template },
-    } of restoreJobs()) {
-      const [container] = template.spec.containers;
-      const env = [...container.env, { name: "OPTIONS", value: `--revision ${revision - 1}` }];
-      const spec = { ...template.spec, containers: [{ ...container, env }] as const };
-      await kubelet.runJob({ ...template, spec }, `${metadata.name}-x7k2p`);
-    }
+    for (const { metadata, spec } of restoreJobs())
+      await kubelet.runJob(
+        withOptions(spec.template, `--revision ${revision - 1}`),
+        `${metadata.name}-x7k2p`,
+      );
     await startRestored();
   });
-  await step("all volumes are lost, and the members restore themselves", async () => {
-    await until(
-      "the restored cluster has a backup",
+  const backedUp = () =>
+    until(
+      "the new cluster has a backup",
       async () => (await status()).some(({ backup }) => backup?.revision),
       WAIT,
     );
+  await step("two volumes are lost, and the Job recovers on the third", async () => {
+    await backedUp();
+    for (const name of ["raftkv-0", "raftkv-2"]) {
+      await members.pod(name).end("SIGKILL");
+      kubelet.loseVolume(`data-${name}`);
+    }
+    await members.stop("raftkv-1");
+    const { template } = recoverJob("raftkv-1").spec;
+    await assert.rejects(kubelet.runJob(template), /NOT_CONFIRMED/);
+    await kubelet.runJob(withOptions(template, "--yes"));
+    await startRestored();
+    await backedUp();
+    await kubelet.runJob(verifyTemplate());
+  });
+  await step("all volumes are lost, and the members restore themselves", async () => {
     await stopAll();
     for (const name of members.names) kubelet.loseVolume(`data-${name}`);
     await startRestored();

@@ -1,0 +1,31 @@
+// A node remembers that its cluster was recovered, because the member that said so may be down at its next start (R38).
+// The note is a file of its own, which an operator deletes to undo a recovery that was made by mistake.
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { DataDirectoryError } from "../base/errors.js";
+import { replaceFileDurably } from "./durable-file.js";
+import type { NodeRecord } from "./identity.js";
+
+export const RECOVERED_FILE = "recovered";
+/** A process that knows the node's arguments puts them in the place of this word. */
+export const OWN_SETTINGS = "SETTINGS-OF-THIS-NODE";
+
+export function saveRecovered(dataDir: string, { serverId }: NodeRecord, clusterId: string): void {
+  replaceFileDurably(join(dataDir, RECOVERED_FILE), `${serverId} ${clusterId}\n`);
+}
+
+/** Returns the cluster that has replaced this server's, or null. An earlier server's note does not count. */
+export function readRecovered(dataDir: string, record: NodeRecord): string | null {
+  const path = join(dataDir, RECOVERED_FILE);
+  const [serverId, clusterId = null] = existsSync(path) ? readFileSync(path, "utf8").trim().split(" ") : [];
+  return serverId === record.serverId ? clusterId : null;
+}
+
+export function recoveredError(name: string, clusterId: string): DataDirectoryError {
+  return new DataDirectoryError(
+    "RECOVERED",
+    `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. To bring it back, run ` +
+      `\`raftkv recover ${OWN_SETTINGS} --rejoin ${clusterId}\` and start it, or give that --rejoin to its install.sh. ` +
+      'To keep the old cluster instead, follow "Undo a recovery" in docs/troubleshoot.md',
+  );
+}
