@@ -144,7 +144,9 @@ export function run(context: Context, raw: RawNodeOptions): Promise<never> {
     if (context.env[EMBEDDED_VARIABLE] === "1")
       return (await import("../embed/child.js")).runEmbedded(options);
     const { runNode } = await import("../server/node.js");
-    const words = Object.entries(raw).map(([name, value]) => shellWord(`${flagOf(name)}=${value}`));
+    const words = Object.entries(raw).map(([name, value]) =>
+      shellWord(flagOf(name) + (value === true ? "" : `=${value}`)),
+    );
     return runNode(options, { settingsText: words.join(" ") });
   });
 }

@@ -20,6 +20,14 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "!isVouchedFor && !hasCalled",
     "!isVouchedFor && hasCalled",
   ]),
+  mutantsIn("peer/transport.ts", "recovery/returning")("R38", "a copy is believed at any address", [
+    "member?.peer !== address",
+    "member === undefined",
+  ]),
+  mutantsIn("recovery/recover.ts", "recovery/returning")("R38", "a copy claims its cluster's place", [
+    "= isInPlace ?",
+    "= was ?",
+  ]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),
   pace("R34", "a leader with a lease is quiet", [
     "(configuration.lease ?? null) === null",
