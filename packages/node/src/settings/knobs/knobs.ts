@@ -176,7 +176,7 @@ export const KNOBS = {
     min: 0,
     max: 1_024 * GIB,
     unit: "bytes",
-    description: "limit on log bytes kept for lagging members that are responding",
+    description: "limit on log bytes kept for members that lag or are briefly away",
   },
   logKeepSnapshotBytes: {
     default: 8 * GIB,
@@ -215,7 +215,7 @@ export const KNOBS = {
     unit: "bytes",
     zero: "auto",
     description:
-      "total bandwidth for sending snapshots; auto is 32MiB while clients are active, and otherwise unlimited",
+      "total bandwidth for sending snapshots; with auto or no setting, a member's is unlimited if it is overdue or no client is active",
   },
   snapshotIdleMs: {
     default: 10_000,
