@@ -17,9 +17,9 @@ import { HandOver } from "./group/hand-over.js";
 const STUCK = { ms: 10_000, factor: 2 };
 /**
  * A hung disk is a reason to go once it has held up the applying for `haltMs`. Each new term renews all leases, so the
- * leader waits for `lastingMs` if writes go on, or if the successor's disk has hung lately too.
+ * hang must have lasted for `againMs` if the successor's disk has hung lately too, and for `harmlessMs` if writes go on.
  */
-const HUNG = { haltMs: 1_000, lastingMs: 30_000 };
+const HUNG = { haltMs: 1_000, againMs: 10_000, harmlessMs: 30_000 };
 
 export interface ResignationParts {
   readonly backup: Pick<Backup, "lackedIndex"> | null;
@@ -71,9 +71,10 @@ export class Resignation {
       const { isLogStalled, status } = this.#group;
       const isNeeded = isLogStalled && status.commitIndex <= status.durableIndex;
       const holdsUpWrites = isLogStalled || nowMs - this.#halt.sinceMs >= HUNG.haltMs;
-      const isLasting = nowMs - this.#soundAtMs >= HUNG.lastingMs;
-      const helps = ({ hasHungLately = false }: Candidate): boolean =>
-        !isNeeded && (isLasting || (holdsUpWrites && !hasHungLately));
+      const helps = ({ hasHungLately = false }: Candidate): boolean => {
+        const waitMs = holdsUpWrites ? Number(hasHungLately) * HUNG.againMs : HUNG.harmlessMs;
+        return !isNeeded && nowMs - this.#soundAtMs >= waitMs;
+      };
       return [hungDiskText(hungDisks.folders), this.#best(FLAW.behind, helps)];
     }
     if (isStuck) return [`this node cannot apply entry ${this.#halt.index + 1}`, this.#best(FLAW.behind)];
@@ -82,7 +83,10 @@ export class Resignation {
     if (lag !== null)
       return [
         `this node is ${lagText(lag)}`,
-        this.#best(FLAW.behind, ({ hasHungLately = false, hasReported }) => hasReported && !hasHungLately),
+        this.#best(
+          FLAW.fewerVoters,
+          ({ hasHungLately = false, hasReported }) => hasReported && !hasHungLately,
+        ),
       ];
     const lackedIndex = backup?.lackedIndex ?? null;
     if (lackedIndex === null) return null;

@@ -30,7 +30,7 @@ export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   [EXIT.storageFailed]: "the log or the store failed (node)",
   [EXIT.directoryInUse]: "the data directory is in use (node)",
   [EXIT.dataDamaged]: "the data is damaged (node)",
-  [EXIT.removed]: "the cluster has removed this member (node)",
+  [EXIT.removed]: "the cluster has removed this member, or was recovered without it (node)",
 };
 
 export function exitMeaning(code: number): string | null {

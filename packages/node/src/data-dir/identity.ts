@@ -340,11 +340,6 @@ export function standbysOf({ members, restored }: NodeRecord): MemberRecord[] {
   return members.some((member) => !member.witness && !standbys.includes(member)) ? standbys : [];
 }
 
-/** A survivor that 0.7.0 has recovered has no list, but knows the last of these clusters. */
-export function replacedBy({ replaces, restored }: NodeRecord): readonly string[] {
-  return replaces ?? (restored?.recovers === undefined ? [] : [restored.recovers]);
-}
-
 export function isWitness({ name, members }: NodeRecord): boolean {
   return members.some((member) => member.name === name && member.witness);
 }

@@ -220,10 +220,6 @@ export class PeerTransport {
   }
 
   /** Tells all members this node's fitness to lead, if that has changed, and whenever one reconnects (R36). */
-  watermarkOf(member: ServerId): number {
-    return this.#watermarks.indexOf(member);
-  }
-
   reportStanding(standing: Standing): void {
     const pings = encodeStandingPings(standing);
     const changed = pings.filter((ping, at) => this.#standingPings[at]?.equals(ping) !== true);
@@ -282,6 +278,10 @@ export class PeerTransport {
   send(peer: ServerId, lane: Lane, frame: PackedFrame): void {
     const member = this.#options.formation.member(peer);
     if (member !== null) this.#links.get(member.name)?.lanes[lane].send(frame);
+  }
+
+  watermarkOf(member: ServerId): number {
+    return this.#watermarks.indexOf(member);
   }
 
   forwardLane(name: string): ForwardLane | null {

@@ -14,7 +14,7 @@ import { moveIn, stage, storeOf } from "../backup/founding/restore-in-place.js";
 import { revisionAfter } from "../backup/replay/catalog.js";
 import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
-import { membersAtStart, newRecord, recordPath, replacedBy, saveRecord } from "../data-dir/identity.js";
+import { membersAtStart, newRecord, recordPath, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { restoringOf, stagedOf } from "../data-dir/restored.js";
 import { estimatedBytesOf } from "../group/snapshot/size.js";
@@ -150,10 +150,8 @@ async function buildFrom(
     ].sort((one, other) => (one.name < other.name ? -1 : 1));
     // A copy at other addresses may be a drill, which must not stop the cluster even if a stale name leads to it (R38).
     const was = record.members.find(({ name }) => name === record.name);
-    const isInPlace =
-      was?.peer === formatHostPort(options.advertisePeer) ||
-      was?.client === formatHostPort(options.advertiseClient);
-    const replaces = isInPlace ? [clusterId, ...replacedBy(record)] : [];
+    const isInPlace = was?.peer === formatHostPort(options.advertisePeer);
+    const replaces = isInPlace ? [clusterId, ...(record.replaces ?? [])] : [];
     return { ...alone, clusterId: randomBytes(16).toString("hex"), members, membersIndex: index, replaces };
   } finally {
     await replay.close();

@@ -43,7 +43,7 @@ const OPTION_NAMES = [
   "isHeartbeatGiven",
   "isBackupKeepGiven",
   "hasDefaultBandwidth",
-  "hasDefaultLogTail",
+  "unsetLogTail",
   "clientCertificates",
   "peerCertificates",
 ];

@@ -8,9 +8,11 @@ export function hasOwnBandwidth({ hasDefaultBandwidth, snapshotBytesPerSecond: r
   return rate !== 0 && (hasDefaultBandwidth !== true || rate !== KNOBS.snapshotBytesPerSecond.default);
 }
 
-/** Returns whether `--log-keep-bytes` or `--log-keep-entries` was given. */
-export function hasOwnLogTail({ hasDefaultLogTail, logKeepBytes, logKeepEntries }: NodeOptions): boolean {
-  const isChanged =
-    logKeepBytes !== KNOBS.logKeepBytes.default || logKeepEntries !== KNOBS.logKeepEntries.default;
-  return hasDefaultLogTail !== true || isChanged;
+/** Returns `--log-keep-bytes` and `--log-keep-entries`, with Infinity for one that was not given. */
+export function ownLogTail(options: NodeOptions): { readonly bytes: number; readonly entries: number } {
+  const limitOf = (name: "logKeepBytes" | "logKeepEntries"): number =>
+    options.unsetLogTail?.includes(name) === true && options[name] === KNOBS[name].default
+      ? Infinity
+      : options[name];
+  return { bytes: limitOf("logKeepBytes"), entries: limitOf("logKeepEntries") };
 }

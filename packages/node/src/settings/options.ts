@@ -77,8 +77,8 @@ export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   readonly listenMetrics?: HostPort;
   /** Whether `snapshotBytesPerSecond` was not given. A save may then ask for `auto`. */
   readonly hasDefaultBandwidth?: boolean;
-  /** @internal Whether neither `logKeepBytes` nor `logKeepEntries` was given. */
-  readonly hasDefaultLogTail?: boolean;
+  /** @internal Names those of `logKeepBytes` and `logKeepEntries` that were not given. */
+  readonly unsetLogTail?: readonly string[];
 }
 
 const STATUS_ACCESSES = ["anybody", "login", "root"] as const;
@@ -361,6 +361,6 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     isBackupKeepGiven: settings.given("backupKeepMs") !== null,
     ...knobs,
     hasDefaultBandwidth: settings.given("snapshotBytesPerSecond") === null,
-    hasDefaultLogTail: settings.given("logKeepBytes") === null && settings.given("logKeepEntries") === null,
+    unsetLogTail: (["logKeepBytes", "logKeepEntries"] as const).filter((one) => settings.given(one) === null),
   };
 }

@@ -97,7 +97,7 @@ async function findings(cluster: SimulatedCluster): Promise<string> {
 describe("a member that returns to a busy cluster (R35, R39)", () => {
   for (const nodes of [3, 5])
     for (const second of ["leader", "follower"])
-      (nodes === 3 ? it : itLong)(
+      (nodes === 3 && second === "leader" ? it : itLong)(
         `goes on from the log, if a ${second} of ${nodes} members dies at about that time`,
         () =>
           underLoad({ nodes }, async (cluster, load) => {
@@ -146,7 +146,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       }),
     );
 
-  it("votes after one snapshot if it has lost its disk", () =>
+  itLong("votes after one snapshot if it has lost its disk", () =>
     underLoad({ settings: { auto: true, replaceAfterMs: 1_000 } }, async (cluster, load) => {
       const [, away] = load.names;
       await written(load, 1_200 * KIB);
@@ -156,7 +156,8 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       await expectBack(cluster, away, (512 * KIB) / WRITTEN_BYTES_PER_MS + boundMs(load.bytes), 1);
       await allVote(cluster);
       expect(load.longestMs, "the longest put").to.be.below(OVERHEAD_MS);
-    }));
+    }),
+  );
 
   itLong("is held to the operator's numbers, even if they equal the defaults, and a finding names them", () =>
     underLoad(
@@ -184,8 +185,8 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
 
   it("says how far it is behind, and whether it gains", () =>
     underLoad({}, async (cluster, load) => {
-      const [, away] = load.names;
-      const release = cluster.holdLog(away);
+      const [leader, away] = load.names;
+      const release = cluster.cut(leader, away, "bulk");
       await pause(2_000);
       expect(await probe(cluster, away, "/ready")).to.match(
         /^503 .*is \d+ entries behind and losing \d+ more each second/,

@@ -33,36 +33,39 @@ async function restartOn(cluster: SimulatedCluster, name: string, mounts: readon
 describe("a member whose disk hangs (R36)", () => {
   for (const role of ["leader", "follower"])
     for (const [mount, place] of Object.entries(DISKS))
-      it(`is reported with ${place} and holds up no writes for long, if it is the ${role}`, () =>
-        simulate({ settings: SYNCED }, async (cluster) => {
-          await restartOn(cluster, "n1", Object.keys(DISKS));
-          const client = await cluster.connect({ timeoutMs: 15_000 });
-          await client.members.transferLeadership({ to: role === "leader" ? "n1" : "n2" });
-          const { term } = await cluster.settled();
-          const thaw = cluster.machine("n1").disk.freeze(mount);
-          // No write waits for the data directory itself, so its leader stays until the hang has lasted.
-          await writeFor(cluster, client, role === "leader" && mount === "/data" ? 40_000 : 9_000, 1_000);
-          const why = `the disk of ${place} has completed no write for seconds`;
-          expect(await findings(cluster)).to.match(
-            new RegExp(`^n1 has a disk that hangs: ${why}\\. [^\\n]*$`),
-          );
-          const leader = await cluster.leader();
-          expect(leader.name).not.to.equal("n1");
-          expect(leader.term).to.equal(role === "leader" ? term + 1 : term);
-          expect(linesLike(cluster, new RegExp(`handing over to n[23], because ${why}`))).to.equal(
-            leader.term - term,
-          );
-          thaw();
-          await until("it has recovered", async () => (await findings(cluster)) === "");
-          await cluster.converged();
-        }));
+      (role === "leader" && mount === "/data" ? itLong : it)(
+        `is reported with ${place} and holds up no writes for long, if it is the ${role}`,
+        () =>
+          simulate({ settings: SYNCED }, async (cluster) => {
+            await restartOn(cluster, "n1", Object.keys(DISKS));
+            const client = await cluster.connect({ timeoutMs: 15_000 });
+            await client.members.transferLeadership({ to: role === "leader" ? "n1" : "n2" });
+            const { term } = await cluster.settled();
+            const thaw = cluster.machine("n1").disk.freeze(mount);
+            // No write waits for the data directory itself, so its leader stays until the hang has lasted.
+            await writeFor(cluster, client, role === "leader" && mount === "/data" ? 40_000 : 9_000, 1_000);
+            const why = `the disk of ${place} has completed no write for seconds`;
+            expect(await findings(cluster)).to.match(
+              new RegExp(`^n1 has a disk that hangs: ${why}\\. [^\\n]*$`),
+            );
+            const leader = await cluster.leader();
+            expect(leader.name).not.to.equal("n1");
+            expect(leader.term).to.equal(role === "leader" ? term + 1 : term);
+            expect(linesLike(cluster, new RegExp(`handing over to n[23], because ${why}`))).to.equal(
+              leader.term - term,
+            );
+            thaw();
+            await until("it has recovered", async () => (await findings(cluster)) === "");
+            await cluster.converged();
+          }),
+      );
 
   for (const [mount, handOvers] of [
     ["/data", 0],
     ["/data/groups", 2],
     ["/data/wal", 2],
   ] as const)
-    it(`hands over only ${handOvers} times if ${DISKS[mount]} keeps hanging on every member in turn`, () =>
+    itLong(`hands over ${handOvers} times if ${DISKS[mount]} keeps hanging on every member in turn`, () =>
       simulate({ settings: SYNCED }, async (cluster) => {
         for (const name of cluster.names) await restartOn(cluster, name, Object.keys(DISKS));
         const client = await cluster.connect({ timeoutMs: 30_000 });
@@ -76,7 +79,8 @@ describe("a member whose disk hangs (R36)", () => {
         }
         await writing;
         expect((await cluster.leader()).term - term).to.equal(handOvers);
-      }));
+      }),
+    );
 
   it("keeps leading and serving reads while the others could elect nobody without it", () =>
     simulate({}, async (cluster, { name, term }) => {

@@ -199,6 +199,7 @@ describe("httpRoutes", () => {
 
   it("blames empty nodes for an unconfirmed read only if there are some, and no leader", async () => {
     const { ask, formation, group } = leader();
+    Object.assign(group, { lag: null });
     group.readByMajority = (read) => read.refused();
     expect(await ask("GET /ready")).to.match(/^503.*a read"/);
     Object.assign(formation, { successorOf: () => ({}) });

@@ -135,7 +135,11 @@ describe("machines that return after a recovery (R38)", () => {
   it("are not stopped by a copy to which a member's name leads by mistake", () =>
     simulate({ hasNames: true, settings: AUTO }, async (cluster) => {
       await cluster.stop("n2");
-      const copy = cluster.plan("copy", { name: "n2", initialCluster: "n2=copy.test:7501" });
+      const copy = cluster.plan("copy", {
+        name: "n2",
+        initialCluster: "n2=copy.test:7501",
+        advertiseClient: "n2.test:7401",
+      });
       copy.disk = cluster.machine("n2").disk.copy();
       const mend = isolate(cluster, "copy");
       await recover(cluster, "copy");

@@ -1,4 +1,4 @@
-import type { LogIndex, ServerId } from "raft-ts";
+import type { ServerId } from "raft-ts";
 import { dataMembers } from "../replica/hash-reports.js";
 import type { ReceivedSnapshot, SnapshotReceiverOptions } from "./receiver.js";
 import type { TransferMessage } from "./wire.js";
@@ -7,22 +7,16 @@ const REPORT_EVERY_MS = 500;
 
 export interface LogRetentionOptions extends Pick<SnapshotReceiverOptions, "idleMs" | "send"> {
   readonly self: ServerId;
-  /** Returns this member's commit index while it is behind the cluster, and otherwise null. */
-  readonly laggingAt: () => LogIndex | null;
 }
 
 /**
  * A member that receives a snapshot tells all others its index, and they keep the entries after it. Any of them may
- * lead by the time that the snapshot is installed, and would otherwise have to send another. The member goes on
- * reporting while it fetches those entries (R35).
+ * lead by the time that the snapshot is installed, and would otherwise have to send another (R35).
  */
 export class LogRetention {
   readonly #options: LogRetentionOptions;
   readonly #requests = new Map<ServerId, { readonly index: number; readonly heardMs: number }>();
   #reportedMs = -Infinity;
-  #reportedIndex = 0;
-  /** The snapshot from which this member is catching up, or null. */
-  #snapshot: ReceivedSnapshot | null = null;
 
   constructor(options: LogRetentionOptions) {
     this.#options = options;
@@ -33,25 +27,23 @@ export class LogRetention {
     return Math.min(...[...this.#requests.values()].map(({ index }) => index));
   }
 
+  has(member: ServerId): boolean {
+    return this.#requests.has(member);
+  }
+
   received(from: ServerId, message: TransferMessage, nowMs: number): void {
     if (message.kind === "keepLog") this.#requests.set(from, { index: message.afterIndex, heardMs: nowMs });
   }
 
   /** Forgets the requests of silent members, and repeats this member's own while a snapshot is `arriving`. */
   tick(arriving: ReceivedSnapshot | null, nowMs: number): void {
-    const { idleMs, laggingAt, self, send } = this.#options;
+    const { idleMs, self, send } = this.#options;
     for (const [member, { heardMs }] of this.#requests)
       if (nowMs - heardMs >= idleMs) this.#requests.delete(member);
-    this.#snapshot = arriving ?? this.#snapshot;
-    if (this.#snapshot === null || nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
+    if (arriving === null || nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
     this.#reportedMs = nowMs;
-    const { base, from, term } = this.#snapshot;
-    const afterIndex = arriving === null ? laggingAt() : base.index;
-    if (afterIndex === null) this.#snapshot = null;
-    // A member that stands still must not make the others keep their logs.
-    if (afterIndex === null || (arriving === null && afterIndex <= this.#reportedIndex)) return;
-    this.#reportedIndex = afterIndex;
+    const { base, from, term } = arriving;
     for (const member of new Set([from, ...dataMembers(base.configuration)]))
-      if (member !== self) send(member, { kind: "keepLog", term, afterIndex });
+      if (member !== self) send(member, { kind: "keepLog", term, afterIndex: base.index });
   }
 }

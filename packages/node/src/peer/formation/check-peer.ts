@@ -1,6 +1,5 @@
 // The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
-import { replacedBy } from "../../data-dir/identity.js";
 import type { NodeRecord } from "../../data-dir/identity.js";
 import type { Callers } from "./callers.js";
 import type { PeerRefusal } from "./peer-refusals.js";
@@ -82,7 +81,7 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
   const { record } = formation;
   const peerAsKnownHere = formation.members.find((member) => member.name === peer.name);
   const wrongCluster = differentClusters(record, peer) ?? differentLists(record, peer);
-  if (wrongCluster !== null && replacedBy(record).some((id) => id === peer.clusterId)) {
+  if (wrongCluster !== null && record.replaces?.some((id) => id === peer.clusterId) === true) {
     const remedy = `stop ${peer.name}, and run \`raftkv recover --rejoin ${record.clusterId}\` with its settings`;
     return { code: "RECOVERED", message: `${wrongCluster}, which was recovered: ${remedy}` };
   }

@@ -1,7 +1,6 @@
 // Compares, merges and converts member lists: this node's own, from node.json (`NodeRecord`), and the one in a
 // handshake (`PeerIdentity`). A list's `membersIndex` is the log index at which it was set, so a higher one is newer.
 import type { MemberAddress, PeerIdentity } from "@raftkv/protocol";
-import { replacedBy } from "../../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { quietMsOf } from "../../settings/quiet.js";
 import { formatHostPort } from "../../settings/host-port.js";
@@ -67,7 +66,7 @@ export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: 
     restored: restored?.source ?? null,
     logFormat,
     ...(quietMs === 0 ? {} : { quietMs }),
-    ...(replacedBy(record).length === 0 ? {} : { replaces: replacedBy(record) }),
+    ...(record.replaces?.length ? { replaces: record.replaces } : {}),
   };
 }
 

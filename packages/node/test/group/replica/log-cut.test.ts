@@ -1,5 +1,5 @@
 import { mock } from "node:test";
-import { closeWithTest } from "@raftkv/kit";
+import { closeWithTest, stopClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { LogWriter, groupId, logIndex, term } from "raft-ts";
 import type { LogBase, ProgressStatus } from "raft-ts";
@@ -44,7 +44,9 @@ interface Case {
   readonly backupIndex?: number;
   readonly watermarks?: Readonly<Record<string, number>>;
   readonly absent?: string;
-  readonly keepsForAbsent?: boolean;
+  readonly ownTail?: { bytes?: number; entries?: number };
+  /** An earlier checkpoint, this long ago, found a member receiving a snapshot. */
+  readonly earlier?: { agoMs: number; receiver?: string };
   readonly surplusBytes?: number;
   /** Receives the warnings. */
   readonly warned?: string[];
@@ -70,6 +72,7 @@ async function compactedTo(given: Case) {
     base: baseAt(2),
     progress,
   });
+  let receiver = given.earlier?.receiver;
   const logBases: unknown[] = [];
   const reportedIndexes: number[] = [];
   const compaction = new LogCompaction({
@@ -92,7 +95,8 @@ async function compactedTo(given: Case) {
     hasSpare: () => hasSpare,
     isFull: () => given.isFull === true,
     surplusBytes: () => given.surplusBytes ?? 100,
-    keepsForAbsent: given.keepsForAbsent ?? true,
+    ownTail: { bytes: Infinity, entries: Infinity, ...given.ownTail },
+    isReceiving: (id) => id === receiver,
     watermarkOf: (id) => given.watermarks?.[id] ?? 0,
     reaches: (id) => id !== given.absent,
     isStranded: (id: string) => id === given.stranded,
@@ -105,6 +109,12 @@ async function compactedTo(given: Case) {
       reportedIndexes.push(index);
     },
   });
+  if (given.earlier !== undefined) {
+    const clock = stopClock();
+    await compaction.after(logIndex(0));
+    clock.nowMs += given.earlier.agoMs;
+    receiver = undefined;
+  }
   await compaction.after(logIndex(checkpoint));
   expect(reportedIndexes).to.have.length(1);
   const [index] = reportedIndexes;
@@ -126,9 +136,20 @@ describe("LogCompaction on a follower (R35)", () => {
     expect(await compactedTo({ watermarks: { ...watermarks, b: 100 - KEEP_ACTIVE_BYTES - 1 } })).to.equal(95);
   });
 
-  it("keeps it for an absent member only if the operator has not limited the tail", async () => {
+  it("keeps it for an absent member within the limits that the operator has set", async () => {
     expect(await compactedTo({ watermarks, absent: "b" })).to.equal(92);
-    expect(await compactedTo({ watermarks, absent: "b", keepsForAbsent: false })).to.equal(95);
+    expect(await compactedTo({ watermarks, absent: "b", ownTail: { bytes: 1_000 } })).to.equal(92);
+    for (const ownTail of [{ bytes: 7 }, { entries: 7 }])
+      expect(await compactedTo({ watermarks, absent: "b", ownTail })).to.equal(95);
+  });
+
+  it("gives up a member that has been absent for long", async () => {
+    expect(await compactedTo({ watermarks, absent: "b", earlier: { agoMs: 3_600_000 } })).to.equal(95);
+  });
+
+  it("keeps more for a member that catches up from a snapshot, even while it restarts", async () => {
+    const earlier = { agoMs: 60_000, receiver: "b" };
+    expect(await compactedTo({ watermarks: { b: 60 }, absent: "b", earlier })).to.equal(60);
   });
 
   it("gives way to the disk, and to a member that needs a snapshot to free its own (W15)", async () => {
@@ -288,7 +309,8 @@ describe("LogCompaction without a newer checkpoint (W15)", () => {
         hasSpare: () => hasSpare,
         isFull: () => false,
         surplusBytes: () => 0,
-        keepsForAbsent: true,
+        ownTail: { bytes: 0, entries: 0 },
+        isReceiving: () => false,
         watermarkOf: () => 0,
         reaches: () => true,
         isStranded: () => false,

@@ -59,7 +59,6 @@ describe("GroupSnapshots (R23, S10)", () => {
       tailStart: () => logIndex(1),
       logKeepBytes: 0,
       reaches: () => true,
-      isBehind: () => false,
       isRateFixed: true,
       step: ({ kind }) => actions.push(kind),
       hasRoom: () => true,

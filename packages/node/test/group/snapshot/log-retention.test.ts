@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
-import type { LogIndex } from "raft-ts";
 import { LogRetention } from "../../../dist/group/snapshot/log-retention.js";
 import { baseAt, configurationWith } from "../../support/core-values.js";
 
@@ -9,12 +8,7 @@ import { baseAt, configurationWith } from "../../support/core-values.js";
 // `tick` and `received` is the time.
 describe("LogRetention (R35)", () => {
   it("holds the log for each member until it falls silent", () => {
-    const retention = new LogRetention({
-      self: serverId("A"),
-      idleMs: 100,
-      laggingAt: () => null,
-      send() {},
-    });
+    const retention = new LogRetention({ self: serverId("A"), idleMs: 100, send() {} });
     retention.received(serverId("B"), { kind: "keepLog", term: term(1), afterIndex: logIndex(5) }, 10);
     retention.received(serverId("C"), { kind: "keepLog", term: term(1), afterIndex: logIndex(8) }, 20);
     retention.received(serverId("D"), { kind: "quiet", term: term(1) }, 20);
@@ -28,13 +22,11 @@ describe("LogRetention (R35)", () => {
     }
   });
 
-  it("asks the sender and the other data members twice a second while a snapshot arrives, and then while it advances", () => {
-    let laggingAt: LogIndex | null = null;
+  it("asks the sender and the other data members twice a second while a snapshot arrives", () => {
     const asked: string[] = [];
     const retention = new LogRetention({
       self: serverId("A"),
       idleMs: 100,
-      laggingAt: () => laggingAt,
       send: (to, message) =>
         asked.push(message.kind === "keepLog" ? `${to}${message.afterIndex}` : message.kind),
     });
@@ -46,17 +38,6 @@ describe("LogRetention (R35)", () => {
       [600, "S7 B7"],
     ] as const) {
       retention.tick({ from: serverId("S"), term: term(1), base: baseAt(7, configuration) }, nowMs);
-      expect(asked.splice(0).join(" ")).to.equal(expected);
-    }
-    for (const [nowMs, index, expected] of [
-      [1_100, 9, "S9 B9"],
-      [1_600, 9, ""],
-      [2_100, 12, "S12 B12"],
-      [2_600, null, ""],
-      [3_100, 20, ""],
-    ] as const) {
-      laggingAt = index === null ? null : logIndex(index);
-      retention.tick(null, nowMs);
       expect(asked.splice(0).join(" ")).to.equal(expected);
     }
   });

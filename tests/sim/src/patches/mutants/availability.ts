@@ -18,8 +18,8 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "R35",
     says: "nobody keeps the log for an absent member",
     file: COMPACTION,
-    original: "return keepsForAbsent &&",
-    replacement: "return false &&",
+    original: "? 0 : absentFloor",
+    replacement: "? 0 : Infinity",
     tests,
   },
   {
