@@ -48,6 +48,15 @@ describe("the console's call for the cluster", () => {
     },
   );
 
+  it("gives the members' FSM_SYNC_MODE", async () => {
+    const cluster = await startCluster({
+      nodes: 1,
+      settings: { fsmSyncMode: "sync" },
+      parts: { protocols: [consoleProtocol] },
+    });
+    expect((await ask(cluster.endpoint("n1"), "cluster", { since: 0 })).store?.syncMode).to.equal("sync");
+  });
+
   for (const [statusAccess, code] of [
     ["login", undefined],
     ["root", "PERMISSION_DENIED"],

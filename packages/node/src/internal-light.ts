@@ -19,3 +19,4 @@ export type { Reached, Work, replayTo } from "./backup/replay/to-point.js";
 export type { verify } from "./backup/replay/verify.js";
 export type { recover, rejoin } from "./recovery/recover.js";
 export type { withSurvey } from "./recovery/survey.js";
+export { ignoredVariables } from "./settings/ignored-variables.js";

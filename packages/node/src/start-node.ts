@@ -6,6 +6,7 @@ import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
 import { requireNoUnfinishedRestore, requireRestorable, warningsAboutRestored } from "./data-dir/restored.js";
 import { segmentBytes } from "./settings/limits.js";
+import { ignoredVariables } from "./settings/ignored-variables.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
 import { Timings } from "./base/timings.js";
@@ -62,7 +63,8 @@ async function openNode(options: NodeOptions, parts: NodeParts, listensFirst: bo
   let node: Node | null = null;
   const context = (): LogContext => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
   const logger = createLogger(options.logLevel, options.name, context, options);
-  for (const warning of prepareDirectory(options)) logger.warn(warning);
+  for (const warning of [...ignoredVariables(process.env), ...prepareDirectory(options)])
+    logger.warn(warning);
   const openingLines = new OpeningLines(logger);
   const log = await LogWriter.open({
     ...(parts.fileSystem === undefined ? {} : { fileSystem: parts.fileSystem }),

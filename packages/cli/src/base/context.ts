@@ -2,7 +2,7 @@ import type { Readable } from "node:stream";
 
 /** A command's output streams. Data goes to `out`, and diagnostics go to `err`. */
 export interface Output {
-  readonly out: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
+  readonly out: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined; readonly columns?: number };
   readonly err: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
 }
 

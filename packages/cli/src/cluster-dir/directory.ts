@@ -8,6 +8,8 @@ import { withClusterLock } from "./lock.js";
 export const DEFAULT_DIRECTORY = ".raftkv";
 const FILE = "cluster.json";
 const FORMAT = 1;
+/** The patterns name only our own files, because `--dir .` may be a project's folder. */
+const GIT_IGNORE = "/.gitignore\n/cluster.json*\n/cluster.lock*\n/n[1-9]/\n";
 
 export interface ClusterNode {
   readonly name: string;
@@ -28,6 +30,8 @@ export interface ClusterState {
   readonly settings?: ClusterSettings;
   /** The variables of the cluster's backup, which later starts use too. */
   readonly backup?: Readonly<Record<string, string>> | undefined;
+  /** Set if `cluster start` last got FSM_SYNC_MODE=sync, which later starts use too. */
+  readonly fsmSyncMode?: "sync" | undefined;
 }
 
 export interface ClusterSettings {
@@ -101,7 +105,7 @@ export function readCluster(directory: string): ClusterState | null {
   } catch (error) {
     throw badFileError(path, (error as Error).message);
   }
-  const { backup, format, nodes, settings, stopRequested } = content;
+  const { backup, format, fsmSyncMode, nodes, settings, stopRequested } = content;
   if (format !== FORMAT)
     throw badFileError(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
   if (!Array.isArray(nodes) || nodes.length === 0) throw badFileError(path, "it lists no nodes");
@@ -111,6 +115,7 @@ export function readCluster(directory: string): ClusterState | null {
   const state = {
     nodes: nodes.map((node) => parseNode(path, node)),
     stopRequested: stopRequested === true,
+    ...(fsmSyncMode === "sync" ? ({ fsmSyncMode } as const) : {}),
     ...(backupVariables.length > 0
       ? { backup: Object.fromEntries(backupVariables) as Record<string, string> }
       : {}),
@@ -141,12 +146,19 @@ export function requireNode(state: ClusterState, name: string): ClusterNode {
 
 /** Replaces the cluster file atomically, because another command may read it at any time. */
 export function writeCluster(directory: string, state: ClusterState): void {
-  const { backup, nodes, settings, stopRequested } = state;
-  const content = { format: FORMAT, stopRequested, settings, backup, nodes };
+  const { backup, fsmSyncMode, nodes, settings, stopRequested } = state;
+  const content = { format: FORMAT, stopRequested, settings, fsmSyncMode, backup, nodes };
   const temporary = join(directory, `${FILE}.${process.pid}.tmp`);
   // Without the flush, a power loss after the rename could leave an empty file and a cluster that cannot start.
   writeFileSync(temporary, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
   renameSync(temporary, join(directory, FILE));
+  const ignored = join(directory, ".gitignore");
+  if (!existsSync(ignored)) writeFileSync(ignored, GIT_IGNORE);
+}
+
+/** A directory counts as empty with our own files, such as `cluster.lock`, and a new file system's lost+found. */
+export function isForeignFile(name: string): boolean {
+  return !name.startsWith("cluster.") && name !== ".gitignore" && name !== "lost+found";
 }
 
 /** Applies `change` to the recorded state under the cluster lock, and returns the new state. */

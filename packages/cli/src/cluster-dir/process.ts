@@ -19,13 +19,13 @@ export function commandLineOf(pid: number): string | null {
     const text = readFileSync(`/proc/${pid}/cmdline`, "utf8");
     return text === "" ? null : text.replaceAll("\0", " ").trim();
   } catch {
-    return process.platform === "linux" ? null : commandLineFromPs(pid);
+    return process.platform === "linux" ? null : fromPs(pid, "command");
   }
 }
 
-function commandLineFromPs(pid: number): string | null {
+function fromPs(pid: number, field: string): string | null {
   try {
-    const args = ["-ww", "-o", "command=", "-p", String(pid)];
+    const args = ["-ww", "-o", `${field}=`, "-p", String(pid)];
     const text = execFileSync("ps", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim();
     return text === "" ? null : text;
   } catch {
@@ -46,6 +46,16 @@ function hasEnded(pid: number): boolean {
     return (fields[0] === "Z" || fields[0] === "X") && Number(fields[17]) <= 1;
   } catch {
     return true;
+  }
+}
+
+/** Checks whether a signal such as SIGSTOP has paused the process. */
+export function isPaused(pid: number | null): boolean {
+  if (pid === null) return false;
+  try {
+    return /^State:\s+T/m.test(readFileSync(`/proc/${pid}/status`, "utf8"));
+  } catch {
+    return fromPs(pid, "state")?.startsWith("T") === true;
   }
 }
 

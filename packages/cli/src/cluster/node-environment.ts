@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { NodeOptions } from "@raftkv/node";
+import type { ClusterState } from "../cluster-dir/directory.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -44,4 +45,10 @@ export function withRememberedBackup(env: Environment, backup: Environment = {})
   const { RAFTKV_BACKUP_KEY_FILE = "" } = backup;
   if (env["RAFTKV_BACKUP_TO"] !== undefined || !existsSync(RAFTKV_BACKUP_KEY_FILE)) return env;
   return { ...backup, ...env, RAFTKV_BACKUP_KEY_FILE };
+}
+
+/** Adds what the cluster remembers to the caller's variables. An empty FSM_SYNC_MODE counts as unset, as in a node. */
+export function withRemembered(callerEnv: Environment, state: ClusterState | null): Environment {
+  const env = withRememberedBackup(callerEnv, state?.backup);
+  return env["FSM_SYNC_MODE"]?.trim() ? env : { ...env, FSM_SYNC_MODE: state?.fsmSyncMode };
 }

@@ -75,6 +75,8 @@ export function portHolder(port: number): string | null {
   const pid = readdirSync("/proc").find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
   if (pid === undefined) return null;
   const command = commandLineOf(Number(pid));
+  const [, directory, name] = / node start --data-dir (.+)\/(n\d) --name \2 /s.exec(command ?? "") ?? [];
+  if (directory !== undefined) return `pid ${pid} (${name} of the cluster in ${directory})`;
   return command === null ? `pid ${pid}` : `pid ${pid} (${shortCommand(command)})`;
 }
 

@@ -106,7 +106,7 @@ export function describeEnding({ code, signal }: Ending): string {
 }
 
 /** Checks whether an initialized data directory has been wiped, so that at most `node.log` remains. */
-function isWiped(directory: string, node: ClusterNode): boolean {
+export function isWiped(directory: string, node: ClusterNode): boolean {
   if (!node.created) return false;
   try {
     return readdirSync(nodeDirectory(directory, node.name)).every((name) => name === "node.log");
@@ -122,7 +122,7 @@ export function describeEnd(directory: string, node: ClusterNode, started: Start
   if (ending !== null && isWiped(directory, node)) {
     return (
       `${node.name}'s data directory is empty: its votes and log are lost, so it can only rejoin as a new member: ` +
-      `\`raftkv member remove ${node.name}\`, then \`raftkv member add ${node.name} --peer ${node.peer}\`, which prints the command to start it`
+      `\`raftkv cluster start-node ${node.name}\` does that while a majority is running`
     );
   }
   const how = ending === null ? "it is still starting" : describeEnding(ending);

@@ -8,6 +8,7 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import {
+  isForeignFile,
   nodeLogPath,
   readCluster,
   requireCluster,
@@ -19,20 +20,21 @@ import {
 import { withClusterLock } from "../cluster-dir/lock.js";
 import type { ClusterNode, ClusterState } from "../cluster-dir/directory.js";
 import { makeDirectory, removeEmpty } from "../cluster-dir/make-directory.js";
-import { backupVariables, withLogStyle, withRememberedBackup } from "./node-environment.js";
+import { backupVariables, withLogStyle, withRemembered } from "./node-environment.js";
 import type { Environment, LogReader } from "./node-environment.js";
 import { checkResumed, checkWish, planCluster, wantedPorts } from "./plan.js";
 import type { ClusterWish } from "./plan.js";
 import { requireFreePorts } from "./ports.js";
 import { probeReady } from "../connect/probe.js";
 import { Recovery, lateLine, recoveryLine } from "./recovery.js";
+import { isPaused } from "../cluster-dir/process.js";
 import { isRunning, runningNodes, waitUntilGone } from "../cluster-dir/running.js";
 import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import { waitUntil } from "../cluster-dir/wait.js";
 
 /** Empty TLS flags. `cluster start` has no such flags, so its TLS settings come only from environment variables. */
-const NO_TLS_FLAGS = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
+export const NO_TLS_FLAGS = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
 /** A node can take one second to report that it is not ready, so a probe must wait longer than that. */
 const PROBE_TIMEOUT_MS = 1_500;
@@ -52,6 +54,7 @@ export interface StartedCluster {
   readonly tls: Tls | null;
   readonly servesEtcd: boolean;
   readonly servesConsole?: boolean;
+  readonly fsmSyncMode?: NodeOptions["fsmSyncMode"];
 }
 
 export interface EndedNode {
@@ -70,10 +73,7 @@ function refuseRunning(directory: string, state: ClusterState): void {
 }
 
 function refuseForeignFiles(directory: string): void {
-  // Two kinds of entry are ignored: our own files, such as `cluster.lock`, and a new file system's lost+found.
-  const content = existsSync(directory)
-    ? readdirSync(directory).filter((name) => !name.startsWith("cluster.") && name !== "lost+found")
-    : [];
+  const content = existsSync(directory) ? readdirSync(directory).filter(isForeignFile) : [];
   if (content.length === 0) return;
   throw usageError(
     `${directory} holds no cluster, but it is not empty (${content[0]} …): choose another --dir`,
@@ -116,14 +116,9 @@ function startUnderLock(
       await waitUntilGone(directory, savedState.nodes, ENDING_LIMIT_MS);
     }
     const { nodes } = savedState ?? (await planCluster(wish));
-    const env = withRememberedBackup(callerEnv, savedState?.backup);
+    const env = withRemembered(callerEnv, savedState);
     const draft: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
-    const { nodeEnv, plan, servesConsole, servesEtcd, tls } = await readSettings(
-      directory,
-      draft,
-      env,
-      logReader,
-    );
+    const { nodeEnv, plan, ...settings } = await readSettings(directory, draft, env, logReader);
     await requireFreePorts(
       wantedPorts(plan.nodes),
       savedState === null ? CHOOSE_PORTS_ADVICE : RELEASE_PORTS_ADVICE,
@@ -138,7 +133,7 @@ function startUnderLock(
       state = withNode(state, node.name, { pid: process.pid });
       writeCluster(directory, state);
     }
-    return { directory, state, resumed: savedState !== null, started, tls, servesEtcd, servesConsole };
+    return { directory, state, resumed: savedState !== null, started, ...settings };
   });
 }
 
@@ -149,6 +144,7 @@ interface Settings {
   readonly nodeEnv: Environment;
   readonly servesEtcd: boolean;
   readonly servesConsole: boolean;
+  readonly fsmSyncMode?: NodeOptions["fsmSyncMode"];
 }
 
 /** Reads the options of every node, so that a mistake is reported before any node is spawned. */
@@ -165,8 +161,12 @@ async function readSettings(
     const tls = tlsOfNodes(options, env);
     const nodeEnv = withLogStyle(env, options, logReader);
     const backup = backupVariables(env, options);
+    const { fsmSyncMode } = options;
+    // A mode from a settings file is not remembered, because it would override later changes to that file.
+    const mode = fsmSyncMode === "sync" && env["FSM_SYNC_MODE"] !== undefined ? { fsmSyncMode } : {};
     settings = {
-      plan: backup === undefined ? plan : { ...plan, backup },
+      plan: { ...plan, ...mode, ...(backup === undefined ? {} : { backup }) },
+      fsmSyncMode,
       tls,
       nodeEnv,
       servesEtcd: options.etcdApi !== "off",
@@ -323,10 +323,13 @@ export async function startNode(
     const state: ClusterState = { ...requireCluster(directory), stopRequested: false };
     const nodeToStart = requireNode(state, name);
     if (isRunning(directory, nodeToStart)) {
-      throw usageError(`${name} is already running (pid ${nodeToStart.pid})`, "ALREADY_RUNNING");
+      const hint = isPaused(nodeToStart.pid)
+        ? `, but paused: \`raftkv cluster kill ${name} --signal SIGCONT\` resumes it`
+        : "";
+      throw usageError(`${name} is already running (pid ${nodeToStart.pid})${hint}`, "ALREADY_RUNNING");
     }
     await waitUntilGone(directory, [nodeToStart], ENDING_LIMIT_MS);
-    const env = withRememberedBackup(callerEnv, state.backup);
+    const env = withRemembered(callerEnv, state);
     const options = await readNodeOptions(directory, state, nodeToStart, env);
     const tls = tlsOfNodes(options, env);
     await requireFreePorts(wantedPorts([nodeToStart]), RELEASE_PORTS_ADVICE);

@@ -5,7 +5,7 @@ import { unescapeText } from "../input/arguments.js";
 import { DEFAULT_DIRECTORY, findCluster, requireCluster } from "../cluster-dir/directory.js";
 import { findLeader, killNode, parseSignal } from "../cluster/kill.js";
 import { isRunning } from "../cluster-dir/running.js";
-import { startNode } from "../cluster/start.js";
+import { isPaused } from "../cluster-dir/process.js";
 import { stopNodes } from "../cluster/stop.js";
 import type { Chosen, Context } from "../base/context.js";
 import { directoryArgument } from "../input/directory-argument.js";
@@ -15,7 +15,7 @@ import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
-import { throttled } from "../output/progress-lines.js";
+import { bringBack } from "./cluster/start-node.js";
 import { runCluster } from "./cluster/start.js";
 import {
   directoryOption,
@@ -52,7 +52,15 @@ function optionalNumber(option: string, value: string | undefined): number | nul
 async function status(context: Context, directory: string, json: boolean): Promise<ExitCode> {
   const rows = requireCluster(directory).nodes.map((node) => {
     const running = isRunning(directory, node);
-    return { name: node.name, pid: running ? node.pid : null, client: node.client, peer: node.peer, running };
+    const pid = running ? node.pid : null;
+    return {
+      name: node.name,
+      pid,
+      client: node.client,
+      peer: node.peer,
+      running,
+      paused: isPaused(pid) || undefined,
+    };
   });
   if (json) sayJson(context, rows);
   else {
@@ -60,7 +68,7 @@ async function status(context: Context, directory: string, json: boolean): Promi
     await sayTable(
       context,
       heads,
-      rows.map((row) => [row.name, row.pid, row.client, row.peer, row.running]),
+      rows.map((row) => [row.name, row.pid, row.client, row.peer, row.paused ? "paused" : row.running]),
     );
   }
   return EXIT.done;
@@ -128,6 +136,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("json", jsonOption)
           .example("$0 cluster start", "three nodes in .raftkv; Ctrl-C stops them")
           .example("$0 cluster start --detach", "the same, in the background")
+          .example(
+            "FSM_SYNC_MODE=sync $0 cluster start",
+            "sync the store as well as the log; the cluster remembers this",
+          )
           .example(
             "$0 cluster start --nodes 5 --dir /tmp/five --client-port 7601 --peer-port 7701",
             "a second cluster",
@@ -213,10 +225,9 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs(async (context, argv) => {
         const limitMs = parseDuration("--timeout", argv.timeout);
         const name = unescapeText(argv.node);
-        const report = throttled((line) => void context.err.write(`${line}\n`));
         const directory = findDirectory(context, argv.dir);
         const reader = argv.json ? "program" : "person";
-        const { pid, client } = await startNode(directory, name, limitMs, context.env, report, reader);
+        const { pid, client } = await bringBack(context, { directory, name, limitMs, reader });
         if (argv.json) sayJson(context, { name, pid, client });
         else say(context, `${name} listens on ${client}, pid ${pid}`);
         return EXIT.done;

@@ -8,7 +8,7 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { backupLines, warningsOf } from "../connect/node-warnings.js";
-import { sayJson, sayTable } from "../output/output.js";
+import { fitsTerminal, sayColumns, sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
@@ -17,7 +17,7 @@ import { endpointOptions, flagOption, jsonOption, timeoutOption } from "../input
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;
 
-function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
+function cells({ name, endpoint, status }: NodeRow, hashDigits: number): readonly Cell[] {
   if (status === null) return [name, endpoint, "unreachable", null, null, null, null, null];
   const { role, term, commitIndex, appliedIndex, revision, hash, hashRevision } = status;
   return [
@@ -29,7 +29,7 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
     appliedIndex,
     // The revision shown is the one at which the hash was computed. Under load, the node's `revision` may be newer.
     hashRevision ?? revision,
-    hash?.slice(0, HASH_DIGITS),
+    hash?.slice(0, hashDigits),
   ];
 }
 
@@ -37,11 +37,15 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
  * The sync mode is shown only if a node uses `sync`. Showing the default, `nosync`, would wrongly suggest that writes
  * are not durable, although the log is always synced.
  */
-function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
-  if (!rows.some(({ status }) => status?.fsmSyncMode === "sync"))
-    return sayTable(context, HEADS, rows.map(cells));
-  const withMode = rows.map((row) => [...cells(row), row.status?.fsmSyncMode]);
-  return sayTable(context, [...HEADS, "fsm_sync_mode"], withMode);
+async function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
+  const hasMode = rows.some(({ status }) => status?.fsmSyncMode === "sync");
+  const table = (modeHead: string, hashDigits: number): [readonly string[], Cell[][]] => [
+    hasMode ? [...HEADS, modeHead] : HEADS,
+    rows.map((row) => [...cells(row, hashDigits), ...(hasMode ? [row.status?.fsmSyncMode] : [])]),
+  ];
+  const whole = table("fsm_sync_mode", HASH_DIGITS);
+  if (fitsTerminal(context, ...whole)) await sayTable(context, ...whole);
+  else sayColumns(context, ...table("mode", HASH_DIGITS / 2));
 }
 
 /** Returns a node's JSON row, which has the same fields whether or not the node was reachable. */

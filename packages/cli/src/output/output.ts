@@ -33,33 +33,46 @@ function cellText(cell: Cell): string {
   return cell === null || cell === undefined || cell === "" ? "-" : visible(String(cell));
 }
 
-/** Prints a table: with borders on a terminal, and otherwise as plain columns separated by two spaces. */
-export async function sayTable(
-  output: Output,
-  heads: readonly string[],
-  rows: readonly (readonly Cell[])[],
-): Promise<void> {
-  const texts = rows.map((row) => row.map(cellText));
-  if (output.out.isTTY === true) {
-    const { default: Table } = await import("cli-table3");
-    const table = new Table({ head: [...heads], style: { head: [], border: [], compact: true } });
-    for (const row of texts) table.push(row);
-    say(output, table.toString());
-    return;
-  }
-  const lines = [heads.map((head) => head.toUpperCase()), ...texts];
-  const widths = heads.map((_, column) =>
-    lines.reduce((width, line) => Math.max(width, line[column]?.length ?? 0), 0),
+type Rows = readonly (readonly Cell[])[];
+
+function widthsOf(heads: readonly string[], rows: Rows): number[] {
+  return heads.map((head, at) =>
+    rows.reduce((width, row) => Math.max(width, cellText(row[at]).length), head.length),
   );
-  for (const line of lines) {
-    say(
-      output,
-      line
-        .map((text, column) => text.padEnd(widths[column] ?? 0))
-        .join("  ")
-        .trimEnd(),
-    );
+}
+
+/** A pipe has no columns, and a terminal that does not know its size reports 0. */
+function columnsOf({ out }: Output): number {
+  return (out.columns ?? Infinity) || 80;
+}
+
+/** Checks whether `sayTable` would print the table without wrapped lines. */
+export function fitsTerminal(output: Output, heads: readonly string[], rows: Rows): boolean {
+  return widthsOf(heads, rows).reduce((sum, width) => sum + width + 3, 1) <= columnsOf(output);
+}
+
+/** Prints a table: with borders on a terminal, and otherwise as plain columns. */
+export async function sayTable(output: Output, heads: readonly string[], rows: Rows): Promise<void> {
+  if (output.out.isTTY !== true) return sayColumns(output, heads, rows);
+  const { default: Table } = await import("cli-table3");
+  const table = new Table({ head: [...heads], style: { head: [], border: [], compact: true } });
+  for (const row of rows) table.push(row.map(cellText));
+  say(output, table.toString());
+}
+
+/** Prints columns separated by two spaces. Those beyond a terminal's edge follow below, beside the first one. */
+export function sayColumns(output: Output, heads: readonly string[], rows: Rows): void {
+  const widths = widthsOf(heads, rows);
+  let edge = -2;
+  const cut = widths.findIndex((width, at) => (edge += width + 2) > columnsOf(output) && at > 1);
+  for (const line of [heads.map((head) => head.toUpperCase()), ...rows.map((row) => row.map(cellText))]) {
+    const padded = line.map((text, at) => text.padEnd(widths[at] ?? 0));
+    say(output, (cut < 0 ? padded : padded.slice(0, cut)).join("  ").trimEnd());
   }
+  if (cut < 0) return;
+  const rest = <T>(line: readonly T[]): T[] => line.toSpliced(1, cut - 1);
+  say(output, "");
+  sayColumns(output, rest(heads), rows.map(rest));
 }
 
 /** Decodes the bytes as UTF-8 without loss, or returns null if they are not valid UTF-8. */

@@ -1,6 +1,17 @@
-import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { writeCluster } from "../../dist/cluster-dir/directory.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
@@ -39,23 +50,63 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.rows()).map(({ mode }) => mode)).to.deep.equal(["sync", "sync", "sync"]);
   });
 
-  it("refuses to start a node whose data directory was wiped (R25)", async () => {
+  it("shows a paused node", async () => {
+    await here.must("cluster kill n3 --signal SIGSTOP");
+    await until("n3 is shown as paused", async () =>
+      /yes\nn3 .* paused\n$/.test(String((await here.must("cluster status")).out)),
+    );
+    expect((await here.run("cluster start-node n3")).err).to.contain("--signal SIGCONT");
+  });
+
+  it("brings a wiped node back as a new member, in the cluster's mode (R25)", async () => {
+    const serverId = (): unknown =>
+      (JSON.parse(readFileSync(join(here.directory, "n3/node.json"), "utf8")) as { serverId: string })
+        .serverId;
+    const oldId = serverId();
     await here.must("cluster kill n3");
     rmSync(join(here.directory, "n3"), { recursive: true });
-    const { code, err } = await here.run("cluster start-node n3");
-    expect(err).to.match(
-      /^error: n3 did not start: n3's data directory is empty: its votes and log are lost, .*`raftkv member remove n3`.*`raftkv member add n3 --peer \S+`.* \(START_FAILED\)\n$/,
-    );
-    expect(code).to.equal(2);
-    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
+    const { err } = await here.must("cluster start-node n3", {
+      env: { FSM_SYNC_MODE: "", RAFTKV_FSM_SYNC_MODE: "nosync" },
+    });
+    for (const said of [err, here.logLines("n3").join()])
+      expect(said).to.contain("RAFTKV_FSM_SYNC_MODE has no effect");
+    expect(serverId()).not.to.equal(oldId);
+    await here.converged();
+    expect((await here.rows()).map(({ mode }) => mode)).to.deep.equal(["sync", "sync", "sync"]);
+  });
+
+  it("is named by a start in a folder below, and by one that wants its ports", async () => {
+    const cwd = join(here.cwd, "below");
+    mkdirSync(cwd);
+    const start = "cluster start --detach --nodes 1 --peer-port 0 --client-port";
+    const taken = await here.run(`${start} ${here.endpoint("n1").split(":")[1]}`, { cwd });
+    if (process.platform === "linux") expect(taken.err).to.contain(`n1 of the cluster in ${here.directory}`);
+    const { err } = await here.must(`${start} 0`, { cwd });
+    await here.must("cluster stop", { cwd });
+    expect(err).to.contain(`instead of the one in ${here.directory}`).and.contain("FSM_SYNC_MODE=nosync");
+  });
+
+  it("keeps its files out of git", function () {
+    const git = (...args: string[]) =>
+      spawnSync("git", args, { cwd: here.cwd, encoding: "utf8", env: { PATH: process.env["PATH"] } });
+    if (git("init").status !== 0) this.skip();
+    writeFileSync(join(here.cwd, "mine"), "");
+    expect(git("status", "--porcelain").stdout).to.equal("?? mine\n");
   });
 
   it("resumes without a member that is lost, says so, and does not list it as running", async () => {
     await here.must("cluster stop");
+    rmSync(join(here.directory, "n3"), { recursive: true });
+    expect((await here.run("cluster start-node n3")).err).to.contain(
+      "no other node is running (START_FAILED)",
+    );
     const down = await here.run("kv get greeting --timeout 1s");
     expect(down.err).to.match(/within 1s .*`raftkv cluster start` resumes it \(UNAVAILABLE\)\n$/);
     expect(down.code).to.equal(3);
-    const { err, out } = await here.must("cluster start --detach --json");
+    const { err, out } = await here.must("cluster start --detach --json", {
+      env: { FSM_SYNC_MODE: "nosync" },
+    });
+    expect((await here.rows())[0]?.mode).to.equal("nosync");
     expect(err).to.match(/^warning: n3 is not running: n3's data directory is empty/m);
     const { nodes: listed } = JSON.parse(out.toString()) as {
       nodes: { name: string; pid: number | null; running: boolean }[];

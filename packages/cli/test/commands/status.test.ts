@@ -67,6 +67,28 @@ describe("raftkv status", () => {
     expect(lines.map((line) => line.split(/ +/)[8])).to.deep.equal(["FSM_SYNC_MODE", "-", "nosync", "sync"]);
   });
 
+  it("fits a terminal of 80 columns, and leaves no figure out", async () => {
+    for (const [name, commitIndex] of [
+      ["n1", 12],
+      ["raftkv-0.eu-central-1a", 123_456_789_012],
+    ] as const) {
+      const node = await start((_, response) =>
+        answerJson(response, 200, statusOf({ name, commitIndex, fsmSyncMode: "sync" })),
+      );
+      const text = String(
+        (await raftkv(["status", "--endpoints", node.endpoint], { isTTY: true, columns: 80 })).out,
+      );
+      for (const line of text.split("\n")) expect(line).to.have.length.at.most(80);
+      expect(text.split(/\s+/)).to.include.members([
+        name,
+        node.endpoint,
+        String(commitIndex),
+        "01234567",
+        "sync",
+      ]);
+    }
+  });
+
   it("shows the revision at which the hash was computed, not the node's latest", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf({ hashRevision: 8 })));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint]);

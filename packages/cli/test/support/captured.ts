@@ -35,6 +35,7 @@ export interface World {
   readonly cwd?: string;
   readonly input?: Buffer;
   readonly isTTY?: boolean;
+  readonly columns?: number;
   /** Runs while the command's first write to its output is blocked. */
   readonly atFirstOutput?: () => Promise<void>;
 }
@@ -64,6 +65,7 @@ class Sink extends Writable {
 /** Runs a command line in this process, with nothing of this process's own surroundings. */
 export async function raftkv(args: readonly string[], world: World = {}): Promise<Captured> {
   const out = new Sink(world.isTTY ?? false, world.atFirstOutput ?? null);
+  Object.assign(out, { columns: world.columns });
   const err = new Sink(world.isTTY ?? false);
   const code = await runCommandLine(args, {
     out,

@@ -95,7 +95,7 @@ function WithCommands({ text }: { text: string }) {
   );
 }
 
-function Store({ historyBytes, keepMs, keys, revision, storeBytes }: NonNullable<State["store"]>) {
+function Store({ historyBytes, keepMs, keys, revision, storeBytes, syncMode }: NonNullable<State["store"]>) {
   const percent = storeBytes === 0 ? 0 : Math.round((100 * historyBytes) / storeBytes);
   return (
     <>
@@ -110,6 +110,7 @@ function Store({ historyBytes, keepMs, keys, revision, storeBytes }: NonNullable
         <p class="muted">
           {keepMs === 0 ? "Old versions are kept forever." : `Old versions are kept for ${duration(keepMs)}.`}
         </p>
+        <p class="muted">FSM_SYNC_MODE is {syncMode}. The log is always synced.</p>
       </div>
     </>
   );

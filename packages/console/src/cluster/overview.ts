@@ -121,5 +121,10 @@ function storeOf(members: readonly Member[]) {
   const status = (withData.find(({ role }) => role === "leader") ?? withData[0])?.vitals?.status;
   if (!status?.history) return null;
   const { bytes: historyBytes, keepMs, storeBytes } = status.history;
-  return { keys: status.keys, revision: status.revision, storeBytes, historyBytes, keepMs };
+  const synced = withData
+    .filter(({ vitals }) => vitals?.status.fsmSyncMode === "sync")
+    .map(({ name }) => name);
+  const isMixed = synced.length > 0 && synced.length < withData.length;
+  const syncMode = isMixed ? `sync on ${synced.join(", ")}, and nosync on the others` : status.fsmSyncMode;
+  return { keys: status.keys, revision: status.revision, storeBytes, historyBytes, keepMs, syncMode };
 }

@@ -1,4 +1,5 @@
-import { relative } from "node:path";
+import { dirname, relative } from "node:path";
+import { ignoredVariables } from "@raftkv/node/internal/light";
 import { findCluster, readClusterOrNull } from "../../cluster-dir/directory.js";
 import type { ClusterNode } from "../../cluster-dir/directory.js";
 import type { ClusterWish } from "../../cluster/plan.js";
@@ -100,6 +101,18 @@ export function nextSteps(
   ];
 }
 
+function notesOn({ cwd, env }: Context, { directory, fsmSyncMode, resumed }: StartedCluster): string[] {
+  const synced = fsmSyncMode === "sync" ? "the log and to the store" : "the log, which can rebuild the store";
+  const notes = ignoredVariables(env).map((warning) => `warning: ${warning}`);
+  const above = !resumed && findCluster(cwd) === directory ? findCluster(dirname(cwd)) : null;
+  if (above !== null && above !== directory)
+    notes.push(
+      `note: this cluster is new and empty, and commands in this folder now use it instead of the one in ${above}; ` +
+        `to go back, run \`raftkv cluster stop\` and delete ${directory}`,
+    );
+  return [...notes, `FSM_SYNC_MODE=${fsmSyncMode}: every write is synced to ${synced}`];
+}
+
 function warnOfSlowNodes(context: Context, limitMs: number): (names: readonly string[]) => void {
   return (names) =>
     void context.err.write(`${names.join(", ")} did not stop within ${formatDuration(limitMs)}: killing\n`);
@@ -155,6 +168,7 @@ async function startAndSupervise(
   report(
     `${cluster.resumed ? "resuming" : "starting"} ${count} ${count === 1 ? "node" : "nodes"} in ${directory} …`,
   );
+  for (const line of notesOn(context, cluster)) report(line);
   let lateNodesMessage: string | null = null;
   try {
     const onRecovering = throttled(report);

@@ -13,7 +13,13 @@ import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
 import { visible } from "@raftkv/node/visible-text";
 import { unescapeText } from "../../input/arguments.js";
 import { splitAddress } from "../../base/address.js";
-import { DEFAULT_DIRECTORY, nodeDirectory, readCluster, writeCluster } from "../../cluster-dir/directory.js";
+import {
+  DEFAULT_DIRECTORY,
+  isForeignFile,
+  nodeDirectory,
+  readCluster,
+  writeCluster,
+} from "../../cluster-dir/directory.js";
 import type { ClusterState } from "../../cluster-dir/directory.js";
 import { withClusterLock } from "../../cluster-dir/lock.js";
 import { makeDirectory, removeEmpty } from "../../cluster-dir/make-directory.js";
@@ -213,10 +219,7 @@ function requireEmpty(directory: string, typedDirectory: string | undefined): vo
   if (readCluster(directory) !== null) {
     throw usageError(`${name} holds a cluster: restore into a new --dir`, "NOT_EMPTY");
   }
-  // Two kinds of entry are ignored: our own files, such as `cluster.lock`, and a new file system's lost+found.
-  const foreignEntry = existsSync(directory)
-    ? readdirSync(directory).find((entry) => !entry.startsWith("cluster.") && entry !== "lost+found")
-    : null;
+  const foreignEntry = existsSync(directory) ? readdirSync(directory).find(isForeignFile) : null;
   if (foreignEntry === null || foreignEntry === undefined) return;
   throw usageError(`${name} is not empty (${foreignEntry} …): restore into a new --dir`, "NOT_EMPTY");
 }

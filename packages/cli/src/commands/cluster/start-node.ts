@@ -1,0 +1,83 @@
+// Brings a node of the local cluster back. One that has lost its votes and its log returns as a new member (R25).
+import { setTimeout as sleep } from "node:timers/promises";
+import { ignoredVariables } from "@raftkv/node/internal/light";
+import type { Context } from "../../base/context.js";
+import { CliError, reportOf, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import { clusterIdIn, requireCluster, requireNode } from "../../cluster-dir/directory.js";
+import type { ClusterNode } from "../../cluster-dir/directory.js";
+import { isRunning, runningNodes } from "../../cluster-dir/running.js";
+import { waitUntil } from "../../cluster-dir/wait.js";
+import { withRemembered } from "../../cluster/node-environment.js";
+import type { LogReader } from "../../cluster/node-environment.js";
+import { isWiped, readNodeOptions } from "../../cluster/spawn.js";
+import { NO_TLS_FLAGS, startNode, tlsOfNodes } from "../../cluster/start.js";
+import { withClient } from "../../connect/cluster-request.js";
+import { probeVoting } from "../../connect/probe.js";
+import { throttled } from "../../output/progress-lines.js";
+
+const POLL_MS = 200;
+
+interface Start {
+  readonly directory: string;
+  readonly name: string;
+  readonly limitMs: number;
+  readonly reader: LogReader;
+}
+
+async function replaceMember(context: Context, { directory, limitMs, name }: Start): Promise<void> {
+  const state = requireCluster(directory);
+  const endpoints = runningNodes(directory, state)
+    .map(({ client }) => client)
+    .join();
+  const failed = (why: string): Error =>
+    usageError(
+      `${name} can only rejoin through a running majority, and as RAFTKV_USER=root if users are on: ${why}`,
+      "START_FAILED",
+    );
+  if (endpoints === "") throw failed("no other node is running");
+  const clusterId = clusterIdIn(directory, state) ?? undefined;
+  const options = { ...NO_TLS_FLAGS, endpoints, clusterId, timeout: `${limitMs}ms`, json: false };
+  for (const endMs = performance.now() + limitMs; ; await sleep(POLL_MS)) {
+    try {
+      await withClient(context, options, (client) => client.members.replace(name));
+      return;
+    } catch (error) {
+      const { code, message } = reportOf(error);
+      // The leader refuses until it has noticed that the old process is gone.
+      if (code !== "MEMBER_EXISTS" || performance.now() > endMs) throw failed(message);
+    }
+  }
+}
+
+export async function bringBack(context: Context, start: Start): Promise<ClusterNode> {
+  const { directory, limitMs, name, reader } = start;
+  const { env } = context;
+  const report = (line: string): void => void context.err.write(`${line}\n`);
+  const state = requireCluster(directory);
+  const node = requireNode(state, name);
+  const options = await readNodeOptions(directory, state, node, withRemembered(env, state));
+  for (const warning of ignoredVariables(env)) report(`warning: ${warning}`);
+  if (env["FSM_SYNC_MODE"]?.trim() && options.fsmSyncMode !== (state.fsmSyncMode ?? "nosync"))
+    report(`note: FSM_SYNC_MODE=${options.fsmSyncMode} applies only to this start of ${name}`);
+  const joinsByItself = options.auto === true || options.start === "join";
+  if (joinsByItself || isRunning(directory, node) || !isWiped(directory, node))
+    return startNode(directory, name, limitMs, env, throttled(report), reader);
+  report(`${name}'s data directory is empty, so it rejoins as a new member and copies the data …`);
+  await replaceMember(context, start);
+  const started = await startNode(
+    directory,
+    name,
+    limitMs,
+    { ...env, RAFTKV_JOIN: "true" },
+    throttled(report),
+    reader,
+  );
+  const votes = async () => (await probeVoting(node.client, limitMs, tlsOfNodes(options, env))).ok;
+  if (await waitUntil(votes, { limitMs, everyMs: POLL_MS })) return started;
+  throw new CliError(
+    "START_FAILED",
+    EXIT.unavailable,
+    `${name} is running, but does not vote yet: see \`raftkv member list\``,
+  );
+}
