@@ -95,6 +95,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     "show live throughput, latency and lag for each node",
     () => import("./commands/top.js"),
   ),
+  bench: single(
+    "bench",
+    "measure the cluster, and check that it loses no write",
+    () => import("./commands/bench.js"),
+  ),
   admin: group("admin", "run maintenance and disaster recovery tasks", () => import("./commands/admin.js")),
   snapshot: group("snapshot", "save, inspect and restore backups", () => import("./commands/snapshot.js")),
   backup: group(
@@ -110,13 +115,18 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   wal: group("wal", "inspect a node's write-ahead log", () => import("./commands/wal.js")),
 };
 
-/** Loads the first command that appears in the arguments, or returns null if none does. */
-export async function loadNamed(
-  args: readonly string[],
-): Promise<{ readonly name: string; readonly build: Build } | null> {
-  const name = args.find((arg) => Object.hasOwn(COMMANDS, arg));
-  const command = name === undefined ? undefined : COMMANDS[name];
-  if (name === undefined || command === undefined) return null;
-  const { register } = await command.load();
-  return { name, build: register };
+/** Returns a function that declares all commands. Only the module of `wanted` is loaded, to keep startup fast. */
+export async function loadCommands(wanted: string, chosen: Chosen): Promise<(parser: Argv) => Argv> {
+  const loaded = Object.hasOwn(COMMANDS, wanted) ? await COMMANDS[wanted]?.load() : undefined;
+  return (parser) => {
+    for (const [name, heading] of Object.entries(COMMANDS)) {
+      const build = name === wanted ? loaded?.register : undefined;
+      const { describe, isGroup, usage } = heading;
+      // The other commands are only listed. A single command registers itself, and a group only its subcommands.
+      if (build === undefined) parser.command(usage, describe, (command) => command);
+      else if (!isGroup) build(parser, chosen, heading);
+      else parser.command(usage, describe, (command) => build(command, chosen, heading));
+    }
+    return parser;
+  };
 }

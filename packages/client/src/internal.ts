@@ -3,6 +3,7 @@ export { expiringKeysAt } from "./kv/expiring-keys.js";
 export { parsePosition, resumeOf } from "./consumer/position.js";
 export { KeyValue } from "./model/key-value.js";
 export { compare, del, put } from "./model/operations.js";
+export { toByteCount } from "./model/stream-options.js";
 export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
 export { Claims } from "./queue/claims.js";
 export { pageOf, pauseIgnored, promotion, removal, revival } from "./queue/changes.js";

@@ -11,7 +11,7 @@ import { formatDuration, parseDuration } from "../input/duration.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { lineOf } from "../export/key-value-text.js";
-import { counted, wholeNumber } from "../input/numbers.js";
+import { counted, leaseId } from "../input/numbers.js";
 import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption, flagOption, textOption } from "../input/shared-options.js";
 
@@ -91,7 +91,7 @@ async function revoke(
     return revokeAllOf(context, argv, textArgument("--owner", argv.owner));
   if (argv.owner !== undefined || argv.id === undefined)
     throw usageError("lease revoke needs either an ID or --owner NAME");
-  const lease = wholeNumber("ID", argv.id, 1);
+  const lease = leaseId("ID", argv.id);
   const { deleted, revision } = await withClient(context, argv, (client, timeoutMs) =>
     client.revokeLease(lease, { timeoutMs }),
   );
@@ -104,7 +104,7 @@ async function keepAlive(
   context: Context,
   argv: LeaseArguments & { readonly once: boolean },
 ): Promise<ExitCode> {
-  const id = wholeNumber("ID", argv.id, 1);
+  const id = leaseId("ID", argv.id);
   await withClient(context, argv, async (client, timeoutMs) => {
     const lease = await client.attachLease(id, { timeoutMs });
     if (argv.json) sayJson(context, { lease: id, ttlMs: lease.ttlMs });
@@ -124,7 +124,7 @@ async function ttl(
   context: Context,
   argv: LeaseArguments & { readonly keyEncoding: Encoding },
 ): Promise<ExitCode> {
-  const id = wholeNumber("ID", argv.id, 1);
+  const id = leaseId("ID", argv.id);
   const { keys, remainingMs, ttlMs } = await withClient(context, argv, (client, timeoutMs) =>
     client.leaseStatus(id, { timeoutMs }),
   );

@@ -63,30 +63,16 @@ export function recoverBytes(
   });
 }
 
-/** The words that yargs interprets wherever they appear. */
-const HAZARDS = new Set(["true", "false", "help", "version"]);
-/** In the first two words, `help` is a command (`raftkv help`, `raftkv kv help`). Later it is a key or a value. */
-const COMMAND_WORDS = 2;
+/** Escapes the first character of a word that yargs would interpret, which is enough to hide the word from it. */
+export function hideWord(word: string): string {
+  const isHazard = /^(?:-|(?:true|false|help|completion)$)/.test(word);
+  return isHazard ? escapeByte(word.charCodeAt(0)) + word.slice(1) : word;
+}
 
-/**
- * Escapes the positional arguments that yargs would misread: negative numbers, a lone `-`, reserved words, and words
- * with a leading dash after `--`. `unescapeText` and `bytesOf` reverse the escaping.
- */
-export function escapePositionals(args: readonly string[]): string[] {
-  const escaped: string[] = [];
-  let onlyPositionals = false;
-  for (const [index, arg] of args.entries()) {
-    if (arg === "--" && !onlyPositionals) {
-      onlyPositionals = true;
-      continue;
-    }
-    const isOption = arg.startsWith("-") && arg !== "-" && !/^-\.?\d/.test(arg);
-    const isHazard = HAZARDS.has(arg) && (index >= COMMAND_WORDS || onlyPositionals);
-    const needsEscape = isHazard || (arg.startsWith("-") && (onlyPositionals || !isOption));
-    // Escaping the first character is enough to hide the word from yargs.
-    escaped.push(needsEscape ? escapeByte(arg.charCodeAt(0)) + arg.slice(1) : arg);
-  }
-  return escaped;
+/** Reverses `hideWord` in a value that yargs has parsed. The bytes of invalid UTF-8 stay escaped. */
+export function revealed(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(revealed);
+  return typeof value === "string" ? value.replace(/^[\udc00-\udc7f]/, unescapeText) : value;
 }
 
 /** Returns the exact bytes of an escaped argument. */

@@ -3,7 +3,7 @@ import { unescapeText } from "./arguments.js";
 import { usageError } from "../base/errors.js";
 
 /** The longest delay that a timer supports. Node.js fires a timer of 2^31 ms or more immediately (J). */
-const DURATION_MS_MAX = 2 ** 31 - 1;
+export const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /** Parses a duration from 1 ms to 24 days, such as `500ms`, `5s`, `1.5m` or `1h30m`, into milliseconds. */
 export function parseDuration(option: string, escaped: string): number {

@@ -1,6 +1,6 @@
 import type { Range } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { argumentBytes } from "./byte-text.js";
+import { argumentBytes, shownBytes } from "./byte-text.js";
 import type { Encoding } from "./byte-text.js";
 import { flagOption } from "./shared-options.js";
 import { usageError } from "../base/errors.js";
@@ -57,4 +57,19 @@ export function keyRangeOf(given: KeyArguments): Range<Uint8Array> {
   const key = argumentBytes("KEY", given.key, given.keyEncoding);
   // Appending a zero byte gives the next key in byte order.
   return rangeOf(given, key) ?? { start: key, end: Buffer.concat([key, Buffer.of(0)]) };
+}
+
+/** Says which range a deletion took, because somebody who names two keys may mean only those. */
+export function deletedRange(
+  { end, prefix, start }: Partial<Record<"prefix" | "start" | "end", Uint8Array | string | null | undefined>>,
+  encoding: Encoding,
+): string {
+  const parts = Object.entries({
+    "that start with": prefix,
+    from: start,
+    "up to, but not including,": end,
+  }).flatMap(([words, key]) =>
+    key === undefined || key === null ? [] : [`${words} ${shownBytes(Buffer.from(key), encoding)}`],
+  );
+  return `deleted the range of all keys ${parts.join(" ")}${(prefix ?? end) === undefined ? " onwards" : ""}`;
 }

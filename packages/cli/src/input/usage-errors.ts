@@ -8,16 +8,14 @@ const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-o
 const SETS_PASSWORD = /^raftkv (?:user (?:add|passwd)|auth reset-root)$/;
 
 /** Rewrites a yargs error in terms of what the user typed. `help` is the help text that yargs printed with it. */
-export function explain(message: string, help: string, args: readonly string[]): string {
+export function explain(message: string, help: string): string {
   const firstLine = help.split("\n", 1)[0] ?? "";
   // For `completion`, yargs prints the shell script instead of a usage line, so the usage is supplied here.
   const usage = firstLine.startsWith("raftkv") ? firstLine : "raftkv completion";
   const command = usage.replace(/ [<[].*$/, "");
   const seeHelp = `; see \`${command} --help\``;
   const unknown = /^Unknown (?:argument|command)s?: (.*)$/s.exec(message)?.[1];
-  if (unknown !== undefined) return explainUnknown(typedAs(unknown, args), command, help);
-  const valueless = /^Not enough arguments following: (.*)$/s.exec(message)?.[1];
-  if (valueless !== undefined) return `--${valueless} needs a value${seeHelp}`;
+  if (unknown !== undefined) return explainUnknown(unescapeText(unknown), command, help);
   const missing = /^Missing required arguments?: (.*)$/s.exec(message)?.[1];
   if (missing !== undefined) return `--${missing.replaceAll(", ", " and --")} is missing${seeHelp}`;
   const invalid = /Argument: (\S+), Given: (.*), Choices: (.*)$/m.exec(message);
@@ -27,14 +25,11 @@ export function explain(message: string, help: string, args: readonly string[]):
     return `--${option} is ${unescapeText(given)}, but must be one of ${allowed}${seeHelp}`;
   }
   if (!message.startsWith("Not enough non-option arguments")) return message;
-  const dashed = args.find((arg) => /^-[^-]/.test(arg));
-  const hint =
-    dashed === undefined ? "" : ` (a key or value that starts with a dash, such as ${dashed}, goes after --)`;
-  return `${missingNames(message, usage)} missing: ${usage}${hint}`;
+  return `${missingNames(message, usage)} missing: ${usage}`;
 }
 
 /** `unknown` lists the arguments that `command` does not take, separated by commas. */
-function explainUnknown(unknown: string, command: string, help: string): string {
+export function explainUnknown(unknown: string, command: string, help: string): string {
   const positional = unknown.split(", ").find((argument) => !argument.startsWith("-"));
   const subcommands = listedCommands(command, help);
   // After an unknown command the other arguments are meaningless, so only the command is reported.
@@ -46,13 +41,6 @@ function explainUnknown(unknown: string, command: string, help: string): string 
     return "too many arguments: enter the password at the prompt, or use --new-password-file";
   const advice = hintFor(command, unknown) ?? `; see \`${command} --help\``;
   return `unknown argument: ${unknown}${advice}`;
-}
-
-/** Maps the unknown names that yargs reports without dashes back to the arguments as they were typed. */
-function typedAs(names: string, args: readonly string[]): string {
-  const unknown = new Set(names.split(", "));
-  const typed = args.filter((arg) => unknown.has(arg.replace(/^--?/, "").replace(/=.*$/s, "")));
-  return unescapeText(typed.length > 0 ? [...new Set(typed)].join(", ") : names);
 }
 
 /** Names the missing positional arguments for an error message, as in `KEY and VALUE are`. */

@@ -16,7 +16,7 @@ const GROUPS = {
   "Deploy:": ["setup", "node"],
   "Operate:": ["member", "leader", "auth", "user", "role", "quota", "admin"],
   "Recover:": ["recover", "backup", "snapshot"],
-  "Inspect:": ["status", "health", "top", "routes", "wal"],
+  "Inspect:": ["status", "health", "top", "bench", "routes", "wal"],
 };
 
 /** Sorts the commands of the top-level help under headings, which yargs can do only for options. */

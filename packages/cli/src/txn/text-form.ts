@@ -1,6 +1,6 @@
 import { hasPrefix } from "../input/key-arguments.js";
 import { LONG_DURATION, longDurationOf } from "../input/duration.js";
-import { signedNumberOf } from "../input/numbers.js";
+import { signedNumberOf, whyNoLeaseId } from "../input/numbers.js";
 import { textOf } from "../output/output.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
 import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan.js";
@@ -52,6 +52,12 @@ function numberOfWord(what: string, word: string, where: string): number {
   throw badTxn(where, `${what} is "${text}", but must be a whole number`);
 }
 
+function leaseOfWord(what: string, word: string, where: string): number {
+  const refusal = whyNoLeaseId(what, bytesOfWord(word, where).toString());
+  if (refusal !== null) throw badTxn(where, refusal);
+  return numberOfWord(what, word, where);
+}
+
 function durationOfWord(what: string, word: string, where: string): number {
   const text = bytesOfWord(word, where).toString();
   const value = longDurationOf(text);
@@ -78,7 +84,8 @@ function compareOf(line: string, where: string): ComparePlan {
   }
   const facts = { keys: bytesOfWord(key, where), relation: relation as Relation };
   if (target === "value") return { ...facts, target, operand: bytesOfWord(operand, where) };
-  return { ...facts, target, operand: numberOfWord("the operand", operand, where) };
+  const read = target === "lease" ? leaseOfWord : numberOfWord;
+  return { ...facts, target, operand: read("the operand", operand, where) };
 }
 
 /** An operation's arguments: the positional ones (`bytes`), the options without a value, and those with one. */
@@ -137,7 +144,7 @@ function wordsOf(
       throw badTxn(where, `${word} is not allowed here: ${usage}`);
     if (!takesNumber) flags.add(name);
     else {
-      const read = name === "--ttl" ? durationOfWord : numberOfWord;
+      const read = name === "--ttl" ? durationOfWord : name === "--lease" ? leaseOfWord : numberOfWord;
       numbers.set(name, read(name, rest.length > 0 ? rest.join("=") : (rawWords[++at] ?? ""), where));
     }
   }

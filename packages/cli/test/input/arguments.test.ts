@@ -1,7 +1,7 @@
 // Node.js decodes arguments as UTF-8, which loses invalid bytes. `recoverBytes` gets them back from the raw command
-// line. `escapePositionals` hides arguments that the option parser would interpret.
+// line.
 import { expect } from "chai";
-import { bytesOf, recoverBytes, escapePositionals, unescapeText } from "../../dist/input/arguments.js";
+import { bytesOf, recoverBytes, unescapeText } from "../../dist/input/arguments.js";
 
 describe("recoverBytes", () => {
   it("recovers every byte from 1 to 255", () => {
@@ -33,30 +33,5 @@ describe("recoverBytes", () => {
   it("leaves the arguments unchanged if the raw ones do not match them or are unavailable", () => {
     expect(recoverBytes(["a\ufffd"], () => [Buffer.from([0x62, 0xff])])).to.deep.equal(["a\ufffd"]);
     expect(recoverBytes(["a\ufffd"], () => null)).to.deep.equal(["a\ufffd"]);
-  });
-});
-
-describe("escapePositionals", () => {
-  const roundTrip = (args: readonly string[]): string[] => escapePositionals(args).map(unescapeText);
-
-  it("leaves options and commands as they are", () => {
-    const args = ["kv", "put", "k", "v", "--json", "--timeout=5s", "-h"];
-    expect(escapePositionals(args)).to.deep.equal(args);
-  });
-
-  for (const hazard of ["-", "-5", "-0.5", "-.5", "-1e3", "true", "false", "help", "version"]) {
-    it(`escapes ${hazard} reversibly`, () => {
-      const escaped = escapePositionals(["kv", "put", "k", hazard]);
-      expect(escaped[3]).not.to.equal(hazard);
-      expect(escaped[3]).not.to.match(/^-/);
-      expect(roundTrip(["kv", "put", "k", hazard])).to.deep.equal(["kv", "put", "k", hazard]);
-    });
-  }
-
-  it("escapes everything after --, and drops only the first --", () => {
-    const escaped = escapePositionals(["kv", "put", "--", "--json", "--"]);
-    expect(escaped).to.have.length(4);
-    expect(escaped.slice(2).some((arg) => arg.startsWith("-"))).to.equal(false);
-    expect(escaped.map(unescapeText)).to.deep.equal(["kv", "put", "--json", "--"]);
   });
 });

@@ -7,7 +7,7 @@ import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { keysOf } from "../../input/key-arguments.js";
+import { deletedRange, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyValueJson, keyValueLine } from "../../export/key-value-text.js";
@@ -18,16 +18,13 @@ import { deleteInSteps } from "./delete-in-steps.js";
 import type { Deleted } from "./delete-in-steps.js";
 import { keyNotFound } from "./get.js";
 import { rangeOptions } from "./options.js";
-import { undeleteLine } from "./undelete-line.js";
+import { lineOnKeys, undeleteLine } from "./undelete-line.js";
 
 interface DelArguments extends ClusterOptions, KeyArguments {
   readonly prev: boolean;
   readonly inSteps: boolean;
   readonly valueEncoding: Encoding;
 }
-
-/** A deletion of this many keys prints the command that undoes it. */
-const LARGE_KEYS = 10;
 
 async function remove(
   context: Context,
@@ -59,13 +56,14 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   if (argv.json) {
     const facts = { revision, deleted };
     sayJson(context, argv.prev ? { ...facts, previous: previous.map(keyValueJson) } : facts);
-    return EXIT.done;
+  } else {
+    say(context, `${keys instanceof Uint8Array ? "deleted" : `deleted ${deleted}`}, revision ${revision}`);
+    for (const kv of previous) context.out.write(keyValueLine(kv, argv));
   }
-  const what = keys instanceof Uint8Array ? "deleted" : `deleted ${deleted}`;
-  say(context, `${what}, revision ${revision}`);
-  for (const kv of previous) context.out.write(keyValueLine(kv, argv));
-  const undo = deleted < LARGE_KEYS ? null : undoOf(context, argv, revision, times);
-  if (undo !== null) context.err.write(`to undo this: ${undo}\n`);
+  if (!(keys instanceof Uint8Array))
+    context.err.write(
+      `${deletedRange(keys, argv.keyEncoding)}\nto undo this: ${undoOf(context, argv, revision, times)}\n`,
+    );
   return EXIT.done;
 }
 
@@ -73,15 +71,10 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
  * Returns the undo command. A deletion in steps has several revisions, so it is selected by keys, author and time. The
  * author's name is shortened, because the cluster keeps only its first 64 bytes.
  */
-function undoOf(
-  context: Context,
-  argv: DelArguments,
-  revision: number,
-  times: Deleted["times"],
-): string | null {
+function undoOf(context: Context, argv: DelArguments, revision: number, times: Deleted["times"]): string {
   if (!argv.inSteps) return suggested(context, argv, ["kv", "undo", String(revision)]);
   return times === undefined
-    ? null
+    ? `\`kv undo\` each revision that this lists: ${lineOnKeys(context, argv, "history", ["--deleted"])}`
     : undeleteLine(context, argv, { ...times, by: ownClientName(context).slice(0, 64) });
 }
 

@@ -11,7 +11,7 @@ import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { keyValueJson } from "../../export/key-value-text.js";
-import { wholeNumber } from "../../input/numbers.js";
+import { leaseId } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";
 import { readValue } from "../../input/standard-input.js";
 import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
@@ -43,7 +43,7 @@ async function valueOf(context: Context, argv: PutArguments): Promise<Buffer> {
 
 async function put(context: Context, argv: PutArguments): Promise<ExitCode> {
   const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
-  const lease = argv.lease === undefined ? 0 : wholeNumber("--lease", argv.lease, 1);
+  const lease = argv.lease === undefined ? 0 : leaseId("--lease", argv.lease);
   const ttl = ttlOf(argv.ttl);
   if (lease !== 0 && argv.ttl !== undefined) throw usageError("--lease and --ttl cannot be used together");
   const value = await valueOf(context, argv);

@@ -11,6 +11,8 @@ import { keyValueJson, keyValueLine } from "../../export/key-value-text.js";
 import type { Encodings, FoundKey } from "../../export/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { kindOf } from "../../input/file-kinds.js";
+import { suggested } from "../../connect/suggestion.js";
+import { deletedRange } from "../../input/key-arguments.js";
 import { readText } from "../../input/standard-input.js";
 import { parseTxnJson } from "../../txn/json-form.js";
 import { txnOf } from "../../txn/plan.js";
@@ -88,6 +90,22 @@ function sayResult(context: Context, result: Result, encodings: Encodings): void
   }
 }
 
+function deletedRanges(
+  plan: TxnPlan,
+  { results, succeeded }: Pick<TxnResult<Uint8Array>, "results" | "succeeded">,
+  encodings: Encodings,
+): string[] {
+  return (succeeded ? plan.then : plan.else).flatMap((operation, at) => {
+    const result = results[at];
+    if (operation.op === "txn" && result?.kind === "txn")
+      return deletedRanges(operation.plan, result, encodings);
+    if (operation.op !== "del" || operation.keys instanceof Uint8Array) return [];
+    return result?.kind === "delete" && result.deleted > 0
+      ? [deletedRange(operation.keys, encodings.keyEncoding)]
+      : [];
+  });
+}
+
 function verdict(succeeded: boolean): string {
   return succeeded ? "SUCCESS" : "FAILURE";
 }
@@ -127,6 +145,11 @@ export function txnCommand(parser: Argv, chosen: Chosen): Argv {
         const { txn } = await txnOf(client, plan);
         return txn.commit({ timeoutMs });
       });
+      const ranges = deletedRanges(plan, result, argv);
+      if (ranges.length > 0)
+        context.err.write(
+          `${ranges.join("\n")}\nto undo the transaction: ${suggested(context, argv, ["kv", "undo", String(result.revision)])}\n`,
+        );
       return report(context, result, argv);
     }),
   );

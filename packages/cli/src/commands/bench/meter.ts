@@ -1,0 +1,58 @@
+import { createHistogram } from "node:perf_hooks";
+import type { Histogram } from "node:perf_hooks";
+
+export type Figures = ReturnType<typeof figuresOf>;
+
+function newSpan() {
+  return { fromMs: performance.now(), put: createHistogram(), get: createHistogram() };
+}
+
+function figuresOf({ fromMs, get, put }: ReturnType<typeof newSpan>) {
+  const seconds = Math.ceil(performance.now() - fromMs) / 1_000;
+  const latencies = (micros: Histogram) => {
+    const at = (percent: number) => (micros.count === 0 ? null : micros.percentile(percent) / 1_000);
+    return { count: micros.count, p50Ms: at(50), p99Ms: at(99) };
+  };
+  const requestsPerSecond = Math.round((put.count + get.count) / seconds);
+  return { seconds, requestsPerSecond, puts: latencies(put), gets: latencies(get) };
+}
+
+/** Measures requests in constant memory. A pause is a time in which requests waited and none was answered. */
+export class Meter {
+  readonly #whole = newSpan();
+  readonly #latest = newSpan();
+  #waiting = 0;
+  #silentFromMs = 0;
+  #longestPauseMs = 0;
+
+  /** Returns the time to pass to `answered`. */
+  sent(): number {
+    const nowMs = performance.now();
+    if (this.#waiting++ === 0) this.#silentFromMs = nowMs;
+    return nowMs;
+  }
+
+  answered(kind: "put" | "get", sentMs: number): void {
+    const nowMs = performance.now();
+    const micros = Math.max(1, Math.round((nowMs - sentMs) * 1_000));
+    this.#whole[kind].record(micros);
+    this.#latest[kind].record(micros);
+    this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#silentFromMs);
+    this.#silentFromMs = nowMs;
+    this.#waiting -= 1;
+  }
+
+  /** Returns the figures since the previous call. */
+  takeLatest(): Figures {
+    const figures = figuresOf(this.#latest);
+    this.#latest.fromMs = performance.now();
+    this.#latest.put.reset();
+    this.#latest.get.reset();
+    return figures;
+  }
+
+  totals(): Figures & { readonly longestPauseMs: number } {
+    const openMs = this.#waiting === 0 ? 0 : performance.now() - this.#silentFromMs;
+    return { ...figuresOf(this.#whole), longestPauseMs: Math.round(Math.max(this.#longestPauseMs, openMs)) };
+  }
+}

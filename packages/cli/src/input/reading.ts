@@ -1,0 +1,231 @@
+// Decides what each word of a command line is: a command, an option, an option's value, or an operand. A word is taken
+// as typed, or the line is refused with the way to write it. yargs then gets the line in a form that has one reading.
+import { usageError } from "../base/errors.js";
+import { shellWord } from "../output/shell-word.js";
+import { hideWord, unescapeText } from "./arguments.js";
+import type { Syntax } from "./syntax.js";
+import { explainUnknown } from "./usage-errors.js";
+
+/** After `--`, these commands take another program's command line. All others take operands. */
+const RUNS_PROGRAM = /^raftkv (?:lock|register|config (?:run|watch))$/;
+const HELP = /^(?:--?h(?:elp)?|--help-all)(?:=true)?$/;
+const VERSION = /^--version(?:=true)?$/;
+/** These switches take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
+const STRICT_SWITCHES = new Set(
+  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
+    " ",
+  ),
+);
+
+/** The command that a line names. */
+interface Named {
+  readonly syntax: Syntax;
+  /** The positions of the words that name it. */
+  readonly path: readonly number[];
+}
+
+interface Operand {
+  readonly word: string;
+  /** The switch without a value that stands directly before the word. */
+  readonly afterSwitch: string | null;
+  readonly isAfterDashes: boolean;
+}
+
+interface Words {
+  readonly operands: Operand[];
+  readonly options: Map<string, string | boolean>;
+  /** The words that ask for the help or the version. */
+  readonly questions: string[];
+  readonly unknown: string[];
+}
+
+/** A lone dash and a negative number are no options. */
+function isOption(word: string): boolean {
+  return /^-(?!$|\.?\d)/.test(word);
+}
+
+/** Returns the name under which an option is declared. `--key` would collide with the operand `<key>`. */
+function nameOf(flag: string): string {
+  if (flag === "--key") return "tls-key";
+  return flag.replace(/^--/, "").replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
+/** Returns the position of the next word that may name a command. An option that is not known yet takes a value. */
+export function nextCommandAt(typed: readonly string[], from: number, options?: Syntax["options"]): number {
+  const takesValue = (word: string): boolean =>
+    /^--(?!json$|version$)[^=]+$/.test(word) &&
+    !HELP.test(word) &&
+    options?.get(nameOf(word))?.type !== "boolean";
+  return typed.findIndex((word, at) => at >= from && !isOption(word) && !takesValue(typed[at - 1] ?? ""));
+}
+
+function findCommand(typed: readonly string[], syntax: Syntax, path: readonly number[] = []): Named {
+  const at = nextCommandAt(typed, (path.at(-1) ?? -1) + 1, syntax.options);
+  const inner = syntax.commands.get(typed[at] ?? "");
+  return inner === undefined ? { syntax, path } : findCommand(typed, inner(), [...path, at]);
+}
+
+function switchValue(flag: string, value = "true"): boolean {
+  if (/^(["']?)true\1$/.test(value)) return true;
+  if (STRICT_SWITCHES.has(flag.slice(2)) ? value === "false" : /^(?:false|no?|off|0|)$/i.test(value))
+    return false;
+  throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
+}
+
+function misplaced(option: string | undefined): Error {
+  return usageError(`${option} must stand after the command's name`);
+}
+
+function sortWords(typed: readonly string[], { path, syntax }: Named, command: string): Words {
+  const words: Words = { operands: [], options: new Map(), questions: [], unknown: [] };
+  const dashesAt = typed.includes("--") ? typed.indexOf("--") : typed.length;
+  const end = RUNS_PROGRAM.test(command) ? dashesAt : typed.length;
+  const isPlain = (at: number): boolean => at < end && (at > dashesAt || !isOption(typed[at] ?? ""));
+  for (let at = 0; at < end; at++) {
+    if (at === dashesAt || path.includes(at)) continue;
+    const [word = "", before = ""] = [typed[at], typed[at - 1]];
+    const [flag = "", inline] = word.split(/=(.*)/s);
+    const name = nameOf(flag);
+    const option = syntax.options.get(name);
+    if (isPlain(at)) {
+      if (at < (path.at(-1) ?? 0) && words.unknown.length === 0) throw misplaced(before);
+      const followsSwitch = at < dashesAt && isOption(before) && words.options.get(nameOf(before)) === true;
+      words.operands.push({ word, afterSwitch: followsSwitch ? before : null, isAfterDashes: at > dashesAt });
+    } else if (HELP.test(word) || VERSION.test(word)) words.questions.push(word);
+    else if (option?.type === "boolean") words.options.set(name, switchValue(flag, inline));
+    // An operand can also be given by its name, as in `kv incr KEY --by 5`.
+    else if (option === undefined && !syntax.operands.includes(name)) {
+      // Surplus operands before the first unknown option are its likely cause, as in `lock NAME sh -c true`.
+      if (RUNS_PROGRAM.test(command) && words.unknown.length === 0)
+        words.unknown.push(...words.operands.slice(syntax.required).map((operand) => operand.word));
+      words.unknown.push(word);
+    } else {
+      if (inline === undefined && at + 1 === dashesAt) at += 1;
+      const value = inline ?? (isPlain(at + 1) && !path.includes(at + 1) ? typed[++at] : undefined);
+      if (value !== undefined) words.options.set(name, value);
+      // People add `--prefix` to a PREFIX out of habit, and it changes nothing.
+      else if (option !== undefined || name !== "prefix")
+        throw usageError(
+          `${flag} needs a value${at + 1 < end ? `: write ${flag}=VALUE if it starts with a dash` : ""}; see \`${command} --help\``,
+        );
+      if (name === "endpoints" && isPlain(at + 1)) refuseSplitEndpoints(value ?? "", typed[at + 1] ?? "");
+    }
+  }
+  return words;
+}
+
+/** The shell splits a list at a space, so `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY. */
+function refuseSplitEndpoints(list: string, next: string): void {
+  if ((list.endsWith(",") || next.startsWith(",")) && /:\d+\/?(?:,|$)/.test(next))
+    throw usageError(
+      `--endpoints ends at the space in "${list} ${next}": leave the space out, or put the list in quotes`,
+    );
+}
+
+/** Refuses an operand that looks like part of an option, if the line would select other keys without it. */
+function refuseStrayOperands({ operands, options }: Words, syntax: Syntax): void {
+  if (operands.length <= syntax.required) return;
+  const last = syntax.operands[operands.length - 1] ?? "surplus";
+  const bounds = last === "end" ? operands.slice(-2) : [];
+  const isNumericRange = bounds.every(({ word }) => /^\d/.test(word));
+  const needsKey = options.has("prefix") || options.has("from-key");
+  const isOptional = ["end", "prefix", "surplus"].includes(last) || (last === "key" && !needsKey);
+  for (const operand of operands) {
+    const { afterSwitch, isAfterDashes, word } = operand;
+    const isBound = bounds.includes(operand) && !isNumericRange && !isAfterDashes;
+    const truth = isBound ? /^(?:true|false|yes|no|on|off|1|0)$/i : /^(?:true|false)$/i;
+    const otherwise = `or put -- before ${word} if it is an argument`;
+    if (isOptional && afterSwitch !== null && truth.test(word))
+      throw usageError(
+        `${afterSwitch} takes no value after a space: write ${afterSwitch}=${/^(?:t|y|on|1)/i.test(word)}, ${otherwise}`,
+      );
+    // Word processors turn two hyphens into a dash, which sorts after nearly every key.
+    const pasted = /^[\u2010-\u2015\u2212]+-?([\w-]+)/.exec(word)?.[1] ?? "";
+    if (isBound && syntax.options.has(pasted))
+      throw usageError(`${word} starts with a typographic dash: write --${pasted}, ${otherwise}`);
+  }
+}
+
+/** A misplaced value may be a whole file, such as a private key, which does not belong in a message. */
+function shortened(word: string): string {
+  return unescapeText(word).replace(/^([^\n]{60}|[^\n]{0,60}(?=\n)).+/su, "$1…");
+}
+
+function dashAdvice(word: string, command: string): string {
+  return RUNS_PROGRAM.test(command)
+    ? "only COMMAND and its arguments, after --, can start with a dash"
+    : `a key or value that starts with a dash, such as ${shellWord(shortened(word))}, goes after --`;
+}
+
+/** Refuses `--help` in the place of the last missing operand, and `--version` beside any, since both would exit with 0. */
+function refuseStrayQuestion({ operands, questions, unknown }: Words, syntax: Syntax, command: string): void {
+  const [question = ""] = questions;
+  const given = operands.length + unknown.length;
+  if (given > 0 && !questions.some((word) => HELP.test(word))) {
+    const advice = syntax.options.has("revision")
+      ? "use --revision for an earlier state"
+      : dashAdvice(question, command);
+    throw usageError(`--version prints raftkv's own version, and takes no arguments; ${advice}`);
+  }
+  if (syntax.required > 1 && given + questions.length === syntax.required)
+    throw usageError(`for the help, type \`${command} --help\` alone; ${dashAdvice(question, command)}`);
+}
+
+function refuseUnknown({ operands, unknown }: Words, syntax: Syntax, command: string): void {
+  const [first] = unknown;
+  if (first === undefined) return;
+  const secret = /^--(?:new-)?(?:user-)?password(?==|$)/m.exec(unknown.join("\n"))?.[0];
+  if (secret !== undefined)
+    throw usageError(
+      `there is no ${secret}, since other processes can read arguments: use --password-file, --new-password-file or the prompt`,
+    );
+  const isLong = /^--\w/.test(first);
+  const mayBeOperand = operands.length < (isLong ? syntax.required : syntax.operands.length);
+  const advice = mayBeOperand ? `; ${dashAdvice(first, command)}` : "";
+  throw usageError(explainUnknown(unknown.map(shortened).join(", "), command, "") + advice);
+}
+
+function questionFor(word: string): readonly string[] {
+  if (VERSION.test(word)) return ["--version"];
+  // yargs honors --help-all only together with --help.
+  return word.startsWith("--help-all") ? ["--help", "--help-all"] : HELP.test(word) ? ["--help"] : [];
+}
+
+/** Returns the words from which yargs prints a help text, or says that a command is missing or unknown. */
+function withoutCommand(typed: readonly string[], { path, syntax }: Named): readonly string[] {
+  const from = (path.at(-1) ?? -1) + 1;
+  const at = nextCommandAt(typed, from);
+  if (from === 0 && typed[at] === "completion") return typed.slice(at);
+  const skipped = typed.slice(from, at < 0 ? undefined : at).findIndex((word) => syntax.commands.has(word));
+  if (skipped >= 0) throw misplaced(typed[from + skipped - 1]);
+  const stray = typed.slice(at, at + 1).map((word) => (word === "help" ? "--help" : hideWord(word)));
+  return [...stray, ...typed.flatMap(questionFor)];
+}
+
+/** Returns the line for yargs: the command, its operands, and then each option with its value. @throws {CliError} USAGE. */
+export function readWords(typed: readonly string[], root: Syntax): readonly string[] {
+  const named = findCommand(typed, root);
+  const { path, syntax } = named;
+  const names = path.map((at) => typed[at] ?? "");
+  const isGroup = syntax.commands.size > 0 && syntax.options.size === 0;
+  if (isGroup) return [...names, ...withoutCommand(typed, named)];
+  const command = ["raftkv", ...names].join(" ");
+  const words = sortWords(typed, named, command);
+  const operands = words.operands.map(({ word }) => word);
+  // `raftkv export help` asks for help, as `raftkv kv help` does. With more words, `help` is a key or a name.
+  if (typed[1] === "help" && operands[0] === "help" && (typed.length === 2 || syntax.operands.length === 0))
+    return [...names, "--help"];
+  if (words.questions.length > 0) {
+    refuseStrayQuestion(words, syntax, command);
+    return [...names, ...words.questions.flatMap(questionFor)];
+  }
+  refuseUnknown(words, syntax, command);
+  refuseStrayOperands(words, syntax);
+  for (const [at, name] of syntax.operands.slice(0, operands.length).entries())
+    if ((words.options.get(name) ?? operands[at]) !== operands[at])
+      throw usageError(`${name.toUpperCase()} is given twice: leave out --${name}`);
+  const options = [...words.options].flatMap(([name, value]) =>
+    typeof value === "boolean" ? [`--${name}=${value}`] : [`--${name}`, hideWord(value)],
+  );
+  return [...names, ...operands.map(hideWord), ...options];
+}

@@ -1,0 +1,29 @@
+import { expect } from "chai";
+import { patient, raftkv } from "../support/captured.js";
+import { oneNode } from "../support/one-node.js";
+
+describe("a deletion", () => {
+  const node = oneNode();
+  const run = (line: string, input = "") =>
+    raftkv(patient(line.split(" ")), { env: { RAFTKV_ENDPOINTS: node.endpoint }, input: Buffer.from(input) });
+
+  for (const [line, range] of [
+    ["kv del a c", "from a up to, but not including, c"],
+    ["kv del a --from-key --json", "from a onwards"],
+    ["kv del b --prefix", "that start with b"],
+    ["kv txn", "from a up to, but not including, d"],
+  ] as const)
+    it(`by \`${line}\` names its range, and a command that undoes it`, async () => {
+      await run("kv put b kept");
+      const [said, undo = ""] = (await run(line, "\ndel a d\n")).err.split("\n");
+      expect(said).to.equal(`deleted the range of all keys ${range}`);
+      await run(undo.replace(/.*: raftkv /, ""));
+      expect(String((await run("kv get b")).out)).to.equal("kept");
+      expect(await run("kv del b")).to.include({ code: 0, err: "" });
+    });
+
+  it("does not depend on a lease id from etcdctl that is read as decimal", async () => {
+    for (const input of ['lease("b") = "0000000000000010"\n\ndel b', "\nput b v --lease 0000000000000010"])
+      expect((await run("kv txn", input)).err).to.contain("write 16 (BAD_INPUT)");
+  });
+});

@@ -1,0 +1,203 @@
+import { readFileSync, readdirSync } from "node:fs";
+import { PassThrough } from "node:stream";
+import { Random, byTier, seed } from "@raftkv/kit";
+import { expect } from "chai";
+import { parseWords } from "../../dist/command-line.js";
+import { COMMANDS, loadCommands } from "../../dist/commands.js";
+import { syntaxOf } from "../../dist/input/syntax.js";
+import type { Syntax } from "../../dist/input/syntax.js";
+
+type Parsed = Readonly<Record<string, unknown>>;
+
+const DASHED = [
+  "---",
+  "----=",
+  "-x",
+  "-h",
+  "-hush",
+  "- host: a\n- host: b",
+  "--x=y",
+  "--json\nx",
+  "--help",
+  "--version",
+  "--get-yargs-completions",
+  "--_",
+  "--$0",
+  "--constructor",
+];
+const PLAIN = [
+  "",
+  " ",
+  "-",
+  "-5",
+  "-.5",
+  "-1e3",
+  "-0",
+  "true",
+  "false",
+  "True",
+  "no",
+  "null",
+  "help",
+  "version",
+  "completion",
+  "007",
+  "1e3",
+  "0x10",
+  "1.0",
+  "9007199254740993",
+  '"a"',
+  "'a'",
+  "a=b",
+  "a,b",
+  "kv",
+  "__proto__",
+  "\u{1f600}",
+  "\udcff",
+];
+
+async function read(words: readonly string[]): Promise<Parsed | "refused" | "printed"> {
+  const sink = new PassThrough().resume();
+  try {
+    const { action, parsed } = await parseWords(words, {
+      out: sink,
+      err: sink,
+      input: sink,
+      env: {},
+      cwd: "/",
+      commandName: null,
+    });
+    return action === null ? "printed" : parsed;
+  } catch (error) {
+    expect(error, JSON.stringify(words)).to.include({ code: "USAGE" });
+    return "refused";
+  }
+}
+
+function* commandsBelow(path: readonly string[], syntax: Syntax): Generator<[readonly string[], Syntax]> {
+  if (syntax.options.size > 0) yield [path, syntax];
+  for (const [name, inner] of syntax.commands) yield* commandsBelow([...path, name], inner());
+}
+
+/** Each trial is a line, the arguments that it must yield, and whether it may be refused instead. */
+function* trials(
+  path: readonly string[],
+  syntax: Syntax,
+  random: Random,
+): Generator<[string[], Parsed, boolean]> {
+  const options = [...syntax.options];
+  const awkward = [...DASHED, ...PLAIN, random.pick(options)[0]];
+  const needed = options.flatMap(([name, { demandOption }]) => (demandOption ? [`--${name}=x`] : []));
+  const usual = syntax.operands.map((name): string => (name === "kind" ? "user" : `the-${name}`));
+  const named = (operands: readonly string[]) =>
+    Object.fromEntries(syntax.operands.map((name, at) => [name, operands[at]]));
+  const runsProgram = /^(?:lock|register|config,(?:run|watch))$/.test(path.join());
+  const hasJson = syntax.options.has("json");
+  for (const [at, name] of syntax.operands.entries()) {
+    const word = random.pick(awkward);
+    const operands = usual.with(at, word);
+    const isChoice = name === "kind";
+    // Without `--`, these words are questions wherever the line would be right without them, or has no other operand.
+    const isQuestion =
+      /^(?:-h|--help|--version|help)$/.test(word) && (syntax.required < 2 || syntax.required < usual.length);
+    if (!isQuestion) {
+      yield [[...path, ...operands, ...needed], named(operands), isChoice || DASHED.includes(word)];
+      if (hasJson)
+        yield [
+          [...path, ...operands.toSpliced(at, 0, "--json"), ...needed],
+          { ...named(operands), json: true },
+          true,
+        ];
+    }
+    const escaped = usual.with(at, random.pick([word, "--", `--${random.pick(options)[0]}`]));
+    yield [[...path, ...needed, "--", ...escaped], named(escaped), isChoice || runsProgram];
+  }
+  const line = [...path, ...usual, ...needed];
+  const surplus = random.pick(PLAIN.filter((word) => word !== "help"));
+  yield [[...line, surplus], { _: [...path, surplus] }, true];
+  if (hasJson) yield [["--json", ...line], { ...named(usual), json: true }, false];
+  const valued = options.filter(([, { type }]) => type !== "boolean");
+  for (const [name, { choices, implies }] of random.shuffled(valued).slice(0, byTier(2, Infinity, 2))) {
+    const word = random.pick([...awkward, `--${random.pick(options)[0]}`]);
+    const isInline = random.chance(0.5);
+    const rest = line.filter((other) => other !== `--${name}=x`);
+    const words = rest.toSpliced(
+      random.between(0, rest.length),
+      0,
+      ...(isInline ? [`--${name}=${word}`] : [`--${name}`, word]),
+    );
+    const mayRefuse = (choices ?? implies) !== undefined || (!isInline && !PLAIN.includes(word));
+    yield [words, { ...named(usual), [name]: word }, mayRefuse];
+  }
+}
+
+describe("the reading of a command line", () => {
+  for (const group of Object.keys(COMMANDS)) {
+    it(`passes each awkward word to \`${group}\` unchanged, or refuses the line`, async () => {
+      const random = new Random(seed() + Object.keys(COMMANDS).indexOf(group));
+      const define = await loadCommands(group, { runs: () => () => undefined, afterDashes: [] });
+      const commands = [...commandsBelow([], syntaxOf(define))];
+      expect(commands).not.to.have.length(0);
+      for (const [path, syntax] of commands)
+        for (const [words, wanted, mayRefuse] of trials(path, syntax, random)) {
+          const parsed = await read(words);
+          if (parsed !== "refused" || !mayRefuse)
+            expect(parsed, `RAFTKV_SEED=${seed()} ${JSON.stringify(words)}`)
+              .to.be.an("object")
+              .that.deep.includes(wanted);
+        }
+    });
+  }
+
+  const released: Readonly<Record<string, Parsed>> = {
+    "kv put flag --json true": { key: "flag", value: "true", json: true },
+    "kv del a true": { end: "true" },
+    "kv del a --json -- true": { end: "true" },
+    "kv del --prefix true": { key: "true", prefix: true },
+    "kv range --prefix true": { key: "true", prefix: true },
+    "kv range --json 0 9": { key: "0", end: "9" },
+    "kv incr n --json 1": { by: "1" },
+    "kv incr n --by 5": { by: "5" },
+    "kv usage a/ --prefix": { prefix: "a/" },
+    "kv history --by -- -x": { by: "-x" },
+    "kv undo 5 --dryRun": { dryRun: true },
+    "kv undo 5 --dry-run --dry-run=no": { dryRun: false },
+    "kv --ttl 5s put k v --key f": { key: "k", ttl: "5s", tlsKey: "f" },
+    "lock l -- ls --help": { name: "l" },
+  };
+  for (const [line, wanted] of Object.entries(released))
+    it(`reads \`${line}\` as released`, async () => {
+      expect(await read(line.split(" "))).to.deep.include(wanted);
+    });
+
+  it("still answers a request for help", async () => {
+    for (const line of [
+      "kv help",
+      "export help",
+      "kv put -h",
+      "kv put k v --help",
+      "help kv put k",
+      "-h kv",
+      "kv --version",
+    ])
+      expect(await read(line.split(" ")), line).to.equal("printed");
+  });
+
+  it("accepts every command in the manual's code blocks", async () => {
+    const docs = new URL("../../../../docs/", import.meta.url);
+    const pages = readdirSync(docs, { recursive: true, encoding: "utf8" }).filter((name) =>
+      name.endsWith(".md"),
+    );
+    const blocks = pages.flatMap(
+      (page) => readFileSync(new URL(page, docs), "utf8").match(/```sh\n.*?```/gs) ?? [],
+    );
+    const lines =
+      blocks
+        .join("\n")
+        .replaceAll("\\\n", "")
+        .match(/(?<=^ *(?:npx (?:--no-install )?)?raftkv )(?:"[^"]*"|'[^']*'|[^\n#|<>&;])+/gm) ?? [];
+    expect(lines).to.have.length.above(50);
+    for (const line of new Set(lines))
+      expect(await read(line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []), line).not.to.equal("refused");
+  });
+});
