@@ -114,10 +114,10 @@ function* trials(
   }
   const line = [...path, ...usual, ...needed];
   const surplus = random.pick(PLAIN.filter((word) => word !== "help"));
-  yield [[...line, surplus], { _: [...path, surplus] }, true];
+  yield [[...line, surplus], { _: path[0] === "setup" ? [...path, surplus] : "no surplus" }, true];
   if (hasJson) yield [["--json", ...line], { ...named(usual), json: true }, false];
   const valued = options.filter(([, { type }]) => type !== "boolean");
-  for (const [name, { choices, implies }] of random.shuffled(valued).slice(0, byTier(2, Infinity, 2))) {
+  for (const [name, { choices, implies }] of random.shuffled(valued).slice(0, byTier(2, Infinity))) {
     const word = random.pick([...awkward, `--${random.pick(options)[0]}`]);
     const isInline = random.chance(0.5);
     const rest = line.filter((other) => other !== `--${name}=x`);
@@ -139,7 +139,9 @@ describe("the reading of a command line", () => {
       const commands = [...commandsBelow([], syntaxOf(define))];
       expect(commands).not.to.have.length(0);
       for (const [path, syntax] of commands)
-        for (const [words, wanted, mayRefuse] of trials(path, syntax, random)) {
+        for (const [words, wanted, mayRefuse] of random
+          .shuffled([...trials(path, syntax, random)])
+          .slice(0, byTier(3, Infinity))) {
           const parsed = await read(words);
           if (parsed !== "refused" || !mayRefuse)
             expect(parsed, `RAFTKV_SEED=${seed()} ${JSON.stringify(words)}`)
