@@ -118,17 +118,15 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
           }),
       );
 
-  for (const [trouble, strike] of [
-    ["is killed", (cluster, name) => void cluster.kill(name)],
-    ["cannot write its log", (cluster, name) => cluster.holdLog(name)],
-  ] satisfies [string, (cluster: SimulatedCluster, name: string) => (() => void) | undefined][])
+  for (const trouble of ["is killed", "cannot write its log"])
     itLong(`gets its snapshot at full speed once the other follower ${trouble}`, () =>
       underLoad({}, async (cluster, load) => {
         const [leader, away, other] = load.names;
         cluster.kill(away);
         await written(load, 2_500 * KIB);
         cluster.launch(away);
-        const mend = strike(cluster, other);
+        const mend = cluster.holdLog(other);
+        if (trouble === "is killed") cluster.kill(other);
         // Reads go on without a commit, so the leader does not take the cluster for idle.
         const reader = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
         const state = { reads: true };
@@ -142,7 +140,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
         expect(load.longestMs, "the longest put").to.be.below(withinMs);
         state.reads = false;
         await reading;
-        mend?.();
+        if (trouble !== "is killed") mend();
       }),
     );
 
