@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { closeSync, fstatSync, mkdirSync, openSync, readdirSync } from "node:fs";
+import { closeSync, fstatSync, lstatSync, mkdirSync, openSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { NodeOptions } from "@raftkv/node";
 import { EXIT, exitMeaning } from "../base/exit-codes.js";
@@ -111,7 +111,8 @@ export function isWiped(directory: string, node: ClusterNode): boolean {
   try {
     return readdirSync(nodeDirectory(directory, node.name)).every((name) => name === "node.log");
   } catch {
-    return true;
+    // A folder that cannot be read, or a link to a disk that is not mounted, may still hold the data.
+    return lstatSync(nodeDirectory(directory, node.name), { throwIfNoEntry: false }) === undefined;
   }
 }
 

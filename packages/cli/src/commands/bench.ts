@@ -68,7 +68,7 @@ function planText({ count, prefix, putBytes, rate, timeMs }: Plan): string {
   const history =
     rate === 0
       ? `Each put adds about ${shownSize(putBytes)}`
-      : `That adds about ${shownSize(puts * putBytes)}`;
+      : `That adds up to ${shownSize(puts * putBytes)}`;
   return `Putting and getting ${count} temporary keys under ${visible(prefix)} for ${formatDuration(timeMs)}.\n${history} of history to each member.\n`;
 }
 

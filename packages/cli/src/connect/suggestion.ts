@@ -4,6 +4,11 @@ import { unescapeText } from "../input/arguments.js";
 import { shellWord } from "../output/shell-word.js";
 import type { ClusterOptions } from "./cluster-request.js";
 
+/** Adds the endpoints of RAFTKV_ENDPOINTS, which may have been set for one command only. An undo must not miss them. */
+export function withEndpoints<Options extends ClusterOptions>({ env }: Context, options: Options): Options {
+  return { ...options, endpoints: options.endpoints ?? (env["RAFTKV_ENDPOINTS"]?.trim() || undefined) };
+}
+
 /** Returns a command to suggest. It repeats the connection options, so that it cannot reach another cluster. */
 export function suggested(
   context: Context,

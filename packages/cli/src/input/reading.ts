@@ -8,6 +8,8 @@ import { explainUnknown } from "./usage-errors.js";
 
 /** After `--`, these commands take another program's command line. All others take operands. */
 const RUNS_PROGRAM = /^raftkv (?:lock|register|config (?:run|watch))$/;
+/** A wrong range harms nothing in these commands, so only `true` and `false` are doubted as its bounds. */
+const ONLY_READS = /^raftkv (?:export|kv (?:range|watch|history))$/;
 const HELP = /^(?:--?h(?:elp)?|--help-all)(?:=true)?$/;
 const VERSION = /^--version(?:=true)?$/;
 /** These switches take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
@@ -123,21 +125,24 @@ function refuseSplitEndpoints(list: string, next: string): void {
 }
 
 /** Refuses an operand that looks like part of an option, if the line would select other keys without it. */
-function refuseStrayOperands({ operands, options }: Words, syntax: Syntax): void {
+function refuseStrayOperands({ operands, options }: Words, syntax: Syntax, command: string): void {
   if (operands.length <= syntax.required) return;
   const last = syntax.operands[operands.length - 1] ?? "surplus";
   const bounds = last === "end" ? operands.slice(-2) : [];
-  const isNumericRange = bounds.every(({ word }) => /^\d/.test(word));
+  const isNumericRange = bounds.every(({ word }) => /^\d+$/.test(word));
   const needsKey = options.has("prefix") || options.has("from-key");
   const isOptional = ["end", "prefix", "surplus"].includes(last) || (last === "key" && !needsKey);
   for (const operand of operands) {
     const { afterSwitch, isAfterDashes, word } = operand;
     const isBound = bounds.includes(operand) && !isNumericRange && !isAfterDashes;
-    const truth = isBound ? /^(?:true|false|yes|no|on|off|1|0)$/i : /^(?:true|false)$/i;
-    const otherwise = `or put -- before ${word} if it is an argument`;
-    if (isOptional && afterSwitch !== null && truth.test(word))
+    const bare = word.trim();
+    const isLooseTruth =
+      /^(?:yes|no|on|off|1|0)$/i.test(bare) || (operand === bounds[1] && /^[ynft]$/i.test(bare));
+    const isTruth = /^(?:true|false)$/i.test(bare) || (isBound && isLooseTruth && !ONLY_READS.test(command));
+    const otherwise = `or put -- before ${bare} if it is an argument`;
+    if (isOptional && afterSwitch !== null && isTruth)
       throw usageError(
-        `${afterSwitch} takes no value after a space: write ${afterSwitch}=${/^(?:t|y|on|1)/i.test(word)}, ${otherwise}`,
+        `${afterSwitch} takes no value after a space: write ${afterSwitch}=${/^(?:t|y|on|1)/i.test(bare)}, ${otherwise}`,
       );
     // Word processors turn two hyphens into a dash, which sorts after nearly every key.
     const pasted = /^[\u2010-\u2015\u2212]+-?([\w-]+)/.exec(word)?.[1] ?? "";
@@ -157,7 +162,7 @@ function dashAdvice(word: string, command: string): string {
     : `a key or value that starts with a dash, such as ${shellWord(shortened(word))}, goes after --`;
 }
 
-/** Refuses `--help` in the place of the last missing operand, and `--version` beside any, since both would exit with 0. */
+/** Refuses `--help` in the place of a key or its value, and `--version` beside any operand, since both would exit with 0. */
 function refuseStrayQuestion({ operands, questions, unknown }: Words, syntax: Syntax, command: string): void {
   const [question = ""] = questions;
   const given = operands.length + unknown.length;
@@ -167,7 +172,11 @@ function refuseStrayQuestion({ operands, questions, unknown }: Words, syntax: Sy
       : dashAdvice(question, command);
     throw usageError(`--version prints raftkv's own version, and takes no arguments; ${advice}`);
   }
-  if (syntax.required > 1 && given + questions.length === syntax.required)
+  if (
+    syntax.required > 1 &&
+    syntax.operands.includes("value") &&
+    given + questions.length === syntax.required
+  )
     throw usageError(`for the help, type \`${command} --help\` alone; ${dashAdvice(question, command)}`);
 }
 
@@ -220,7 +229,7 @@ export function readWords(typed: readonly string[], root: Syntax): readonly stri
     return [...names, ...words.questions.flatMap(questionFor)];
   }
   refuseUnknown(words, syntax, command);
-  refuseStrayOperands(words, syntax);
+  refuseStrayOperands(words, syntax, command);
   for (const [at, name] of syntax.operands.slice(0, operands.length).entries())
     if ((words.options.get(name) ?? operands[at]) !== operands[at])
       throw usageError(`${name.toUpperCase()} is given twice: leave out --${name}`);

@@ -6,6 +6,8 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
+  unlinkSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
@@ -65,6 +67,10 @@ describe("a cluster of real processes that was stopped", () => {
     const oldId = serverId();
     await here.must("cluster kill n3");
     rmSync(join(here.directory, "n3"), { recursive: true });
+    symlinkSync("/not/mounted", join(here.directory, "n3"));
+    expect((await here.run("cluster start-node n3")).code).not.to.equal(0);
+    expect(String((await here.must("member list --json")).out), "a link may lead to data").to.contain(oldId);
+    unlinkSync(join(here.directory, "n3"));
     const { err } = await here.must("cluster start-node n3", {
       env: { FSM_SYNC_MODE: "", RAFTKV_FSM_SYNC_MODE: "nosync" },
     });

@@ -1,4 +1,6 @@
-import { until } from "@raftkv/kit";
+import { cpSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { DiskBudget } from "../../dist/commands/bench/disk-budget.js";
@@ -62,6 +64,31 @@ describe("raftkv bench", () => {
     const { code, out } = await bench(`${login} --prefix team/ --time 1h --value-size 1MiB`);
     expect(String(out)).to.contain("31 puts").and.contain("may not see how much disk space is free");
     expect(code).to.equal(3);
+  });
+
+  it("keeps to the small disk of a member that is down", async () => {
+    const budget = new DiskBudget();
+    const large = { name: "n1", diskFreeBytes: 100_000 * MIB };
+    await budget.refresh(async () => [large, { name: "n2", diskFreeBytes: 1_000 * MIB }]);
+    await budget.refresh(async () => [large]);
+    expect(budget.spend(500 * MIB)).to.contain("the disk of n2");
+  });
+
+  it("exits with 1 if the cluster goes back to before its start", async () => {
+    const { bench, cluster, loaded } = await prepare();
+    const [data, copy] = [cluster.dataDir("n1"), join(temporaryDirectory(), "copy")];
+    await cluster.stop("n1");
+    cpSync(data, copy, { recursive: true });
+    await cluster.start("n1");
+    const running = bench("--time 1h");
+    await loaded();
+    await cluster.kill("n1");
+    rmSync(data, { recursive: true });
+    cpSync(copy, data, { recursive: true });
+    await cluster.start("n1");
+    const { code, out } = await running;
+    expect(String(out)).to.match(/^FAILED: writes were lost/m);
+    expect(code).to.equal(1);
   });
 
   it("leaves half of a disk that its members share, and writes nothing to one that is low", async () => {

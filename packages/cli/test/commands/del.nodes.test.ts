@@ -17,6 +17,7 @@ describe("a deletion", () => {
       await run("kv put b kept");
       const [said, undo = ""] = (await run(line, "\ndel a d\n")).err.split("\n");
       expect(said).to.equal(`deleted the range of all keys ${range}`);
+      expect(undo).to.contain(`--endpoints ${node.endpoint}`);
       await run(undo.replace(/.*: raftkv /, ""));
       expect(String((await run("kv get b")).out)).to.equal("kept");
       expect(await run("kv del b")).to.include({ code: 0, err: "" });

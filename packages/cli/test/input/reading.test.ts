@@ -99,7 +99,8 @@ function* trials(
     const isChoice = name === "kind";
     // Without `--`, these words are questions wherever the line would be right without them, or has no other operand.
     const isQuestion =
-      /^(?:-h|--help|--version|help)$/.test(word) && (syntax.required < 2 || syntax.required < usual.length);
+      /^(?:-h|--help|--version|help)$/.test(word) &&
+      (!syntax.operands.includes("value") || syntax.required < 2 || syntax.required < usual.length);
     if (!isQuestion) {
       yield [[...path, ...operands, ...needed], named(operands), isChoice || DASHED.includes(word)];
       if (hasJson)
@@ -158,6 +159,8 @@ describe("the reading of a command line", () => {
     "kv del --prefix true": { key: "true", prefix: true },
     "kv range --prefix true": { key: "true", prefix: true },
     "kv range --json 0 9": { key: "0", end: "9" },
+    "kv range --json no np": { key: "no", end: "np" },
+    "kv del --json f m": { key: "f", end: "m" },
     "kv incr n --json 1": { by: "1" },
     "kv incr n --by 5": { by: "5" },
     "kv usage a/ --prefix": { prefix: "a/" },
@@ -177,6 +180,7 @@ describe("the reading of a command line", () => {
       "kv help",
       "export help",
       "kv put -h",
+      "user grant ann --help",
       "kv put k v --help",
       "help kv put k",
       "-h kv",

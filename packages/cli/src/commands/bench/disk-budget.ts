@@ -10,6 +10,8 @@ const COPIES = 3;
 export class DiskBudget {
   spentBytes = 0;
   #limit = { bytes: 32 * MIB, why: "this client may not see how much disk space is free" };
+  /** A member that is down keeps its last limit, because it gets all the writes when it returns. */
+  readonly #limits = new Map<string, { bytes: number; why: string }>();
   readonly #floorBytes = new Map<string, number>();
 
   /** Counts a write, or returns why it must not be sent. */
@@ -23,13 +25,17 @@ export class DiskBudget {
     ask: () => Promise<readonly Pick<NodeStatus, "name" | "diskFreeBytes" | "diskLow">[]>,
   ): Promise<void> {
     const { spentBytes } = this;
-    const limits = (await ask()).map(({ diskFreeBytes, diskLow, name }, _, members) => {
+    const members = await ask();
+    for (const { diskFreeBytes, diskLow, name } of members) {
       const floorBytes = this.#floorBytes.get(name) ?? Math.max(FREE_BYTES_MIN, diskFreeBytes / 2);
       this.#floorBytes.set(name, floorBytes);
       // The members may share one disk, as those of a local cluster do.
       const bytes = diskLow ? 0 : spentBytes + (diskFreeBytes - floorBytes) / COPIES / members.length;
-      return { bytes, why: `the disk of ${name} has only ${Math.round(diskFreeBytes / MIB)} MiB free` };
-    });
-    this.#limit = limits.sort((a, b) => a.bytes - b.bytes)[0] ?? this.#limit;
+      this.#limits.set(name, {
+        bytes,
+        why: `the disk of ${name} has only ${Math.round(diskFreeBytes / MIB)} MiB free`,
+      });
+    }
+    this.#limit = [...this.#limits.values()].sort((a, b) => a.bytes - b.bytes)[0] ?? this.#limit;
   }
 }

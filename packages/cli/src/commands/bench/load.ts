@@ -35,7 +35,12 @@ export async function runLoad(
   const ended = once(ending.signal, "abort");
   const end = (): void => ending.abort();
   const fail = (error: Error): void => {
-    failures.push(error);
+    const hasExpired = "code" in error && error.code === "LEASE_NOT_FOUND";
+    failures.push(
+      hasExpired
+        ? new Error("the temporary keys have expired, because their lease could not be renewed")
+        : error,
+    );
     end();
   };
   setMaxListeners(0, ending.signal);
@@ -57,7 +62,7 @@ export async function runLoad(
       const kind = phase === 0 ? "put" : "get";
       const shortage = kind === "put" ? budget.spend(putBytes) : null;
       if (shortage !== null) throw new Error(`the load stopped early, because ${shortage}`);
-      const sentMs = meter.sent();
+      const sentMs = meter.sent(kind);
       // A request waits out any outage, because a put that was given up would have no known outcome.
       await registers[kind](registers.all[index] as Register, DURATION_MS_MAX);
       meter.answered(kind, sentMs);
@@ -75,10 +80,14 @@ export async function runLoad(
   const calling = inAllCallers(call);
   await ended;
   clearTimeout(timer);
-  const lastMs = signal.aborted ? INTERRUPTED_MS : timeoutMs;
-  const isAnswered = (await Promise.race([calling, sleep(lastMs, null, { ref: false })])) !== null;
+  const interrupted = (signal.aborted ? Promise.resolve() : once(signal, "abort")).then(() =>
+    sleep(INTERRUPTED_MS, null, { ref: false }),
+  );
+  const isAnswered =
+    (await Promise.race([calling, interrupted, sleep(timeoutMs, null, { ref: false })])) !== null;
   const totals = meter.totals();
-  if (isAnswered) await inAllCallers(readBack);
+  if (isAnswered)
+    await Promise.all([inAllCallers(readBack), registers.requireRevision(timeoutMs).catch(fail)]);
   else fail(new Error("the cluster did not answer the last requests in time"));
   const failure = failures.find((error) => error instanceof Violation) ?? failures[0] ?? null;
   return { totals, failure, isAnswered };

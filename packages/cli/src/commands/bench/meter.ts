@@ -17,18 +17,17 @@ function figuresOf({ fromMs, get, put }: ReturnType<typeof newSpan>) {
   return { seconds, requestsPerSecond, puts: latencies(put), gets: latencies(get) };
 }
 
-/** Measures requests in constant memory. A pause is a time in which requests waited and none was answered. */
+/** Measures requests in constant memory. A pause is a time in which puts, or gets, waited and none was answered. */
 export class Meter {
   readonly #whole = newSpan();
   readonly #latest = newSpan();
-  #waiting = 0;
-  #silentFromMs = 0;
+  readonly #open = { put: { count: 0, silentFromMs: 0 }, get: { count: 0, silentFromMs: 0 } };
   #longestPauseMs = 0;
 
   /** Returns the time to pass to `answered`. */
-  sent(): number {
+  sent(kind: "put" | "get"): number {
     const nowMs = performance.now();
-    if (this.#waiting++ === 0) this.#silentFromMs = nowMs;
+    if (this.#open[kind].count++ === 0) this.#open[kind].silentFromMs = nowMs;
     return nowMs;
   }
 
@@ -37,9 +36,9 @@ export class Meter {
     const micros = Math.max(1, Math.round((nowMs - sentMs) * 1_000));
     this.#whole[kind].record(micros);
     this.#latest[kind].record(micros);
-    this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#silentFromMs);
-    this.#silentFromMs = nowMs;
-    this.#waiting -= 1;
+    this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#open[kind].silentFromMs);
+    this.#open[kind].silentFromMs = nowMs;
+    this.#open[kind].count -= 1;
   }
 
   /** Returns the figures since the previous call. */
@@ -52,7 +51,12 @@ export class Meter {
   }
 
   totals(): Figures & { readonly longestPauseMs: number } {
-    const openMs = this.#waiting === 0 ? 0 : performance.now() - this.#silentFromMs;
-    return { ...figuresOf(this.#whole), longestPauseMs: Math.round(Math.max(this.#longestPauseMs, openMs)) };
+    const openMs = Object.values(this.#open).map((open) =>
+      open.count === 0 ? 0 : performance.now() - open.silentFromMs,
+    );
+    return {
+      ...figuresOf(this.#whole),
+      longestPauseMs: Math.round(Math.max(this.#longestPauseMs, ...openMs)),
+    };
   }
 }

@@ -25,6 +25,7 @@ export class Registers {
   readonly #client: Client;
   readonly #options: { readonly lease: number; readonly valueBytes: number };
   readonly #pool: Buffer;
+  #acknowledgedRevision = 0;
 
   constructor(client: Client, options: { prefix: string; count: number; lease: number; valueBytes: number }) {
     const { count, prefix, valueBytes } = options;
@@ -41,11 +42,24 @@ export class Registers {
 
   async put(register: Register, timeoutMs: number): Promise<void> {
     const version = ++register.sent;
-    await this.#client.put(register.key, this.#valueOf(register, version), {
+    const { revision } = await this.#client.put(register.key, this.#valueOf(register, version), {
       lease: this.#options.lease,
       timeoutMs,
     });
     register.seen = version;
+    this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
+  }
+
+  /** @throws {Violation} the cluster has gone back. It has then lost the lease too, which looks like an expiry. */
+  async requireRevision(timeoutMs: number): Promise<void> {
+    const { revision } = await this.#client.getRange(
+      { prefix: this.all[0]?.key ?? "" },
+      { limit: 1, timeoutMs },
+    );
+    if (revision < this.#acknowledgedRevision)
+      throw new Violation(
+        `writes were lost: revision ${this.#acknowledgedRevision} went back to ${revision}`,
+      );
   }
 
   /** @throws {Violation} the answer does not fit the puts. */

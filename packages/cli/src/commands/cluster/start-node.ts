@@ -31,10 +31,7 @@ async function replaceMember(context: Context, { directory, limitMs, name }: Sta
     .map(({ client }) => client)
     .join();
   const failed = (why: string): Error =>
-    usageError(
-      `${name} can only rejoin through a running majority, and as RAFTKV_USER=root if users are on: ${why}`,
-      "START_FAILED",
-    );
+    usageError(`${name} can only rejoin through a running majority: ${why}`, "START_FAILED");
   if (endpoints === "") throw failed("no other node is running");
   const clusterId = clusterIdIn(directory, state) ?? undefined;
   const options = { ...NO_TLS_FLAGS, endpoints, clusterId, timeout: `${limitMs}ms`, json: false };
@@ -44,6 +41,9 @@ async function replaceMember(context: Context, { directory, limitMs, name }: Sta
       return;
     } catch (error) {
       const { code, message } = reportOf(error);
+      // The usual advice names options that this command does not have.
+      if (["UNAUTHENTICATED", "PERMISSION_DENIED"].includes(code) || message.includes("--password-file"))
+        throw failed("users are on, so set RAFTKV_USER=root and RAFTKV_PASSWORD_FILE");
       // The leader refuses until it has noticed that the old process is gone.
       if (code !== "MEMBER_EXISTS" || performance.now() > endMs) throw failed(message);
     }

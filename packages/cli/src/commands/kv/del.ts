@@ -2,7 +2,7 @@ import type { DeleteResult, Range } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { suggested } from "../../connect/suggestion.js";
+import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -62,7 +62,7 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   }
   if (!(keys instanceof Uint8Array))
     context.err.write(
-      `${deletedRange(keys, argv.keyEncoding)}\nto undo this: ${undoOf(context, argv, revision, times)}\n`,
+      `${deletedRange(keys, argv.keyEncoding)}\nto undo this: ${undoOf(context, withEndpoints(context, argv), revision, times)}\n`,
     );
   return EXIT.done;
 }

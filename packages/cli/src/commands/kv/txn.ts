@@ -11,7 +11,7 @@ import { keyValueJson, keyValueLine } from "../../export/key-value-text.js";
 import type { Encodings, FoundKey } from "../../export/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { kindOf } from "../../input/file-kinds.js";
-import { suggested } from "../../connect/suggestion.js";
+import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import { deletedRange } from "../../input/key-arguments.js";
 import { readText } from "../../input/standard-input.js";
 import { parseTxnJson } from "../../txn/json-form.js";
@@ -148,7 +148,7 @@ export function txnCommand(parser: Argv, chosen: Chosen): Argv {
       const ranges = deletedRanges(plan, result, argv);
       if (ranges.length > 0)
         context.err.write(
-          `${ranges.join("\n")}\nto undo the transaction: ${suggested(context, argv, ["kv", "undo", String(result.revision)])}\n`,
+          `${ranges.join("\n")}\nto undo the transaction: ${suggested(context, withEndpoints(context, argv), ["kv", "undo", String(result.revision)])}\n`,
         );
       return report(context, result, argv);
     }),
