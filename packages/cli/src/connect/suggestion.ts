@@ -3,10 +3,21 @@ import type { Context } from "../base/context.js";
 import { unescapeText } from "../input/arguments.js";
 import { shellWord } from "../output/shell-word.js";
 import type { ClusterOptions } from "./cluster-request.js";
+import { findEndpoints } from "./endpoints.js";
 
-/** Adds the endpoints of RAFTKV_ENDPOINTS, which may have been set for one command only. An undo must not miss them. */
-export function withEndpoints<Options extends ClusterOptions>({ env }: Context, options: Options): Options {
-  return { ...options, endpoints: options.endpoints ?? (env["RAFTKV_ENDPOINTS"]?.trim() || undefined) };
+/** Adds the endpoints that a variable has chosen. It may have been set for one command only, and not for its undo. */
+export function withEndpoints<Options extends ClusterOptions>(
+  { cwd, env }: Context,
+  options: Options,
+): Options {
+  const isChosen = ["RAFTKV_ENDPOINTS", "RAFTKV_CLIENT_DIR"].some((name) => env[name]?.trim());
+  if (options.endpoints !== undefined || !isChosen) return options;
+  return {
+    ...options,
+    endpoints: findEndpoints(undefined, env, cwd)
+      .map(({ address }) => address)
+      .join(),
+  };
 }
 
 /** Returns a command to suggest. It repeats the connection options, so that it cannot reach another cluster. */

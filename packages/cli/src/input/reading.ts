@@ -9,7 +9,7 @@ import { explainUnknown } from "./usage-errors.js";
 /** After `--`, these commands take another program's command line. All others take operands. */
 const RUNS_PROGRAM = /^raftkv (?:lock|register|config (?:run|watch))$/;
 /** A wrong range harms nothing in these commands, so only `true` and `false` are doubted as its bounds. */
-const ONLY_READS = /^raftkv (?:export|kv (?:range|watch|history))$/;
+const ONLY_READS = /^raftkv (?:export|backup changes|kv (?:range|watch|history))$/;
 const HELP = /^(?:--?h(?:elp)?|--help-all)(?:=true)?$/;
 const VERSION = /^--version(?:=true)?$/;
 /** These switches take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
@@ -137,7 +137,8 @@ function refuseStrayOperands({ operands, options }: Words, syntax: Syntax, comma
     const isBound = bounds.includes(operand) && !isNumericRange && !isAfterDashes;
     const bare = word.trim();
     const isLooseTruth =
-      /^(?:yes|no|on|off|1|0)$/i.test(bare) || (operand === bounds[1] && /^[ynft]$/i.test(bare));
+      /^(?:yes|no|on|off|1|0)$/i.test(bare) ||
+      (command.startsWith("raftkv kv") && operand === bounds[1] && /^[ynft]$/i.test(bare));
     const isTruth = /^(?:true|false)$/i.test(bare) || (isBound && isLooseTruth && !ONLY_READS.test(command));
     const otherwise = `or put -- before ${bare} if it is an argument`;
     if (isOptional && afterSwitch !== null && isTruth)
