@@ -200,7 +200,7 @@ export async function rejoin(
   if (hasData && expecting.length === 0)
     throw new RecoveryError(
       "NOT_RECOVERED",
-      `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first`,
+      `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first. To undo a recovery, run \`raftkv member replace ${name}\` before this`,
     );
   return replacingData(options, async () => {
     const [term = 0, index = 0] = expecting.flatMap(({ restored }) => restored?.split("/").map(Number) ?? []);

@@ -170,7 +170,7 @@ function* leaderFindings({ clockAlarm, history, members, name: leader }: NodeSta
       ...warning(`${name} has not started yet`),
       about: { name, word: "not started" },
       reason: `${name} is a member, but no node has answered for it at ${peer}`,
-      advice: `Start it with \`--join\`, correct its address with \`raftkv member update\`, or run \`raftkv member remove ${name}\`.`,
+      advice: `Start it with \`--join\`, correct its address with \`raftkv member update\`, or run \`raftkv member remove ${name}\`. After a recovery, run \`raftkv recover --rejoin\` for it instead.`,
     };
   if (clockAlarm)
     yield {

@@ -4,7 +4,7 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { choose } from "../../dist/backup/replay/catalog.js";
-import { AUTO, SLOWLY, allVote } from "../support/auto-cluster.js";
+import { AUTO, SLOWLY, allVote, restartEmpty } from "../support/auto-cluster.js";
 import { accept, finds } from "../support/promised-backup.js";
 import { SHORT_PERIODS, backedUp, expectSound, restoredValue } from "../support/simulated-backup.js";
 
@@ -130,7 +130,26 @@ describe("machines that return after a recovery (R38)", () => {
         await pause(DIALLED_MS);
         for (const name of ["n1", "n3"]) expect(await put(cluster, name, "production")).to.equal(true);
         expect((await cluster.page("copy", "/health")).status).to.equal(200);
+
+        // The copy also calls a member that has lost its disk, long before production replaces it.
+        cluster.launch("n2");
+        restartEmpty(cluster, "n3");
+        await until("n3 serves", () => put(cluster, "n3", "production"), SLOWLY);
+        expect((await cluster.status("n3")).clusterId).to.equal((await cluster.status("n1")).clusterId);
       }));
+
+  it("join a survivor that has moved, if they come back empty and no other cluster calls them", () =>
+    simulate({ settings: AUTO }, async (cluster) => {
+      for (const name of cluster.names) cluster.kill(name);
+      cluster.plan("moved", { name: "n2" }).disk = cluster.machine("n2").disk.copy();
+      cluster.configure("moved", { initialCluster: `n2=${cluster.peer("moved")}` });
+      const id = await recover(cluster, "moved");
+      restartEmpty(cluster, "n1", "n3");
+      for (const name of ["n1", "n3"]) {
+        await until(`${name} serves`, () => put(cluster, name, "key"), SLOWLY);
+        expect((await cluster.status(name)).clusterId).to.equal(id);
+      }
+    }));
 
   it("are not stopped by a copy to which a member's name leads by mistake", () =>
     simulate({ hasNames: true, settings: AUTO }, async (cluster) => {

@@ -13,6 +13,7 @@ import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
 import { quietMsOf } from "../../settings/quiet.js";
 import { AddressBook } from "./address-book.js";
 import { ForeignMembers } from "./foreign-members.js";
+import { DrillGuard } from "./drill-guard.js";
 import { Founding, hasSameFounders } from "./founding.js";
 import { hasMissedRemoval, identityOf, lists } from "./member-lists.js";
 import { withPeer } from "./member-records.js";
@@ -69,6 +70,7 @@ export class Formation extends Roster {
   readonly #successors: Successors;
   readonly #hadCluster: boolean;
   readonly #options: NodeOptions;
+  readonly #drillGuard = new DrillGuard();
   readonly #context: FormationContext;
   readonly #addressBook: AddressBook;
   /** The names of the members that have confirmed storing this node's id. */
@@ -228,6 +230,10 @@ export class Formation extends Roster {
     if (this.#isOutsiderTo(peer) && !peer.members.some(({ name }) => name === this.record.name))
       return NOT_THEIRS;
     this.#noteSignsOfCluster(peer);
+    const isClaimed = this.#isOutsiderTo(peer) && this.wantedClusterId === null;
+    const drill = isClaimed ? this.#drillGuard.check(this.record, peer) : null;
+    // This refusal must not fail the liveness probe of a node that waits for its own cluster.
+    if (drill !== null) return drill;
     const wrongCluster = otherCluster(this, peer);
     if (wrongCluster !== null) return this.#reject(peer, wrongCluster);
     this.#adopt(peer, address);
@@ -326,7 +332,9 @@ export class Formation extends Roster {
 
   /** An empty node may have joined a drill's copy that called it, so only one that was told its cluster does this (R38). */
   #learnReplaced({ clusterId, replaces }: PeerIdentity): void {
-    if (replaces !== undefined && this.record.replaces === undefined && clusterId === this.record.rejoins)
+    // An empty list stops nobody, and marks every member of a copy as such.
+    const trusted = replaces?.length === 0 ? this.record.clusterId : this.record.rejoins;
+    if (replaces !== undefined && this.record.replaces === undefined && clusterId === trusted)
       this.save({ ...this.record, replaces });
   }
 

@@ -66,7 +66,7 @@ export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: 
     restored: restored?.source ?? null,
     logFormat,
     ...(quietMs === 0 ? {} : { quietMs }),
-    ...(record.replaces?.length ? { replaces: record.replaces } : {}),
+    ...(record.replaces === undefined ? {} : { replaces: record.replaces }),
   };
 }
 

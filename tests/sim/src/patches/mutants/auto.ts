@@ -8,6 +8,14 @@ const WHICH_CLUSTER = ["packages/node/test/peer/which-cluster.sim.test.ts"];
 
 export const AUTO_MUTANTS: readonly Mutant[] = [
   {
+    rule: "R38",
+    says: "a drill's copy recruits a member of production that has lost its disk",
+    file: "node/src/peer/formation/formation.ts",
+    original: "if (drill !== null) return drill;",
+    replacement: "",
+    tests: ["packages/node/test/recovery/returning.sim.test.ts"],
+  },
+  {
     rule: "R31",
     says: "an empty node refuses the members of an existing cluster instead of joining it",
     file: "node/src/peer/formation/founding.ts",
