@@ -1,6 +1,9 @@
 import { createHistogram } from "node:perf_hooks";
 import type { Histogram } from "node:perf_hooks";
 
+/** The total rate leaves out this start, in which the command is still compiling itself, unless the run is short. */
+const WARM_UP_MS = 2_000;
+
 export type Figures = ReturnType<typeof figuresOf>;
 
 function newSpan() {
@@ -23,6 +26,7 @@ export class Meter {
   readonly #latest = newSpan();
   readonly #open = { put: { count: 0, silentFromMs: 0 }, get: { count: 0, silentFromMs: 0 } };
   #longestPauseMs = 0;
+  #warmRequests = 0;
 
   /** Returns the time to pass to `answered`. */
   sent(kind: "put" | "get"): number {
@@ -36,6 +40,7 @@ export class Meter {
     const micros = Math.max(1, Math.round((nowMs - sentMs) * 1_000));
     this.#whole[kind].record(micros);
     this.#latest[kind].record(micros);
+    if (nowMs - this.#whole.fromMs >= WARM_UP_MS) this.#warmRequests += 1;
     this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#open[kind].silentFromMs);
     this.#open[kind].silentFromMs = nowMs;
     this.#open[kind].count -= 1;
@@ -54,8 +59,10 @@ export class Meter {
     const openMs = Object.values(this.#open).map((open) =>
       open.count === 0 ? 0 : performance.now() - open.silentFromMs,
     );
+    const warmMs = performance.now() - this.#whole.fromMs - WARM_UP_MS;
     return {
       ...figuresOf(this.#whole),
+      ...(warmMs >= WARM_UP_MS && { requestsPerSecond: Math.round((1_000 * this.#warmRequests) / warmMs) }),
       longestPauseMs: Math.round(Math.max(this.#longestPauseMs, ...openMs)),
     };
   }
