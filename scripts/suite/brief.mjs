@@ -14,6 +14,7 @@ export const LEFT_OUT = [
   "packages/cli/test/commands/undo",
   "packages/node/test/backup/idle",
   "packages/node/test/backup/many-objects",
+  "packages/node/test/group/upkeep/steady-load",
   "tests/checks/src/age",
   "tests/checks/src/group-commit",
   "tests/checks/src/memory",

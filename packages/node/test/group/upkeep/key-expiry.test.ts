@@ -113,6 +113,20 @@ describe("KeyExpiry (F9)", () => {
     expect(scans).to.equal(1);
   });
 
+  it("takes larger steps while keys are overdue, up to a limit, and small ones again afterwards", async () => {
+    const { index, proposed } = setUp();
+    index.keys = Array.from({ length: 13_000 }, (_, at) => ({
+      key: Buffer.from(String(10_000 + at)),
+      dueMs: at < 12_000 ? 1 : 60_000,
+    }));
+    const counts: number[] = [];
+    while (counts.length < 4) {
+      const command = await proposed({ nowMs: 60_000, appliedMs: 60_000 });
+      counts.push(index.keys.splice(0, command?.kind === "expire" ? command.keys.length : 0).length);
+    }
+    expect(counts).to.deep.equal([2_000, 5_000, 5_000, 200]);
+  });
+
   it("puts at most 200 keys and 64 KiB into an entry, or one larger key", async () => {
     for (const [sizes, count] of [
       [Array.from({ length: 201 }, () => 1), 200],

@@ -1,11 +1,28 @@
-// Bugs that lose no data, but keep a member out or stop the writes while the cluster is busy.
+// Bugs that lose no data, but keep a member out, stop the writes or let work pile up while the cluster is busy.
 import type { Mutant } from "@raftkv/kit";
 
 const tests = ["packages/node/test/group/availability.sim.test.ts"];
+const STEADY_LOAD = ["packages/node/test/group/upkeep/steady-load.long.sim.test.ts"];
 const COMPACTION = "node/src/group/replica/log-compaction.ts";
 const SNAPSHOTS = "node/src/group/snapshot/group-snapshots.ts";
 
 export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
+  {
+    rule: "F9",
+    says: "expiring leases starve the leader's other duties",
+    file: "node/src/group/leader-duties.ts",
+    original: "this.#rotation[this.#nextDuty]",
+    replacement: "this.#rotation[asked]",
+    tests: STEADY_LOAD,
+  },
+  {
+    rule: "F9",
+    says: "overdue keys starve in small steps",
+    file: "node/src/group/upkeep/key-expiry.ts",
+    original: "entryFactorMax: 25",
+    replacement: "entryFactorMax: 1",
+    tests: STEADY_LOAD,
+  },
   {
     rule: "R35",
     says: "only the leader keeps the log for a member that is behind",
