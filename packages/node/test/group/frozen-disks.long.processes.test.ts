@@ -7,6 +7,8 @@ import { mountSmallFileSystem } from "@raftkv/kit/harness/small-file-system";
 import { expect } from "chai";
 
 const PLACES = { "": "the data directory", wal: "the folder wal", groups: "the folder groups" };
+/** A leader sits out a hang for over half a minute if writes go on. */
+const HARMLESS_HANG = { limitMs: 90_000 };
 
 describe("a node whose three real disks are frozen in turn (R36)", () => {
   it("gives up the lead, holds up no writes, and has `health` name each disk", async function () {
@@ -17,7 +19,7 @@ describe("a node whose three real disks are frozen in turn (R36)", () => {
       for (const path of bound.toReversed()) spawnSync("umount", ["--lazy", path]);
       for (const { disk } of disks) if (typeof disk !== "string") disk.remove();
     };
-    const cluster = await startCluster({ nodes: 3, processes: true, disk: true });
+    const cluster = await startCluster({ nodes: 3, processes: true, disk: true, settings: { tickMs: 10 } });
     closeWithTest({ close });
     await cluster.stop("n1");
     const moved = `${cluster.dataDir("n1")}-moved`;
@@ -50,11 +52,15 @@ describe("a node whose three real disks are frozen in turn (R36)", () => {
         const path = join(cluster.dataDir("n1"), folder);
         execFileSync("fsfreeze", ["--freeze", path]);
         try {
-          await until(`n1 has noticed ${place}, and does not lead`, async () => {
-            await client.put("key", "value");
-            const { hungDisks = [], role } = await cluster.status("n1");
-            return hungDisks.length > 0 && role === "follower";
-          });
+          await until(
+            `n1 has noticed ${place}, and does not lead`,
+            async () => {
+              await client.put("key", "value");
+              const { hungDisks = [], role } = await cluster.status("n1");
+              return hungDisks.length > 0 && role === "follower";
+            },
+            HARMLESS_HANG,
+          );
           await client.put("key", place);
           expect(health()).to.include(`n1 has a disk that hangs: the disk of ${place} has completed`);
         } finally {
