@@ -38,7 +38,7 @@ export interface ServerLimits {
   readonly longMessagesBytes: number;
   /** The number of connections that may have a `WideWindow` at once. */
   readonly wideConnections: number;
-  /** A connection's requests are not dispatched while this many bytes of finished responses are unread. */
+  /** A request whose reply may be large waits while this many bytes of finished responses are unread. */
   readonly backlogBytes: number;
   /** The number of open HTTP/2 calls over all connections, beyond which a busy connection's calls are refused. */
   readonly allCalls: number;

@@ -4,10 +4,11 @@ import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { Roster } from "../http2/roster.js";
 import type { StreamCount } from "../http2/streams.js";
-import { Election, Lock } from "../wire/index.js";
+import { Election, Lease, Lock } from "../wire/index.js";
 import type { Connection } from "./call.js";
 import type { ServerLimits } from "./limits.js";
 import type { ServedCall } from "./served-call.js";
+import { hasSmallReply } from "./small-replies.js";
 import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
 
@@ -34,9 +35,10 @@ export interface Shared {
  * The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order.
  *
  * A call asks `admits` before it dispatches a request to its service. Dispatching stops while the services have marked
- * the connection as full (`setFull`), while the node's scheduler holds it (`hold`), and while the client has too much
- * left to read (`backlogBytes`). A refused call joins `#waiting`. Once dispatching may go on, `wake` "pumps" the
- * waiting calls in order, which lets each dispatch its buffered requests.
+ * the connection as full (`setFull`), and while the node's scheduler holds it (`hold`). A refused call joins
+ * `#waiting`. While the client has too much left to read (`backlogBytes`), a call whose reply may be large steps aside
+ * into `#deferred`. Once dispatching may go on, `wake` "pumps" the calls in order, which lets each dispatch its
+ * buffered requests. A lease's renewal joins neither queue, because its stream has its own backpressure.
  */
 export abstract class ServedConnection implements Connection, ProtocolConnection {
   abstract readonly unsentBytes: number;
@@ -56,6 +58,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   protected isHeld = false;
   /** The calls that are waiting to dispatch a request, in arrival order. */
   readonly #waiting = new Set<ServedCall>();
+  readonly #deferred = new Set<ServedCall>();
   readonly #progress = new LinkProgress();
   /** The last time that the socket made progress or had nothing to send. */
   #stuckSinceMs = this.nowMs;
@@ -148,29 +151,40 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   ended(call: ServedCall): void {
     this.calls.delete(call);
     if (this.#waiting.size > 0) this.#waiting.delete(call);
+    if (this.#deferred.size > 0) this.#deferred.delete(call);
   }
 
   /** Returns whether the call may dispatch a request now. If not, the call is queued and pumped later. */
   admits(call: ServedCall): boolean {
-    if ((this.#waiting.size === 0 || this.#callBeingPumped === call) && this.#mayDispatch) return true;
-    this.#waiting.add(call);
-    if (this.#waiting.size > USUAL_WAITING_CALLS) this.worked(WAITING_WORK_BYTES);
+    if (call.method === Lease.LeaseKeepAlive) return true;
+    const isPumped = this.#callBeingPumped === call;
+    if ((this.#waiting.size === 0 || isPumped) && this.#mayDispatch) {
+      if ((this.#deferred.size === 0 || isPumped) && this.#hasRoomForReplies) return true;
+      if (hasSmallReply(call)) return true;
+      this.#deferred.add(call);
+    } else this.#waiting.add(call);
+    if (this.#waiting.size + this.#deferred.size > USUAL_WAITING_CALLS) this.worked(WAITING_WORK_BYTES);
     return false;
   }
 
   pumpSoon(call: ServedCall): void {
-    this.#waiting.add(call);
+    if (call.method === Lease.LeaseKeepAlive) setImmediate(() => call.isOver || call.pump());
+    else this.#waiting.add(call);
     this.wake();
   }
 
   protected wake(): void {
-    if (this.#waiting.size === 0 || this.#isWakeScheduled || !this.#mayDispatch) return;
+    const hasWork = this.#waiting.size > 0 || (this.#deferred.size > 0 && this.#hasRoomForReplies);
+    if (!hasWork || this.#isWakeScheduled || !this.#mayDispatch) return;
     this.#isWakeScheduled = true;
     setImmediate(() => this.#pumpWaiting());
   }
 
   get #mayDispatch(): boolean {
-    if (this.#isFull || this.isHeld) return false;
+    return !this.#isFull && !this.isHeld;
+  }
+
+  get #hasRoomForReplies(): boolean {
     const { backlogBytes } = this;
     if (backlogBytes < CROWDED_BACKLOG_BYTES) return true;
     return backlogBytes < this.shared.limits.backlogBytes && !this.host.isCrowded;
@@ -179,13 +193,16 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   #pumpWaiting(): void {
     this.#isWakeScheduled = false;
     this.nowMs = performance.now();
-    // A call that is queued again during this loop waits for the next round.
-    let callsLeft = this.#waiting.size;
-    for (const call of this.#waiting) {
-      if (callsLeft-- === 0 || !this.#mayDispatch) break;
-      this.#waiting.delete(call);
-      this.#callBeingPumped = call;
-      call.pump();
+    for (const queue of [this.#deferred, this.#waiting]) {
+      // A call that is queued again during this loop waits for the next round.
+      let callsLeft = queue.size;
+      for (const call of queue) {
+        if (callsLeft-- === 0 || !this.#mayDispatch) break;
+        if (queue === this.#deferred && !this.#hasRoomForReplies) break;
+        queue.delete(call);
+        this.#callBeingPumped = call;
+        call.pump();
+      }
     }
     this.#callBeingPumped = null;
     this.wake();

@@ -118,6 +118,18 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     else this.cancel({ code: STATUS.internal, message: "grpc: the request ended without a whole message" });
   }
 
+  /** Decodes a unary call's buffered request without taking it, unless it is compressed or malformed. */
+  peek(): unknown {
+    const bytes = this.#received?.view();
+    if (bytes?.[0] !== 0) return undefined;
+    try {
+      return decode(this.method.request, bytes.subarray(PREFIX_BYTES), this.connection.shared.limits.decode);
+    } catch {
+      // The dispatch meets the same error, and reports it.
+      return undefined;
+    }
+  }
+
   protected write(response: unknown): boolean {
     const bytes = encodeBorrowed(this.method.response, response, PREFIX_BYTES);
     bytes[0] = 0;

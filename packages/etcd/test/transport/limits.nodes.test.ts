@@ -1,8 +1,10 @@
 // The tests send raw frames, with payloads in hex, to the stub services of support/served-node.ts.
 // HTTP/2 error codes: 3 FLOW_CONTROL_ERROR, 7 REFUSED_STREAM, 8 CANCEL, 11 ENHANCE_YOUR_CALM.
-import { KV, Lease, Maintenance } from "@raftkv/etcd";
+import { KV, Lease, Maintenance, encode } from "@raftkv/etcd";
+import type { Init, Method } from "@raftkv/etcd";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
+import { prefixed } from "./support/node-http2.js";
 import { FLAG, FRAME, RawClient, emptyCall, frame, headers } from "./support/raw-frames.js";
 import { ServedNode } from "./support/served-node.js";
 
@@ -126,7 +128,7 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
     expect(client.of(FRAME.headers).map(({ flags }) => flags & FLAG.endStream)).to.deep.equal([0, 1]);
   });
 
-  it("delivers no further request while a large reply is unread", async () => {
+  it("defers a request while a large reply is unread", async () => {
     const client = connect();
     await client.exchange(emptyCall(1, Maintenance.Snapshot));
     (await node.nextOpen()).reply({ blob: Buffer.alloc(2 * MIB) });
@@ -134,6 +136,49 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
     expect(node.open).to.have.length(0);
     await client.exchange(frame(FRAME.reset, 0, 1, "00000008"));
     expect((await node.nextOpen()).connection.unsentBytes).to.be.below(MIB);
+  });
+
+  it("lets only writes that return no stored data pass an unread reply", async () => {
+    const client = connect();
+    const ask = <Request>(id: number, method: Method<Request>, request: NoInfer<Init<Request>>): Buffer =>
+      Buffer.concat([
+        headers(id, method),
+        frame(FRAME.data, FLAG.endStream, id, prefixed(encode(method.request, request))),
+      ]);
+    const answered = (): number[] => [...new Set(client.of(FRAME.headers).map(({ id }) => id))];
+    await client.exchange(emptyCall(1, Maintenance.Snapshot));
+    (await node.nextOpen()).reply({ blob: Buffer.alloc(2 * MIB) });
+    await client.exchange(
+      ask(3, KV.Range, {}),
+      ask(5, KV.Put, { prev_kv: true }),
+      ask(7, KV.Txn, { failure: [{ request_range: {} }] }),
+      headers(9, KV.Put),
+      frame(FRAME.data, FLAG.endStream, 9, "0000000001ff"),
+      ask(11, KV.Put, {}),
+      ask(13, KV.Txn, { success: [{ request_put: {} }] }),
+    );
+    await until("the writes are answered", () => answered().includes(13));
+    expect(answered()).to.deep.equal([1, 11, 13]);
+    await client.exchange(frame(FRAME.reset, 0, 1, "00000008"));
+    await until("the others are answered", () => answered().includes(9));
+    expect(answered()).to.deep.equal([1, 11, 13, 3, 5, 7, 9]);
+  });
+
+  it("delivers renewals past unread replies and waiting requests, also after a pause", async () => {
+    const client = connect();
+    const renewal = (ID: number): Buffer =>
+      frame(FRAME.data, 0, 5, prefixed(encode(Lease.LeaseKeepAlive.request, { ID })));
+    await client.exchange(emptyCall(1, Maintenance.Snapshot));
+    const snapshot = await node.nextOpen();
+    snapshot.reply({ blob: Buffer.alloc(2 * MIB) });
+    snapshot.connection.setFull(true);
+    await client.exchange(emptyCall(3, KV.Put), headers(5, Lease.LeaseKeepAlive), renewal(71));
+    node.duplex.at(-1)?.pause();
+    await client.exchange(renewal(72));
+    expect(node.keptAlive.at(-1)).to.equal(71);
+    node.duplex.at(-1)?.resume();
+    await until("the second renewal is delivered", () => node.keptAlive.includes(72));
+    expect(client.of(FRAME.headers).map(({ id }) => id)).not.to.include(3);
   });
 
   it("disconnects the client with the most unread bytes, and the one with the most partial messages", async () => {
