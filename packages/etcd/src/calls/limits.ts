@@ -20,6 +20,8 @@ const CONNECTION_WINDOW_BYTES_MAX = 16 * 1024 * 1024;
  * excess. This fraction of `maxPartialBytes`, the memory for unfinished requests, is set aside for that excess.
  */
 const WIDE_SHARE = 1 / 4;
+/** By default, all of a node's calls together can fill only a quarter of `maxPartialBytes` with this window. */
+export const TIGHT_WINDOW_BYTES = 256;
 
 export interface FieldLimits {
   /** The limit for all byte fields except values. It is the key limit plus 1, as a range end may be a key plus "\0". */
@@ -38,6 +40,8 @@ export interface ServerLimits {
   readonly longMessagesBytes: number;
   /** The number of connections that may have a `WideWindow` at once. */
   readonly wideConnections: number;
+  /** Windows become tight once all connections buffer this much. It leaves room for the data that is on its way. */
+  readonly allBufferedBytes: number;
   /** A request whose reply may be large waits while this many bytes of finished responses are unread. */
   readonly backlogBytes: number;
   /** The number of open HTTP/2 calls over all connections, beyond which a busy connection's calls are refused. */
@@ -76,6 +80,7 @@ export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
     messageBytes: options.etcdRequestBytes + OVERHEAD_BYTES,
     longMessagesBytes,
     wideConnections: Math.floor((WIDE_SHARE * options.maxPartialBytes) / connectionWindowBytes),
+    allBufferedBytes: options.maxPartialBytes / 8,
     backlogBytes: options.maxUnreadBytes / 8,
     allCalls: options.grpcAllCalls,
     silenceMs: options.clientSilenceMs,

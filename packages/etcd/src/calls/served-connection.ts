@@ -28,6 +28,8 @@ export const CANCELED: Status = { code: STATUS.canceled, message: "context cance
 export interface Shared {
   readonly limits: ServerLimits;
   readonly streams: StreamCount;
+  /** The memory that all gRPC calls retain for undispatched requests and long headers. */
+  bufferedBytes: number;
   onBug(error: unknown): void;
 }
 

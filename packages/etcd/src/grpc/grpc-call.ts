@@ -9,6 +9,7 @@ import { WireError } from "../wire/schema.js";
 import type { GrpcConnection } from "./grpc-connection.js";
 import type { LongReceiver } from "./long-messages.js";
 import { RESPONSE_HEADERS, trailersOf } from "./response-headers.js";
+import { TIGHT_WINDOW_BYTES } from "../calls/limits.js";
 import { ServedCall } from "../calls/served-call.js";
 import { CANCELED } from "../calls/served-connection.js";
 import type { ServedRoute } from "../calls/served-route.js";
@@ -86,7 +87,8 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     }
     if (this.isOver) return;
     this.#received ??= new ByteQueue();
-    this.#received.append(bytes, from, to, this.#isLong ? this.#wantedBytes : Infinity);
+    const isLengthKnown = this.#isLong || this.method.kind !== "duplex";
+    this.#received.append(bytes, from, to, isLengthKnown ? this.#wantedBytes : Infinity);
     this.pump();
   }
 
@@ -184,13 +186,17 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       this.cancel(SECOND_REQUEST);
       return false;
     }
-    return received.length === this.#wantedBytes && this.#stream.hasRequestEnded;
+    if (received.length < this.#wantedBytes) return false;
+    // Without any window, a client could hold back even the empty frame that ends its request.
+    this.connection.streams.grant(this.#stream, 1);
+    return this.#stream.hasRequestEnded;
   }
 
   #dispatchFirstMessage(received: ByteQueue): void {
     const bytes = received.view().subarray(0, this.#wantedBytes);
     received.drop(bytes.length);
-    if (this.#isLong) this.connection.longMessageArrived();
+    if (this.#isLong && bytes.length > this.connection.shared.limits.http2.windowBytes)
+      this.connection.longMessageArrived();
     this.#leaveLong();
     // Only a duplex call has further messages, so any other call drops its buffer.
     if (this.method.kind === "duplex") this.connection.worked(MESSAGE_WORK_BYTES);
@@ -235,8 +241,10 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
 
   /** Grants the window that the next message needs. One that exceeds the usual window must be admitted first. */
   #grantWindow(): void {
-    const { streams, longMessages, shared } = this.connection;
-    const { windowBytes } = shared.limits.http2;
+    const { streams, longMessages, shared, isTight } = this.connection;
+    // A duplex call keeps the usual window, so that a burst does not slow the renewals.
+    const windowBytes =
+      isTight && this.method.kind !== "duplex" ? TIGHT_WINDOW_BYTES : shared.limits.http2.windowBytes;
     const missingBytes = this.#wantedBytes - (this.#received?.length ?? 0);
     if (this.#wantedBytes <= windowBytes) {
       const { receiveWindow } = this.#stream;

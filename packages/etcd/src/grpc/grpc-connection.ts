@@ -16,6 +16,7 @@ import { GrpcCall } from "./grpc-call.js";
 import { LongMessages } from "./long-messages.js";
 import { trailersOf } from "./response-headers.js";
 import { WideWindow } from "./wide-window.js";
+import { TIGHT_WINDOW_BYTES } from "../calls/limits.js";
 import { CALL_WORK_BYTES } from "../calls/served-call.js";
 import { CANCELED, ServedConnection } from "../calls/served-connection.js";
 import type { Shared } from "../calls/served-connection.js";
@@ -26,6 +27,8 @@ import { timeoutMsOf } from "../calls/timeout.js";
 
 /** Every connection may have this many calls, even when the server-wide limit has been reached. */
 const CALLS_MIN = 64;
+/** Every connection may buffer this much before its windows become tight. */
+const BUFFERED_BYTES_MIN = 256 * 1024;
 const TOO_MANY_CALLS: Status = { code: STATUS.resourceExhausted, message: "etcdserver: too many requests" };
 const GRPC = /^application\/grpc(?:$|[+;])/i;
 
@@ -54,6 +57,11 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly streams: Streams;
   /** A message is "long" if it exceeds a stream's window. This lets only a few of them arrive at a time. */
   readonly longMessages: LongMessages;
+  /**
+   * Whether streams start with a tiny window, so that nearly all messages are long and take turns (E5). Withholding the
+   * connection's window would stop renewals too, and could leave every one of the interleaved messages incomplete.
+   */
+  isTight = false;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
   readonly #wideWindow: WideWindow;
@@ -120,8 +128,10 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   /** Records a change in the memory that a call retains. `grownBytes` is negative when the call frees some. */
   buffered(grownBytes: number): void {
     this.#keptBytes += grownBytes;
+    this.shared.bufferedBytes += grownBytes;
     if (grownBytes <= 0) return;
     if (this.#areRequestsPilingUp) this.#wideWindow.narrow();
+    if (this.#buffersTooMuch) this.#setTight(true);
     this.host.received(grownBytes);
   }
 
@@ -147,6 +157,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   override look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     super.look(nowMs, wasAsleep, silenceMs);
+    if (!this.#buffersTooMuch && !this.longMessages.hasWaiting) this.#setTight(false);
     this.#wideWindow.look(nowMs, this.#areRequestsPilingUp);
     const why = this.#http2.look(nowMs, wasAsleep, silenceMs);
     if (why !== null) this.drop(why);
@@ -204,7 +215,21 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   /** Whether this connection's requests are piling up in memory. */
   get #areRequestsPilingUp(): boolean {
-    return this.longMessages.hasWaiting || this.#keptBytes > this.shared.limits.longMessagesBytes;
+    return (
+      this.isTight || this.longMessages.hasWaiting || this.#keptBytes > this.shared.limits.longMessagesBytes
+    );
+  }
+
+  get #buffersTooMuch(): boolean {
+    const { bufferedBytes, limits } = this.shared;
+    return this.#keptBytes > BUFFERED_BYTES_MIN && bufferedBytes > limits.allBufferedBytes;
+  }
+
+  #setTight(isTight: boolean): void {
+    if (isTight === this.isTight) return;
+    this.isTight = isTight;
+    this.#wideWindow.narrow();
+    this.streams.resize(isTight ? TIGHT_WINDOW_BYTES : this.shared.limits.http2.windowBytes);
   }
 
   #isGrpc({ fields, method }: RequestHead): boolean {

@@ -50,6 +50,7 @@ export class EtcdServer implements ProtocolHandler {
     this.#shared = {
       limits: serverLimits(options.options),
       streams: { open: 0 },
+      bufferedBytes: 0,
       onBug: (error) =>
         options.logger.error({ error: (error as Error).stack }, `an etcd API call failed: ${String(error)}`),
     };

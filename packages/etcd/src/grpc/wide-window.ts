@@ -43,7 +43,7 @@ export class WideWindow {
   narrow(): void {
     if (this.#state !== "wide") return;
     this.#state = "draining";
-    this.#streams.narrow();
+    this.#streams.resize();
   }
 
   /**

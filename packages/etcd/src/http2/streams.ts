@@ -35,8 +35,8 @@ export interface StreamsOptions {
  * error of the connection. An error of one stream only resets that stream, through `#fault` or `#refuse`.
  *
  * It also keeps the streams' receive windows, while `sender` keeps the send windows. A new stream starts with the usual
- * window, `options.windowBytes`, or with a larger one between `widen` and `narrow`. Both send SETTINGS. Widening takes
- * effect at once, and narrowing only when the client has acknowledged all our SETTINGS.
+ * window, `options.windowBytes`, until `widen` or `resize` announces another in SETTINGS. A larger window takes effect
+ * at once, and a smaller one only when the client has acknowledged all our SETTINGS.
  */
 export class Streams {
   readonly sender: Sender;
@@ -65,13 +65,14 @@ export class Streams {
   #windowBytes: number;
   /** It starts at 1, because the connection sends SETTINGS as its first frame. */
   #unacknowledgedSettings = 1;
-  /** True from `narrow` until the client has acknowledged all our SETTINGS. */
-  #isNarrowing = false;
+  /** The window in our latest SETTINGS. */
+  #announcedBytes: number;
 
   constructor(options: StreamsOptions) {
     this.#options = options;
     this.#writer = options.writer;
     this.#windowBytes = options.windowBytes;
+    this.#announcedBytes = options.windowBytes;
     this.#windowSlackBytes = Math.max(0, FIRST_WINDOW_BYTES - options.windowBytes);
     this.sender = new Sender(options.writer, options.budget, (stream) => this.#responseSent(stream));
   }
@@ -115,15 +116,16 @@ export class Streams {
   /** Raises the initial window of all streams, unless it is that large already. Returns whether it did. */
   widen(bytes: number): boolean {
     if (bytes <= this.#windowBytes) return false;
-    this.#announceWindow(bytes);
-    this.#setWindow(bytes);
+    this.resize(bytes);
     return true;
   }
 
-  /** Returns to the usual window. The client may use the wide one until it acknowledges that (RFC 9113, 6.9.3). */
-  narrow(): void {
-    this.#isNarrowing = true;
-    this.#announceWindow(this.#options.windowBytes);
+  /** Sets the initial window. The client may use a larger, earlier one until it acknowledges that (RFC 9113, 6.9.3). */
+  resize(bytes = this.#options.windowBytes): void {
+    this.#announcedBytes = bytes;
+    this.#unacknowledgedSettings += 1;
+    this.#writer.settings([[SETTING.initialWindowSize, bytes]]);
+    if (bytes > this.#windowBytes) this.#setWindow(bytes);
   }
 
   settingsAcknowledged(): void {
@@ -131,18 +133,16 @@ export class Streams {
     this.#unacknowledgedSettings -= 1;
     this.#windowSlackBytes = 0;
     this.roundTripMs ||= performance.now() - this.#openedAtMs;
-    if (this.#isNarrowing && this.#unacknowledgedSettings === 0) this.#finishNarrowing();
+    if (this.#announcedBytes < this.#windowBytes && this.#unacknowledgedSettings === 0)
+      this.#finishNarrowing();
   }
 
   #finishNarrowing(): void {
-    this.#isNarrowing = false;
-    this.#setWindow(this.#options.windowBytes);
+    this.#setWindow(this.#announcedBytes);
     for (const stream of this.#roster.all()) {
       if (stream.hasRequestEnded) continue;
       // The smaller window may not fit a message in progress. An empty delivery makes the listener grant what it needs.
       this.#deliver(stream, NOTHING, 0, 0, false);
-      // With a negative window, a client could hold back even the empty frame that ends its request.
-      this.grant(stream, 1);
     }
   }
 
@@ -202,11 +202,6 @@ export class Streams {
 
   closeAll(): void {
     for (const stream of this.#roster.all()) this.#close(stream);
-  }
-
-  #announceWindow(bytes: number): void {
-    this.#unacknowledgedSettings += 1;
-    this.#writer.settings([[SETTING.initialWindowSize, bytes]]);
   }
 
   /** A new initial window also moves the windows of the open streams (RFC 9113, 6.9.2). */

@@ -49,7 +49,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
   ]),
   ...mutants("E5", "distance", [
     ["any number of connections get wide windows", "grpc/wide-window.ts", "this.#permits.free -= 1;", ""],
-    ["the windows stay wide while requests pile up", "grpc/wide-window.ts", "this.#streams.narrow();", ""],
+    ["the windows stay wide while requests pile up", "grpc/wide-window.ts", "this.#streams.resize();", ""],
     [
       "a stream gets no more window after the narrowing",
       "http2/streams.ts",
