@@ -4,7 +4,7 @@ import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { Roster } from "../http2/roster.js";
 import type { StreamCount } from "../http2/streams.js";
-import { Election, Lease, Lock } from "../wire/index.js";
+import { Election, KV, Lease, Lock } from "../wire/index.js";
 import type { Connection } from "./call.js";
 import type { ServerLimits } from "./limits.js";
 import type { ServedCall } from "./served-call.js";
@@ -61,6 +61,8 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   /** The calls that are waiting to dispatch a request, in arrival order. */
   readonly #waiting = new Set<ServedCall>();
   readonly #deferred = new Set<ServedCall>();
+  /** No write passes these deferred calls, which may write too, or begin a watch that must see it. */
+  readonly #barriers = new Set<ServedCall>();
   readonly #progress = new LinkProgress();
   /** The last time that the socket made progress or had nothing to send. */
   #stuckSinceMs = this.nowMs;
@@ -153,7 +155,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   ended(call: ServedCall): void {
     this.calls.delete(call);
     if (this.#waiting.size > 0) this.#waiting.delete(call);
-    if (this.#deferred.size > 0) this.#deferred.delete(call);
+    if (this.#deferred.size > 0 && this.#deferred.delete(call)) this.#barriers.delete(call);
   }
 
   /** Returns whether the call may dispatch a request now. If not, the call is queued and pumped later. */
@@ -162,8 +164,15 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     const isPumped = this.#callBeingPumped === call;
     if ((this.#waiting.size === 0 || isPumped) && this.#mayDispatch) {
       if ((this.#deferred.size === 0 || isPumped) && this.#hasRoomForReplies) return true;
-      if (hasSmallReply(call)) return true;
+      // A call is deferred before its request can be inspected, and asks again once that is buffered.
+      const [firstBarrier = call] = this.#barriers;
+      if (firstBarrier === call && hasSmallReply(call)) {
+        this.#barriers.delete(call);
+        this.#deferred.delete(call);
+        return true;
+      }
       this.#deferred.add(call);
+      if (call.method !== KV.Range) this.#barriers.add(call);
     } else this.#waiting.add(call);
     if (this.#waiting.size + this.#deferred.size > USUAL_WAITING_CALLS) this.worked(WAITING_WORK_BYTES);
     return false;
@@ -202,6 +211,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
         if (callsLeft-- === 0 || !this.#mayDispatch) break;
         if (queue === this.#deferred && !this.#hasRoomForReplies) break;
         queue.delete(call);
+        if (queue === this.#deferred) this.#barriers.delete(call);
         this.#callBeingPumped = call;
         call.pump();
       }

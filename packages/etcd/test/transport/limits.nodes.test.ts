@@ -138,7 +138,7 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
     expect((await node.nextOpen()).connection.unsentBytes).to.be.below(MIB);
   });
 
-  it("lets only writes that return no stored data pass an unread reply", async () => {
+  it("lets only writes that return no stored data pass an unread reply, and none pass another write", async () => {
     const client = connect();
     const ask = <Request>(id: number, method: Method<Request>, request: NoInfer<Init<Request>>): Buffer =>
       Buffer.concat([
@@ -150,18 +150,16 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
     (await node.nextOpen()).reply({ blob: Buffer.alloc(2 * MIB) });
     await client.exchange(
       ask(3, KV.Range, {}),
-      ask(5, KV.Put, { prev_kv: true }),
-      ask(7, KV.Txn, { failure: [{ request_range: {} }] }),
-      headers(9, KV.Put),
-      frame(FRAME.data, FLAG.endStream, 9, "0000000001ff"),
+      ask(5, KV.Put, {}),
+      ask(7, KV.Txn, { success: [{ request_put: {} }] }),
+      ask(9, KV.Put, { prev_kv: true }),
       ask(11, KV.Put, {}),
-      ask(13, KV.Txn, { success: [{ request_put: {} }] }),
     );
-    await until("the writes are answered", () => answered().includes(13));
-    expect(answered()).to.deep.equal([1, 11, 13]);
+    await until("the writes are answered", () => answered().includes(7));
+    expect(answered()).to.deep.equal([1, 5, 7]);
     await client.exchange(frame(FRAME.reset, 0, 1, "00000008"));
-    await until("the others are answered", () => answered().includes(9));
-    expect(answered()).to.deep.equal([1, 11, 13, 3, 5, 7, 9]);
+    await until("the others are answered", () => answered().includes(11));
+    expect(answered()).to.deep.equal([1, 5, 7, 3, 9, 11]);
   });
 
   it("delivers renewals past unread replies and waiting requests, also after a pause", async () => {
