@@ -10,8 +10,9 @@ export function withEndpoints<Options extends ClusterOptions>(
   { cwd, env }: Context,
   options: Options,
 ): Options {
-  const isChosen = ["RAFTKV_ENDPOINTS", "RAFTKV_CLIENT_DIR"].some((name) => env[name]?.trim());
-  if (options.endpoints !== undefined || !isChosen) return options;
+  // The variable's own text is kept, because its scheme decides about TLS.
+  const endpoints = options.endpoints ?? (env["RAFTKV_ENDPOINTS"]?.trim() || undefined);
+  if (endpoints !== undefined || !env["RAFTKV_CLIENT_DIR"]?.trim()) return { ...options, endpoints };
   return {
     ...options,
     endpoints: findEndpoints(undefined, env, cwd)
