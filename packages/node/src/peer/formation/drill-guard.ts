@@ -24,7 +24,7 @@ export class DrillGuard {
     if (replaces?.length !== 0 || isListed || isUncontested) return null;
     return {
       code: "WRONG_CLUSTER",
-      message: `${own.name} does not list the address of ${name}, and joins it only if no other cluster calls, or after \`raftkv recover --rejoin ${clusterId}\``,
+      message: `${own.name} does not list the address of ${name}, and joins it only if no other cluster has called since its start, or after \`raftkv recover --rejoin ${clusterId}\``,
     };
   }
 }

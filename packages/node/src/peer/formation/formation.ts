@@ -232,6 +232,7 @@ export class Formation extends Roster {
     this.#noteSignsOfCluster(peer);
     const isClaimed = this.#isOutsiderTo(peer) && this.wantedClusterId === null;
     const drill = isClaimed ? this.#drillGuard.check(this.record, peer) : null;
+    if (drill !== null) this.#founding?.metCluster(this.record, peer);
     // This refusal must not fail the liveness probe of a node that waits for its own cluster.
     if (drill !== null) return drill;
     const wrongCluster = otherCluster(this, peer);
