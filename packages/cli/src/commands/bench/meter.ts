@@ -1,12 +1,12 @@
 import { createHistogram } from "node:perf_hooks";
-import type { Histogram } from "node:perf_hooks";
+import type { Histogram, RecordableHistogram } from "node:perf_hooks";
 
 /** The total rate leaves out this start, in which the command is still compiling itself, unless the run is short. */
 const WARM_UP_MS = 2_000;
 
 export type Figures = ReturnType<typeof figuresOf>;
 
-function newSpan() {
+function newSpan(): { fromMs: number; put: RecordableHistogram; get: RecordableHistogram } {
   return { fromMs: performance.now(), put: createHistogram(), get: createHistogram() };
 }
 
