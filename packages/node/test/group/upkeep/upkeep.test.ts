@@ -7,8 +7,8 @@ import type { UpkeepMachine } from "../../../dist/group/upkeep/upkeep.js";
 // found by scans, which a call of `next` starts and a later call harvests.
 
 const NOW_MS = 1_000;
-/** One command expires at most 200 keys, so these take five. */
-const DUE_KEYS = Array.from({ length: 1_000 }, (_, at) => ({ key: Buffer.from(String(at)), dueMs: 1 }));
+/** One command expires at most 200 keys that are on time, so these take five. */
+const DUE_KEYS = Array.from({ length: 1_000 }, (_, at) => ({ key: Buffer.from(String(at)), dueMs: NOW_MS }));
 
 /** Returns the upkeep of a state machine with many expired keys, and two streams to trim. */
 function setUp({ isHeld = false, isStreamScanStuck = false } = {}) {
