@@ -145,6 +145,7 @@ async function bringKeyBack(tour: Tour): Promise<void> {
   const exported = await tour.must("export k");
   await tour.mustEach("kv del k", `import < ${exported}`, "kv del k");
   await tour.must("kv undelete k", /reverted 1 key/);
+  await tour.must("bench --time 200ms", /^PASSED/m);
   const [revision] = /\d+/.exec(await tour.must("kv put k 3")) ?? [];
   await tour.must(`kv undo ${revision}`, /reverted 1 key/);
   await tour.must(`kv revert k --from-revision ${revision}`, /1 needed no change/);
