@@ -1,6 +1,6 @@
 import type { Argv, Options } from "yargs";
 
-/** What a command accepts. */
+/** A command accepts these subcommands, operands and options. */
 export interface Syntax {
   /** The names of the positional arguments, of which the first `required` must be given. */
   readonly operands: readonly string[];
