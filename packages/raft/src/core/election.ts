@@ -231,7 +231,7 @@ function otherVoters(state: RaftState): ServerId[] {
  * Quick campaigns are off when leases are on, because a lease relies on every follower waiting for its full timeout
  * (R19). A witness does not use them either, since it has no data and would only pass leadership on (R24).
  */
-function campaignSoon(state: RaftState): void {
+export function campaignSoon(state: RaftState): void {
   const { configuration } = state.log;
   const { fastFailoverTicks, id, priority } = state.options;
   if (state.quickCampaigns === 0 || fastFailoverTicks === 0 || leaseSettings(state) !== null) return;

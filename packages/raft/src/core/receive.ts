@@ -1,6 +1,7 @@
 import { handleAppendRequest } from "./append-request.js";
 import { commitAcknowledged } from "./commit-index.js";
 import {
+  campaignSoon,
   handlePreVoteRequest,
   handlePreVoteResponse,
   handleVoteRequest,
@@ -94,7 +95,11 @@ function adoptTerm(state: RaftState, message: Message): boolean {
     default:
       break;
   }
+  const isElection = message.kind === "preVoteResponse" || message.kind === "voteRequest";
+  const hasLostLeader = state.leaderConnectionLost;
   becomeFollower(state, message.term, null);
+  // The candidate of that term may lack entries, so that only this server can win (R4). A vote restarts the timer.
+  if (isElection && hasLostLeader) campaignSoon(state);
   return true;
 }
 

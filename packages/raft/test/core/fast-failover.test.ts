@@ -112,6 +112,28 @@ describe("fast failover (R4)", () => {
     expect(cluster.get("b").status.role).to.equal("follower");
   });
 
+  for (const isAsked of [true, false])
+    it(`the longest log wins soon after a hopeless candidate's ${isAsked ? "request" : "rejection"} has raised its term`, () => {
+      const cluster = new Cluster(["a", "b", "c"], { options: { electionTimeoutTicks: TIMEOUT_TICKS } });
+      cluster.elect("a");
+      for (const follower of ["b", "c"]) loseConnection(cluster, follower);
+      cluster.partition(["a"], ["b"]);
+      // b wins its pre-vote, and the leader's last entry reaches c before b's request for a vote.
+      cluster.heldDisks.add("b");
+      cluster.timeout("b");
+      cluster.settle();
+      expect(cluster.get("b").status.role).to.equal("candidate");
+      cluster.propose("a", "last");
+      cluster.settle();
+      cluster.crash("a");
+      if (isAsked) loseConnection(cluster, "c");
+      cluster.heldDisks.clear();
+      cluster.settle();
+      if (!isAsked) loseConnection(cluster, "c");
+      cluster.round(TIMEOUT_TICKS - 1);
+      expect(cluster.leader?.id).to.equal("c");
+    });
+
   it("a follower ignores a lost connection to another follower", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");

@@ -107,8 +107,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     "const isVoteFree = state.leader === null;",
   ]),
   receive("R5", "a vote request of a later term is taken for a vote that was given (openraft #1220)", [
-    "  becomeFollower(state, message.term, null);\n  return true;",
-    '  becomeFollower(state, message.term, null);\n  if (message.kind === "voteRequest") state.votedFor = message.from;\n  return true;',
+    "  becomeFollower(state, message.term, null);\n",
+    '  becomeFollower(state, message.term, null);\n  if (message.kind === "voteRequest") state.votedFor = message.from;\n',
   ]),
   election("R5", "a server that does not know yet that it is a voter refuses to vote (etcd #10998)", [
     "  const granted = mayVote && ",
