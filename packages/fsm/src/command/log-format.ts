@@ -23,8 +23,11 @@ import { NewerFormatError } from "../errors.js";
  * - 10: kind 29 (`quotaChange`), the state pieces `quotas`, `lease-holders`, `session-holders` and `stream-holders`,
  *   and the changes described at `QUOTAS_FORMAT` and `UNDO_TRACE_FORMAT`.
  * - 11: the change described at `SUCCESSORS_FORMAT`.
+ * - 12: the change described at `LOOPS_FORMAT`.
  */
-export const LOG_FORMAT = 11;
+export const LOG_FORMAT = 12;
+/** Lets an entry that enqueues a job add to a prefix only if the result fits its quota, whatever the queue frees (F19). */
+export const LOOPS_FORMAT = 12;
 /** Judges a job that takes the place of one that is kept as done or dead like any new job under a quota (F19). */
 export const SUCCESSORS_FORMAT = 11;
 /** Gives leases, streams and sessions an owner, and keeps a reserve beyond their limits (F18). */

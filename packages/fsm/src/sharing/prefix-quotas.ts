@@ -8,7 +8,7 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import { SUCCESSORS_FORMAT } from "../command/log-format.js";
+import { LOOPS_FORMAT, SUCCESSORS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
@@ -24,6 +24,8 @@ interface Use {
   keys: number;
   bytes: number;
 }
+
+const NOTHING: Readonly<Use> = { keys: 0, bytes: 0 };
 
 /** The keys from `uncounted` on are not in the figures. It is null once all are. */
 export interface Count extends Use {
@@ -97,7 +99,7 @@ export class PrefixQuotas {
     if (this.#byName.size === 0) return null;
     const plan = new Plan();
     this.#plan(plan, [key, valueBytes], batch);
-    return refusalOf(plan.growth(this.#logFormat()));
+    return plan.refusal(this.#logFormat());
   }
 
   /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
@@ -105,7 +107,7 @@ export class PrefixQuotas {
     if (this.#byName.size === 0) return null;
     const plan = new Plan();
     for (const write of writes) yield this.#plan(plan, write, batch);
-    return refusalOf(plan.growth(this.#logFormat()));
+    return plan.refusal(this.#logFormat());
   }
 
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
@@ -202,21 +204,25 @@ export class PrefixQuotas {
 class Plan {
   readonly #all = new Map<PrefixQuota, Use>();
   readonly #withoutQueueGrowth = new Map<PrefixQuota, Use>();
+  readonly #outsideQueues = new Map<PrefixQuota, Use>();
   /** These count the keys under `due/`, those of them that are created, and the jobs in any state. */
   readonly #entries = new Map<PrefixQuota, Use>();
   readonly #newEntries = new Map<PrefixQuota, Use>();
   readonly #jobs = new Map<PrefixQuota, Use>();
 
-  growth(logFormat: number): ReadonlyMap<PrefixQuota, Use> {
-    if (this.#entries.size === 0) return this.#withoutQueueGrowth;
-    const gainingJobs = [...this.#all].filter(([quota]) => {
-      const gains = (sums: Map<PrefixQuota, Use>): boolean => (sums.get(quota)?.keys ?? 0) > 0;
-      return (
-        gains(this.#entries) ||
-        (logFormat >= SUCCESSORS_FORMAT && gains(this.#newEntries) && gains(this.#jobs))
-      );
-    });
-    return new Map([...this.#withoutQueueGrowth, ...gainingJobs]);
+  /** Only growth is refused, so a prefix that is over its quota can always shrink. Of several, the lowest is named. */
+  refusal(logFormat: number): Refused | null {
+    for (const [quota, net] of [...this.#all].sort(([a], [b]) => (a.name < b.name ? -1 : 1))) {
+      const growth = this.#addsJob(quota, logFormat) ? net : (this.#withoutQueueGrowth.get(quota) ?? NOTHING);
+      const leftBehind = logFormat >= LOOPS_FORMAT ? this.#leftBehind(quota) : NOTHING;
+      for (const limit of QUOTA_LIMITS.prefix) {
+        const max = quota.limits[limit] ?? Infinity;
+        const room = max - quota[limit];
+        if (growth[limit] > Math.max(room, 0) || (leftBehind[limit] > 0 && net[limit] > room))
+          return overQuota(quota.name, limit, max, quota[limit]);
+      }
+    }
+    return null;
   }
 
   add(
@@ -233,6 +239,26 @@ class Plan {
     tally(this.#all, quotas, sizeBefore, sizeAfter);
     if (queueKey === null || (sizeAfter ?? 0) < (sizeBefore ?? 0))
       tally(this.#withoutQueueGrowth, quotas, sizeBefore, sizeAfter);
+    if (queueKey === null) tally(this.#outsideQueues, quotas, sizeBefore, sizeAfter);
+  }
+
+  #addsJob(quota: PrefixQuota, logFormat: number): boolean {
+    const gains = (sums: Map<PrefixQuota, Use>): boolean => (sums.get(quota)?.keys ?? 0) > 0;
+    return (
+      gains(this.#entries) || (logFormat >= SUCCESSORS_FORMAT && gains(this.#newEntries) && gains(this.#jobs))
+    );
+  }
+
+  /**
+   * Returns what an entry that enqueues a job adds for good: data outside the queues, and further jobs. What it frees in
+   * a queue is not subtracted, because claims, retries and successors grow unjudged, and would pay for a loop's every step.
+   */
+  #leftBehind(quota: PrefixQuota): Use {
+    const enqueued = this.#newEntries.get(quota) ?? NOTHING;
+    if (enqueued.keys === 0) return NOTHING;
+    const data = this.#outsideQueues.get(quota) ?? NOTHING;
+    const jobs = this.#jobs.get(quota)?.keys ?? 0;
+    return jobs > 0 ? { keys: data.keys + jobs, bytes: data.bytes + enqueued.bytes } : data;
   }
 }
 
@@ -248,18 +274,6 @@ function tally(
     sum.bytes += (sizeAfter ?? 0) - (sizeBefore ?? 0);
     sums.set(quota, sum);
   }
-}
-
-/** Only growth is refused, so a prefix that is over its quota can always shrink. Of several, the lowest is named. */
-function refusalOf(growth: ReadonlyMap<PrefixQuota, Use>): Refused | null {
-  for (const [quota, more] of [...growth].sort(([a], [b]) => (a.name < b.name ? -1 : 1))) {
-    for (const limit of QUOTA_LIMITS.prefix) {
-      const max = quota.limits[limit] ?? Infinity;
-      if (more[limit] > 0 && quota[limit] + more[limit] > max)
-        return overQuota(quota.name, limit, max, quota[limit]);
-    }
-  }
-  return null;
 }
 
 /** Returns the lowest key above all keys with the prefix, or null if there is none. */

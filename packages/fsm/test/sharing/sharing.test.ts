@@ -118,4 +118,51 @@ describe("a shared cluster", () => {
       expect(await step(1, kept)).to.include({ code: "QUOTA_EXCEEDED" });
     expect((await step(1, "job/1")).kind).to.equal("txn");
   });
+
+  describe("whose prefix with a queue is over its quota (F1, F19)", () => {
+    const Q = "a/queues/q/v1/";
+    const [end, next, page] = [del(`${Q}due/0`), put(`${Q}due/1`, ""), put("a/page", "")];
+    const LOOPING = {
+      "a step with a key of its own": [end, next, page],
+      "such a step beside the release of a claim": [end, next, page, del(`${Q}claim/0`)],
+      "such a step into another queue": [end, put("a/queues/r/v1/due/1", ""), page],
+      "a retried step that keeps its result": [end, del(`${Q}job/0`), next, put(`${Q}result/0`, "")],
+      "a retried step with two successors": [end, del(`${Q}job/0`), next, put(`${Q}due/2`, "")],
+    };
+    const BOUNDED = {
+      "a last step with a key of its own": [end, page],
+      "a step that replaces a key": [end, next, page, del("a/old")],
+      "a step that deletes a key and keeps its result": [end, next, del("a/old"), put(`${Q}result/0`, "")],
+      "a step that writes to another prefix": [end, next, put("b/page", "")],
+      "a failed attempt": [end, put(`${Q}due/1`, "e".repeat(500)), put(`${Q}job/1`, "")],
+      "the retry of a dead job": [del(`${Q}dead/9`), next],
+    };
+    async function outcomeOf(writes: (typeof LOOPING)[keyof typeof LOOPING], limits: object) {
+      await log.apply(delRange("a", "c"));
+      await quota("prefix", "a/", { keys: null, bytes: null });
+      for (const key of ["a/old", ...["due/0", "job/0", "claim/0", "dead/9"].map((name) => Q + name)])
+        await log.apply(put(key, "v".repeat(100)));
+      await quota("prefix", "a/", limits);
+      return outcome(await log.apply(txn([], writes)));
+    }
+
+    for (const [format, ofLoop] of [
+      [10, "txn"],
+      [11, "txn"],
+      [12, "QUOTA_EXCEEDED"],
+    ] as const)
+      it(`answers a loop with ${ofLoop} in log format ${format}, and lets the queue drain`, async () => {
+        await raise(format);
+        for (const limits of [{ keys: 1 }, { bytes: 1 }])
+          for (const [name, writes] of Object.entries({ ...LOOPING, ...BOUNDED }))
+            expect(await outcomeOf(writes, limits), name).to.equal(name in LOOPING ? ofLoop : "txn");
+      });
+
+    it("takes a step whose result just fits", async () => {
+      await raise(LOG_FORMAT);
+      const step = [end, next, page, del(`${Q}job/0`), del(`${Q}claim/0`)];
+      expect(await outcomeOf(step, { keys: 4 })).to.equal("txn");
+      expect(await outcomeOf(step, { keys: 3 })).to.equal("QUOTA_EXCEEDED");
+    });
+  });
 });

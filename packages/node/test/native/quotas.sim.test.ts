@@ -1,6 +1,7 @@
 import { del, put } from "@raftkv/client";
+import { LOG_FORMAT } from "@raftkv/fsm";
 import { codeOf, until } from "@raftkv/kit";
-import { simulate } from "@raftkv/kit/sim";
+import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
@@ -116,6 +117,43 @@ describe("teams that share a cluster", () => {
       await until("the job has died", async () => (await queue.counts()).dead === 1);
       expect((await client.quotas.list())[0]?.used.keys).to.be.within(15, 25);
     }));
+
+  for (const [limit, max] of [
+    ["keys", 20],
+    ["bytes", 2_000],
+  ] as const)
+    for (const failures of [0, 1])
+      it(`cannot outgrow ${max} ${limit} with a loop that writes a key after ${failures} failures, once all members are upgraded (F1, F19)`, () =>
+        simulate({ partsOf: { n2: { logFormat: 11 } } }, async (cluster) => {
+          const client = await cluster.connect();
+          const queue = client.namespace("reports/").queue<number>("sync");
+          const options = { attempts: 4, backoffMs: 1 };
+          const pages = () => client.count({ prefix: "reports/pages/" });
+          await client.quotas.set({ prefix: "reports/" }, { [limit]: max });
+          const work = () =>
+            queue.work(
+              async ({ attempt, data }, tx) => {
+                await pause(10);
+                if (attempt <= failures) throw new Error("the source is busy");
+                tx.enqueue(queue.job(data + 1, options));
+                tx.put(`pages/${data}`, "x".repeat(60));
+              },
+              { onError() {} },
+            );
+          await queue.add(0, options);
+          const worker = work();
+          await until("the loop has passed the quota", async () => (await pages()) > 30);
+          await worker.close();
+          const written = await pages();
+
+          await cluster.stop("n2");
+          cluster.partsOf.delete("n2");
+          await cluster.start("n2");
+          await until("the format is raised", async () => (await cluster.leader()).logFormat === LOG_FORMAT);
+          work();
+          await until("the job has died", async () => (await queue.counts()).dead === 1);
+          expect(await pages()).to.equal(written);
+        }));
 
   it("revert a full prefix if the result fits, in whatever order its keys are (F19)", () =>
     simulate({ nodes: 1, settings: { maxTxnOperations: 10 } }, async (cluster) => {

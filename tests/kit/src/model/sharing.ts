@@ -80,9 +80,13 @@ export class ModelSharing {
     }
     for (const prefix of prefixes) {
       const [used, wanted] = [useOf(prefix, before), useOf(prefix, judged)];
+      const mustFit = logFormat >= 12 ? figuresRaisedByStep(prefix, before, after) : null;
       for (const limit of ["keys", "bytes"] as const) {
         const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
-        if (wanted[limit] > Math.max(quota, used[limit]))
+        if (
+          wanted[limit] > Math.max(quota, used[limit]) ||
+          (mustFit?.[limit] === true && useOf(prefix, after)[limit] > quota)
+        )
           refuseAtQuota(prefix, { [limit]: quota, used: used[limit] });
       }
     }
@@ -116,8 +120,31 @@ function countOf(owner: string | null, owners: Owners): number {
   return owners.filter((one) => one === owner).length;
 }
 
-function useOf(prefix: string, keys: ModelKeys): { keys: number; bytes: number } {
-  const under = keys.all().filter(({ key }) => nameOf(key).startsWith(prefix));
+/** Says which figures an entry raises with data outside the queues or with further jobs, or null if it enqueues nothing. */
+function figuresRaisedByStep(
+  prefix: string,
+  before: ModelKeys,
+  after: ModelKeys,
+): { keys: boolean; bytes: boolean } | null {
+  const isDue = (key: Uint8Array) => /queues\/[^/]+\/v1\/due\//.test(nameOf(key));
+  const enqueued = useOf(prefix, after, (key) => isDue(key) && before.get(key) === null);
+  if (enqueued.keys === 0) return null;
+  const rise = (limit: "keys" | "bytes", counts: (key: Uint8Array) => boolean): number =>
+    useOf(prefix, after, counts)[limit] - useOf(prefix, before, counts)[limit];
+  const isData = (key: Uint8Array) => !/queues\/[^/]+\/v1\//.test(nameOf(key));
+  const jobs = rise("keys", (key) => /queues\/[^/]+\/v1\/(due|dead|result)\//.test(nameOf(key)));
+  return {
+    keys: rise("keys", isData) + Math.max(jobs, 0) > 0,
+    bytes: rise("bytes", isData) + (jobs > 0 ? enqueued.bytes : 0) > 0,
+  };
+}
+
+function useOf(
+  prefix: string,
+  keys: ModelKeys,
+  counts = (_key: Uint8Array) => true,
+): { keys: number; bytes: number } {
+  const under = keys.all().filter(({ key }) => nameOf(key).startsWith(prefix) && counts(key));
   return {
     keys: under.length,
     bytes: under.reduce((sum, { key, value }) => sum + key.length + value.length, 0),
