@@ -145,6 +145,11 @@ export class Store extends ReadableStore {
     return this.#checkpointer.recorded;
   }
 
+  /** @internal Whether garbage arrives faster than it is collected (C29). */
+  get isCollectionBehind(): boolean {
+    return this.#collector.isBehind;
+  }
+
   /** The revision up to which compacted history has been garbage-collected. It trails the compaction floor. */
   get collected(): number {
     return this.#collector.collected;

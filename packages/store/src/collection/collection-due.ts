@@ -64,11 +64,11 @@ export class CollectionDue {
 
   /** Returns true if the revisions in (collected, to] should be collected now. */
   async isDue(collected: number, to: number): Promise<boolean> {
-    if (this.#isQuiet || (await this.#diskBytes(this.#previousRevision, this.#lastRevision)) < BUSY_BYTES)
+    if (this.#isQuiet || (await this.diskBytes(this.#previousRevision, this.#lastRevision)) < BUSY_BYTES)
       return true;
     const remainingBytes =
-      (await this.#diskBytes(0, collected)) + (await this.#diskBytes(to, this.#lastRevision));
-    return (await this.#diskBytes(collected, to)) >= remainingBytes;
+      (await this.diskBytes(0, collected)) + (await this.diskBytes(to, this.#lastRevision));
+    return (await this.diskBytes(collected, to)) >= remainingBytes;
   }
 
   stop(): void {
@@ -77,7 +77,7 @@ export class CollectionDue {
   }
 
   /** Returns the disk size of the changes in the revisions (from, to]. */
-  #diskBytes(from: number, to: number): Promise<number> {
+  diskBytes(from: number, to: number): Promise<number> {
     const { gte, lt } = changesIn(from + 1, Math.max(from, to) + 1);
     return this.#options.database.approximateSize(gte, lt);
   }

@@ -21,6 +21,8 @@ const SHARE_OF_TIME = 5 / 6;
 const TIME_MS_MAX = 10 * 60_000;
 /** A pause lasts at most this multiple of the preceding work, so that a nearly idle store still finishes soon. */
 const REST_RATIO_MAX = 10;
+/** A collection is late once it trails its schedule by this share of its length, and by this time of writing. */
+const LATE = { share: 1 / 16, ms: 1_000, stepFactor: 8 };
 /** Pauses are split into steps of this length, so that closing the store is not delayed. */
 const REST_PIECE_MS = 50;
 
@@ -36,7 +38,7 @@ export interface PaceOptions {
 /**
  * Throttles garbage collection. Collecting N revisions should finish just before N new revisions have been written.
  * Without throttling, a collection raises CPU use by a fifth and doubles the p99 latency of puts. A collector that is
- * behind schedule takes only the minimum pauses.
+ * behind schedule takes only the minimum pauses. One that is late takes none, and larger steps (C29).
  *
  * The schedule's clock is the store's revision. Each piece of work moves `#scheduledRevision` forward, and the
  * collector pauses for about as long as clients need to reach that revision. An idle store has a write rate of 0, and
@@ -51,6 +53,8 @@ export class CollectionPace {
   #scheduledRevision = 0;
   /** The store revision by which the whole collection should be finished. */
   #deadlineRevision = 0;
+  /** The collector is late once the store passes this revision. The time limit has no part in it. */
+  #lateRevision = Infinity;
   /** The number of new revisions that may be written while one old revision is collected. */
   #newPerOldRevision = 0;
   #workBeganMs = 0;
@@ -66,8 +70,23 @@ export class CollectionPace {
     const newRevisions = Math.min(revisions, revisionsInTimeLimit);
     this.#scheduledRevision = position.revision;
     this.#deadlineRevision = position.revision + newRevisions * SHARE_OF_TIME;
+    this.#lateRevision = position.revision + Math.max(revisions * LATE.share, writtenPerMs() * LATE.ms);
     this.#newPerOldRevision = newRevisions / revisions;
     this.#workBeganMs = performance.now();
+  }
+
+  /** Ends the schedule, so that later upkeep does not count as late. */
+  end(): void {
+    this.#lateRevision = Infinity;
+  }
+
+  get isLate(): boolean {
+    return this.#options.position.revision > this.#lateRevision;
+  }
+
+  /** The factor for the size of a step. A busy event loop gives the collector few turns, so each must do more. */
+  get stepFactor(): number {
+    return this.isLate ? LATE.stepFactor : 1;
   }
 
   /** Counts changes that the collector has processed since its last pause. */
@@ -77,7 +96,7 @@ export class CollectionPace {
 
   /** True if it is time to call `rest`. */
   get isDue(): boolean {
-    return this.#changesSinceRest >= CHANGES_PER_TURN;
+    return this.#changesSinceRest >= this.stepFactor * CHANGES_PER_TURN;
   }
 
   async rest(): Promise<void> {
@@ -96,13 +115,16 @@ export class CollectionPace {
    * `changes` changes. If the collector is ahead of this schedule, the pause is longer.
    */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
-    const { isStopped, sleep = briefPause } = this.#options;
     const leadMs = this.#advanceSchedule(changes);
-    if (this.isUrgent) await nextTurn();
-    const restMs = this.isUrgent ? 0 : Math.max(leastMs, Math.min(leadMs, REST_RATIO_MAX * tookMs));
+    if (this.isUrgent || this.isLate) await nextTurn();
+    else await this.#sleep(Math.max(leastMs, Math.min(leadMs, REST_RATIO_MAX * tookMs)));
+    this.#workBeganMs = performance.now();
+  }
+
+  async #sleep(restMs: number): Promise<void> {
+    const { isStopped, sleep = briefPause } = this.#options;
     for (let leftMs = restMs; leftMs >= 1 && !isStopped(); leftMs -= REST_PIECE_MS)
       await sleep(Math.min(leftMs, REST_PIECE_MS));
-    this.#workBeganMs = performance.now();
   }
 
   /**
@@ -110,7 +132,9 @@ export class CollectionPace {
    */
   #advanceSchedule(changes: number): number {
     const { changesPerRevision, position, writtenPerMs } = this.#options;
-    const revisions = (changes * this.#newPerOldRevision) / Math.max(1, changesPerRevision());
+    const oldRevisions = changes / Math.max(1, changesPerRevision());
+    const revisions = oldRevisions * this.#newPerOldRevision;
+    this.#lateRevision += oldRevisions;
     this.#scheduledRevision = Math.min(this.#scheduledRevision + revisions, this.#deadlineRevision);
     const leadRevisions = Math.max(0, this.#scheduledRevision - position.revision);
     return leadRevisions / (writtenPerMs() || Infinity);

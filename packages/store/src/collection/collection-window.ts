@@ -85,6 +85,8 @@ export class CollectionWindow {
 
   /** The iterator over raw LevelDB records, or null while a note is being scanned. */
   #iterator: DatabaseIterator | null = null;
+  #iteratorFactor = 1;
+  /** It grows gradually, because the records after a note are read in vain. */
   #recordsPerRead = RECORDS_PER_READ;
   #currentNote: NoteScan | null = null;
   readonly #notedPacksMin: number;
@@ -165,14 +167,18 @@ export class CollectionWindow {
 
   /** Returns false at the end of the window. */
   async #scanRecords(count: number, deletions: Map<string, number>): Promise<boolean> {
+    const { stepFactor } = this.#pace;
+    // An iterator's read-ahead is fixed, so larger steps need a new one.
+    if (stepFactor > this.#iteratorFactor && this.next !== null) await this.#closeIterator();
+    if (this.#iterator === null) this.#iteratorFactor = stepFactor;
     this.#iterator ??= this.#database.storedChanges({
       gte: this.next ?? packKey(this.#firstRevision),
       lt: changesIn(this.#lastRevision, this.#lastRevision + 1).lt,
       reverse: false,
-      highWaterMarkBytes: READ_AHEAD_BYTES,
+      highWaterMarkBytes: READ_AHEAD_BYTES * stepFactor,
     });
     const records = await this.#iterator.nextv(Math.min(count, this.#recordsPerRead));
-    this.#recordsPerRead = RECORDS_PER_READ;
+    this.#recordsPerRead = Math.min(4 * this.#recordsPerRead, RECORDS_PER_READ * stepFactor ** 2);
     const lastRecord = records.at(-1);
     if (lastRecord === undefined) {
       this.next = await this.#keyAfterWindow();
@@ -232,15 +238,19 @@ export class CollectionWindow {
     if (packsEnd - nextPack < this.#notedPacksMin) return false;
     this.#currentNote = { noted, nextPack, packsEnd };
     this.next = packKey(firstRevisionOf(noted, nextPack));
+    await this.#closeIterator();
+    return true;
+  }
+
+  async #closeIterator(): Promise<void> {
     await this.#iterator?.close();
     this.#iterator = null;
-    return true;
   }
 
   /** Processes the next packs of a note. A pack itself is read only if `#isNoteEnough` returns false for it. */
   async #scanNote(scan: NoteScan, deletions: Map<string, number>): Promise<void> {
     const { noted, nextPack: from, packsEnd } = scan;
-    const to = Math.min(packsEnd, from + NOTED_PACKS_PER_READ);
+    const to = Math.min(packsEnd, from + NOTED_PACKS_PER_READ * this.#pace.stepFactor);
 
     const indexesToRead: number[] = [];
     for (let index = from; index < to; index++) {

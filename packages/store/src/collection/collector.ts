@@ -3,7 +3,7 @@ import { CollectionDue } from "./collection-due.js";
 import { CollectionPace } from "./collection-pace.js";
 import { CollectionWindow } from "./collection-window.js";
 import type { DatabaseBatch } from "../disk/database.js";
-import { Garbage } from "./garbage.js";
+import { Garbage, joined } from "./garbage.js";
 import type { MergeRange } from "./garbage.js";
 import { eachLiveChange, sampleHistory } from "./history-sample.js";
 import type { HistorySample } from "./history-sample.js";
@@ -75,8 +75,13 @@ export class Collector {
   /** The key at which the next window starts, if the last window stopped early. */
   #nextWindowKey: Buffer | null = null;
 
-  /** The next range to merge. It may be waiting for disk space or for a LevelDB snapshot to close. */
-  #pendingMerge: MergeRange | null = null;
+  /** The size of the current run's history, or Infinity while the collector is idle. */
+  #runBytes = Infinity;
+  /** True if the current run has followed a smaller one without a break. */
+  #hasLostGround = false;
+
+  /** The next ranges to merge. They may be waiting for disk space or for a LevelDB snapshot to close. */
+  readonly #pendingMerges: MergeRange[] = [];
   /** True if the pending merge lacked disk space. `#recheck` clears it. */
   #lacksRoom = false;
 
@@ -99,6 +104,11 @@ export class Collector {
   /** The revision up to which collection is complete. A checkpoint sampled now may record it (S4). */
   get collected(): number {
     return this.#collected;
+  }
+
+  /** True while garbage arrives faster than even the largest steps remove it (C29). */
+  get isBehind(): boolean {
+    return this.#hasLostGround && this.#pace.isLate;
   }
 
   checkpointed(): void {
@@ -172,7 +182,7 @@ export class Collector {
         const limit = this.#collectableUpTo();
         if (this.#isBetweenRuns && limit > this.#collected) {
           const isWorthCollecting = await this.#trigger.isDue(this.#collected, limit);
-          if (isWorthCollecting) this.#beginRun(limit);
+          if (isWorthCollecting) await this.#beginRun(limit);
           else this.#isDeferred = true;
         }
         const to = Math.min(limit, this.#goal);
@@ -188,11 +198,16 @@ export class Collector {
       this.#source.onFailure(asError(error));
     } finally {
       this.#source.collectable.clear();
+      this.#pace.end();
+      this.#runBytes = Infinity;
       this.#running = null;
     }
   }
 
-  #beginRun(goal: number): void {
+  async #beginRun(goal: number): Promise<void> {
+    const bytes = await this.#trigger.diskBytes(this.#collected, goal);
+    this.#hasLostGround = bytes > this.#runBytes;
+    this.#runBytes = bytes;
     this.#goal = goal;
     this.#pace.begin(goal - this.#collected);
   }
@@ -238,44 +253,56 @@ export class Collector {
 
   /** Returns false if there is nothing to merge or not enough disk space. */
   async #mergeNext(): Promise<boolean> {
-    const range = this.#nextMerge();
+    let range = this.#nextMerge();
     if (range === null) return false;
-    this.#lacksRoom = !(await this.#hasRoomFor(range));
+    const freeBytes = await this.#source.fileSystem.freeBytes(this.#source.database.location);
+    this.#lacksRoom = this.#roomFor(range) > freeBytes;
     if (this.#lacksRoom) return false;
+    // A merge waits for five flushes whatever its size, so a late collector joins neighbouring ranges.
+    let count = 1;
+    for (; count < this.#pace.stepFactor; count += 1) {
+      const next = this.#nextMerge(count);
+      if (next?.from !== range.to || this.#roomFor(joined(range, next)) + URGENT_BYTES > freeBytes) break;
+      range = joined(range, next);
+    }
     const beginMs = performance.now();
-    await this.#merge(range);
+    if (await this.#merge(range)) this.#pendingMerges.splice(0, count);
     await this.#pace.restAfterMerge(range.records, performance.now() - beginMs);
     return true;
   }
 
   /**
-   * Returns the next range to merge, or null. No merge starts while a LevelDB snapshot is open, because the snapshot
-   * would keep the removed records on disk.
+   * Returns the range to merge after `skipped` others, or null. No merge starts while a LevelDB snapshot is open,
+   * because the snapshot would keep the removed records on disk.
    */
-  #nextMerge(): MergeRange | null {
+  #nextMerge(skipped = 0): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
-    this.#pendingMerge ??= this.#garbage.takeDue();
-    return this.#pendingMerge;
+    const range = this.#pendingMerges[skipped] ?? this.#garbage.takeDue();
+    if (range !== null) this.#pendingMerges[skipped] = range;
+    return range;
   }
 
   /** A merge temporarily needs free disk space of twice what it keeps, with the tables at its edges (W12). */
-  async #hasRoomFor({ bytes, deadBytes }: MergeRange): Promise<boolean> {
-    const { database, fileSystem, tableBytes } = this.#source;
-    const keptBytes = Math.min(bytes, bytes - deadBytes + 3 * tableBytes);
-    return 2 * keptBytes <= (await fileSystem.freeBytes(database.location));
+  #roomFor({ bytes, deadBytes }: MergeRange): number {
+    return 2 * Math.min(bytes, bytes - deadBytes + 3 * this.#source.tableBytes);
   }
 
-  async #merge({ from, to }: MergeRange): Promise<void> {
+  /** Returns false if the merge must be retried later. */
+  async #merge({ from, to }: MergeRange): Promise<boolean> {
     const { database, pins } = this.#source;
     const { gte, lt } = changesIn(from, to);
-    for await (const batch of database.repackedChanges(gte, lt, () => database.batch())) {
+    for await (const batch of database.repackedChanges(
+      gte,
+      lt,
+      () => database.batch(),
+      this.#pace.stepFactor,
+    )) {
       await this.#remove(batch);
-      // `#pendingMerge` stays set, so the merge is retried later.
-      if (this.#stopped || pins.hasSnapshot) return;
+      if (this.#stopped || pins.hasSnapshot) return false;
     }
-    this.#pendingMerge = null;
     await (database.upkeep?.rewrite({ smallest: gte, largest: lt }) ?? database.mergeChanges(gte, lt));
+    return true;
   }
 
   /** Collects one window of revisions, which ends at `to` at the latest. */

@@ -159,13 +159,13 @@ export class DeadChanges {
     return this.#options.isStopped();
   }
 
-  /** Yields the first revisions of the packs that have obsolete changes, PACKS_PER_READ at a time. */
+  /** Yields the first revisions of the packs that have obsolete changes, one step at a time. */
   *#groupsOfPacksWithDead(): Generator<number[], void, void> {
-    const { first: windowFirst, last } = this.#options;
+    const { first: windowFirst, last, pace } = this.#options;
     const packs: number[] = [];
     for (let first = firstOfPack(windowFirst); first <= last; first += PACK_REVISIONS) {
       if (this.#deadRevisions.ofPack(first) !== 0) packs.push(first);
-      if (packs.length === PACKS_PER_READ) yield packs.splice(0);
+      if (packs.length >= PACKS_PER_READ * pace.stepFactor) yield packs.splice(0);
     }
     yield packs;
   }

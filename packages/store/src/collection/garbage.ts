@@ -34,6 +34,16 @@ export interface MergeRange {
   readonly records: number;
 }
 
+export function joined(first: MergeRange, next: MergeRange): MergeRange {
+  return {
+    from: first.from,
+    to: next.to,
+    bytes: first.bytes + next.bytes,
+    deadBytes: first.deadBytes + next.deadBytes,
+    records: first.records + next.records,
+  };
+}
+
 /** Functions that inspect the history that already existed when the store was opened. */
 export interface HistorySampler {
   /** Returns the disk size of the changes in the revisions [from, to), including dead ones. */

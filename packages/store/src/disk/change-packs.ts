@@ -183,6 +183,7 @@ export async function* repacked(
   level: LevelDatabase,
   { start, end }: { readonly start: Buffer; readonly end: Buffer },
   newBatch: () => DatabaseBatch,
+  stepFactor: number,
 ): AsyncGenerator<DatabaseBatch, void, void> {
   const range = {
     gte: packKey(revisionOfChange(start)),
@@ -194,7 +195,7 @@ export async function* repacked(
   let batch: DatabaseBatch | null = null;
   let bytes = 0;
   try {
-    while (blocks.isLoaded || (await blocks.load(PACKS_PER_TURN))) {
+    while (blocks.isLoaded || (await blocks.load(PACKS_PER_TURN * stepFactor ** 2))) {
       for (let i = 0; i < PACKS_PER_TURN && blocks.isLoaded; i++) {
         const removals = blocks.records.filter(isRemovalMark);
         if (removals.length > 0) {

@@ -72,7 +72,12 @@ export interface Database extends Records {
    * Yields batches that rewrite the packs in [start, end) without their removed changes. The caller must write the
    * batches in order. Each batch replaces a pack and deletes its removal marks atomically, so reads are not affected.
    */
-  repackedChanges(start: Buffer, end: Buffer, newBatch: () => DatabaseBatch): AsyncIterable<DatabaseBatch>;
+  repackedChanges(
+    start: Buffer,
+    end: Buffer,
+    newBatch: () => DatabaseBatch,
+    stepFactor?: number,
+  ): AsyncIterable<DatabaseBatch>;
   /**
    * Compacts [start, end) in LevelDB to free the space of removed changes, without blocking writes. LevelDB reports an
    * error only on the next write.

@@ -106,8 +106,13 @@ export class SplitDatabase implements Database {
     return this.#latest.flush();
   }
 
-  repackedChanges(start: Buffer, end: Buffer, newBatch: () => DatabaseBatch): AsyncIterable<DatabaseBatch> {
-    return repacked(this.#changes, { start, end }, newBatch);
+  repackedChanges(
+    start: Buffer,
+    end: Buffer,
+    newBatch: () => DatabaseBatch,
+    stepFactor = 1,
+  ): AsyncIterable<DatabaseBatch> {
+    return repacked(this.#changes, { start, end }, newBatch, stepFactor);
   }
 
   async mergeChanges(start: Buffer, end: Buffer): Promise<void> {

@@ -50,6 +50,20 @@ describe("CollectionPace", () => {
     expect(await merged(1_000_000)).to.equal(40);
   });
 
+  it("C29: takes larger steps and no pause while it is late", async () => {
+    const { merged, pace, position } = setUp(10_000);
+    position.revision += 1_150;
+    expect([await merged(230), pace.stepFactor]).to.deep.equal([0, 8]);
+    expect([await merged(230), pace.stepFactor]).to.deep.equal([40, 1]);
+  });
+
+  it("is not late for missing the ten minutes, as long as it gains on the writers", async () => {
+    const { merged, pace, position } = setUp(10 * 600_000);
+    await merged(2_300_000);
+    position.revision += 1_000_000;
+    expect(pace.isLate).to.equal(false);
+  });
+
   it("halves the pause if each revision has two changes", async () => {
     expect(await setUp(10_000, { changesPerRevision: 2 }).merged(230)).to.equal(50);
   });

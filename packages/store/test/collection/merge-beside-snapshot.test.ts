@@ -73,6 +73,35 @@ describe("Collector's merges (S8)", () => {
     expect(rounds, "the rounds of writes before the first merge").to.be.below(roundsMax);
   });
 
+  it("C29: a collector that loses ground says so, joins its merges, and frees the space", async () => {
+    const disk = new CountingDisk();
+    const store = await openWithGroup(
+      await makeDirectory(),
+      { tableBytes: 16 * 1024 },
+      { openDatabase: disk.openDatabase, fileSystem: disk.fileSystem },
+    );
+    // Each run meets twice as much garbage as the last, and a second's writes are few beside it.
+    const rounds = [1, 3, 7, 15];
+    const operations = Array.from({ length: 15 }, () => OPERATIONS).flat();
+    const wasBehind: boolean[] = [];
+    disk.beforeScanEnds = async () => {
+      const round = rounds.shift();
+      if (round === undefined) return;
+      await applyTo(store, operations, round * OPERATIONS.length);
+      await store.checkpoint(durableNow);
+      await store.checkpoint(durableNow);
+      wasBehind.push(store.isCollectionBehind);
+    };
+    await disk.beforeScanEnds();
+    await until("all is written", () => wasBehind.length === 4);
+    await whenCollected(store);
+    await until("the space is free", async () => (await store.sizes()).historyBytes < 1_000_000);
+    await until("it keeps up again", () => !store.isCollectionBehind);
+    await store.close();
+    expect([wasBehind[1], wasBehind[3]]).to.deep.equal([false, true]);
+    expect(disk.mergesBegun, "9 MB are 70 merges of the usual size").to.be.below(55);
+  });
+
   for (const openedAt of [[PUTS], [1], [PUTS / 2, PUTS]]) {
     it(`a merge waits until the snapshots at index ${openedAt.join(" and ")} are closed`, async () => {
       const disk = new CountingDisk();
