@@ -15,6 +15,7 @@ import { registerCertificateMetric, registerPeerMetrics, registerProtocolCalls }
 import { registerLeaseMetrics, registerStreamMetrics, registerTimeMetrics } from "./group-metrics.js";
 import { registerFollowerMetrics } from "./follower-metrics.js";
 import type { AcceptedPeers } from "../peer/transport.js";
+import { registerOverdueMetric } from "./overdue-metric.js";
 import { counter, gauge } from "./read-metric.js";
 import { registerBackupMetrics } from "./backup-metrics.js";
 import { registerHistoryMetrics, registerStoreMetrics } from "./store-metrics.js";
@@ -140,6 +141,11 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   registerSnapshots(registry, source);
   registerStateMachine(registry, source);
   registerTimeMetrics(registry, () => serving()?.group.time ?? null);
+  registerOverdueMetric(
+    registry,
+    () => serving()?.group,
+    () => source.backup.member?.status.lagMs ?? 0,
+  );
   registerBackupMetrics(registry, source.backup);
   registerHistoryMetrics(registry, () => serving()?.group.history ?? null, source.historyKeepMs);
   registerHashChecks(registry, source);

@@ -6,7 +6,7 @@ import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js
 import type { BackupStatus } from "../backup/ship/backup.js";
 
 /** A backup that lags by more than this is reported, as in contrib/prometheus/alerts.yaml. */
-const LAG_MS_MAX = 120_000;
+export const LAG_MS_MAX = 120_000;
 
 const SAME_SETTINGS_ADVICE =
   "Give every member the same backup settings, and restart those that change, one at a time.";

@@ -4,7 +4,7 @@
 import { backupConcerns } from "./backup-concerns.js";
 import { diskFindings } from "./disk-findings.js";
 import { limitFindings } from "./holders/limit-findings.js";
-import { holdBackFindings, lagFindings } from "./lag-findings.js";
+import { holdBackFindings, lagFindings, overdueFindings } from "./lag-findings.js";
 import type { NodeStatus } from "./status.js";
 
 /** A certificate is reported this long before it expires, as in contrib/prometheus/alerts.yaml. */
@@ -55,6 +55,7 @@ export function findingsOf(
     ...statuses.flatMap((status) => [
       ...servingFindings(status, lagOf(status)),
       ...holdBackFindings(status),
+      ...overdueFindings(status),
       ...diskFindings(status),
       ...certificateFindings(status, nowMs),
     ]),

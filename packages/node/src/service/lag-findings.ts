@@ -38,3 +38,14 @@ export function* holdBackFindings({ holdsBack = [], name: by }: NodeStatus): Gen
           }),
     };
 }
+
+export function* overdueFindings({ name, overdue = [] }: NodeStatus): Generator<Finding> {
+  for (const work of overdue)
+    yield {
+      level: "warn",
+      about: { name, word: "overdue" },
+      title: `${work} is overdue on ${name}`,
+      reason: "it stays behind at full speed, so that member slows its heavy writers",
+      advice: "If that lasts, write less, or look for a slow disk or link with `raftkv top`.",
+    };
+}

@@ -52,6 +52,8 @@ export interface NodeStatus {
     readonly name: string;
     readonly setting: "snapshot-bytes-per-second" | "log-keep-snapshot-bytes";
   }[];
+  /** Names the background work that cannot keep up with the writes (C29). */
+  readonly overdue?: readonly string[];
   readonly revision: number;
   /** The number of keys at the latest revision. */
   readonly keys: number;
@@ -216,13 +218,14 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
 function catchingUpOf(
   group: Group | undefined,
   formation: Formation,
-): Pick<NodeStatus, "lag" | "receiving" | "holdsBack"> {
+): Pick<NodeStatus, "lag" | "receiving" | "holdsBack" | "overdue"> {
   const held = <Setting extends string>(setting: Setting, members: readonly string[] = []) =>
     members.map((id) => ({ name: formation.member(id)?.name ?? id, setting }));
   return {
     // Without a leader, the lag is not this member's fault.
     lag: group?.leader ? group.lag : null,
     receiving: group?.data?.snapshots.progress ?? null,
+    overdue: [...(group?.overdue.names ?? [])],
     holdsBack: [
       ...held("snapshot-bytes-per-second", group?.data?.snapshots.heldBack),
       ...held("log-keep-snapshot-bytes", group?.outrunMembers),

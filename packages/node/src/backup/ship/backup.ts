@@ -9,7 +9,8 @@ import { Backlog } from "./backlog.js";
 import type { BackupHost } from "./host.js";
 import { SerialTask } from "./serial-task.js";
 import type { BackupFailure } from "./serial-task.js";
-import { fillsObject } from "./log-objects.js";
+import { hasOwnBandwidth } from "../../settings/operator-limits.js";
+import { fillsObject, outrunsUpload } from "./log-objects.js";
 import { oldestNeeded, prune } from "./prune.js";
 import { RepairBackoff } from "./repair-backoff.js";
 import { Shipper } from "./shipper.js";
@@ -403,7 +404,9 @@ export class Backup {
       if (shipper.lacksLogFor(this.#view) && this.endIndex >= this.#highestEnd)
         await this.recorder.enterGap(this.endIndex, index);
       const whenLogged = (): Promise<void> => this.#shipUpTo(shipper, index);
-      await upload({ folder, reader, timeMs: shipper.nowMs(), whenLogged }, options);
+      const isLate = (bytes: number): boolean =>
+        !hasOwnBandwidth(options) && outrunsUpload(serving.log, index, bytes);
+      await upload({ folder, isLate, reader, timeMs: shipper.nowMs(), whenLogged }, options);
     } finally {
       this.#snapshotEndedMs = performance.now();
     }

@@ -18,6 +18,15 @@ export function fillsObject(log: Pick<LogWriter, "tailStart">, index: number): b
   return log.tailStart(FIRST_GROUP, 0.75 * OBJECT_BYTES) > index + 1;
 }
 
+/** Whether the log after a snapshot's `index` grows half as fast as its upload, so that the next would follow soon. */
+export function outrunsUpload(
+  log: Pick<LogWriter, "tailStart">,
+  index: number,
+  uploadedBytes: number,
+): boolean {
+  return log.tailStart(FIRST_GROUP, OBJECT_BYTES + uploadedBytes / 2) > index + 1;
+}
+
 /**
  * Reads one object's worth of the entries from `first` to `last`, or returns null if they are compacted. It reads at
  * least two if there are two, because an object's first entry usually repeats the previous object's last (B2).

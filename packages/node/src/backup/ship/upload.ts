@@ -18,6 +18,8 @@ export interface Upload {
   readonly folder: Folder;
   readonly reader: SnapshotReader;
   readonly timeMs: number;
+  /** Whether the snapshot is late after that many bytes, and may exceed the default bandwidth (C29). */
+  readonly isLate: (bytes: number) => boolean;
   /** Resolves once the backup has the log up to the snapshot, and rejects if it may never get it. */
   readonly whenLogged: () => Promise<void>;
 }
@@ -26,7 +28,7 @@ export interface Upload {
  * Uploads a snapshot to the backup in parts, and then the manifest that marks it as complete (B1). It closes `reader`.
  */
 export async function upload(
-  { folder, reader, timeMs, whenLogged }: Upload,
+  { folder, isLate, reader, timeMs, whenLogged }: Upload,
   { backupEveryMs, name: node, snapshotBytesPerSecond }: NodeOptions,
 ): Promise<void> {
   const { index, revision } = reader.position;
@@ -72,7 +74,9 @@ export async function upload(
   };
   try {
     // `handOut` reads the snapshot piece by piece, within the bandwidth limit, and closes the reader.
-    await handOut({ about, reader, bandwidth: new Bandwidth(snapshotBytesPerSecond) }, async (piece) => {
+    const limit = new Bandwidth(snapshotBytesPerSecond);
+    const take = (size: number, nowMs: number): number => (isLate(bytes) ? 0 : limit.take(size, nowMs));
+    await handOut({ about, reader, bandwidth: { take } }, async (piece) => {
       if (bytes - storedBytes >= OBJECT_BYTES) await storePart();
       pieces.push(piece);
       bytes += piece.length;

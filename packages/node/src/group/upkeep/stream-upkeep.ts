@@ -1,4 +1,5 @@
 import type { Command, StreamReads } from "@raftkv/fsm";
+import { stepFactor } from "../../pace/overdue.js";
 import { BackgroundScan } from "./background-scan.js";
 
 export type DueStreams = Pick<StreamReads, "needingUpkeep" | "upkeep" | "sweep">;
@@ -23,20 +24,35 @@ export class StreamUpkeep {
   readonly #readyCommands: Command[] = [];
   /** The streams in this round that may have more chunks to delete than fit in one entry. */
   #unfinishedTrims: Uint8Array[] = [];
+  /** The start of the first round that has left work undone, or Infinity. */
+  #busySinceMs = Infinity;
 
   constructor(streams: DueStreams, wallMs: () => number) {
     this.#streams = streams;
     this.#wallMs = wallMs;
   }
 
+  /** A long round over many streams is no backlog, so this counts only up to the start of the current round. */
+  get lateMs(): number {
+    return this.#roundStartMs - this.#busySinceMs;
+  }
+
+  /**
+   * Returns the commands to propose together with the last one. The log's format fixes how much one entry trims, so a
+   * larger step consists of several entries (C29).
+   */
+  alongside(nowMs: number): Command[] {
+    const count = stepFactor(nowMs - this.#busySinceMs) - 1;
+    const commands: (Command | null)[] = [];
+    while (count > 0 && this.#readyCommands.length > 0) commands.push(this.#takeReady());
+    while (this.#roundEndMs !== null && commands.length < count) commands.push(this.#continueTrim());
+    return commands.filter((command) => command !== null);
+  }
+
   /** Returns the next command, or null. No earlier command may be in flight. `nowMs` is monotonic. */
   next(nowMs: number): Command | null {
     if (this.scan.isRunning) return null;
-    const command = this.#readyCommands.shift();
-    if (command?.kind === "streamUpkeep") {
-      this.#unfinishedTrims.push(command.name);
-      return command;
-    }
+    if (this.#readyCommands.length > 0) return this.#takeReady();
     if (this.#unexaminedNames.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceStartMs = nowMs - this.#roundStartMs;
@@ -45,23 +61,33 @@ export class StreamUpkeep {
       // sweeps may delay the next round for as long as this one took.
       const roundAndGapMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundStartMs));
       const sweep = sinceStartMs < roundAndGapMs ? this.#continueTrim() : null;
+      if (this.#unfinishedTrims.length === 0) this.#busySinceMs = Infinity;
       if (sweep !== null || sinceStartMs < ROUND_MS) return sweep;
       this.#roundStartMs = nowMs;
       this.#roundEndMs = null;
       this.#unfinishedTrims = [];
       this.#unexaminedNames = this.#streams.needingUpkeep(this.#wallMs());
     }
-    if (this.#unexaminedNames.length > 0)
-      this.scan.start(() => this.#prepareCommands(this.#unexaminedNames.splice(0, SCAN_STREAMS_MAX)));
+    if (this.#unexaminedNames.length === 0) return null;
+    this.#busySinceMs = Math.min(this.#busySinceMs, nowMs);
+    const names = this.#unexaminedNames.splice(0, SCAN_STREAMS_MAX);
+    this.scan.start(() => this.#prepareCommands(names));
     return null;
   }
 
-  /** Returns the next command of a trim that this round left unfinished, or null. */
+  #takeReady(): Command | null {
+    const command = this.#readyCommands.shift() ?? null;
+    if (command?.kind === "streamUpkeep") this.#unfinishedTrims.push(command.name);
+    return command;
+  }
+
+  /** Returns the next command of a trim that this round left unfinished, or null. The trims take turns. */
   #continueTrim(): Command | null {
-    for (let name = this.#unfinishedTrims.at(-1); name !== undefined; name = this.#unfinishedTrims.at(-1)) {
+    for (let name = this.#unfinishedTrims.pop(); name !== undefined; name = this.#unfinishedTrims.pop()) {
       const command = this.#streams.sweep(name, this.#wallMs());
-      if (command !== null) return command;
-      this.#unfinishedTrims.pop();
+      if (command === null) continue;
+      this.#unfinishedTrims.unshift(name);
+      return command;
     }
     return null;
   }

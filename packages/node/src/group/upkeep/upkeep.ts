@@ -13,20 +13,20 @@ export interface UpkeepMachine extends Pick<StateMachine, "logTimeMs"> {
 /** Alternates between key expiry and stream upkeep on the leader, so that neither can starve the other. */
 export class Upkeep {
   readonly machine: UpkeepMachine;
-  readonly #expiry: KeyExpiry;
-  readonly #streams: StreamUpkeep;
+  readonly expiry: KeyExpiry;
+  readonly streams: StreamUpkeep;
   #streamsFirst = false;
 
   /** @param agreedMs returns the cluster's time, or null while no majority agrees on it. */
   constructor(machine: UpkeepMachine, agreedMs: () => number | null) {
     this.machine = machine;
-    this.#expiry = new KeyExpiry(machine.expiring);
+    this.expiry = new KeyExpiry(machine.expiring);
     // Without an agreed time, 0 is passed. No record is then too old, but the size and count limits still apply.
-    this.#streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
+    this.streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
   }
 
   get isScanning(): boolean {
-    return this.#expiry.scan.isRunning || this.#streams.scan.isRunning;
+    return this.expiry.scan.isRunning || this.streams.scan.isRunning;
   }
 
   /** Returns the next command, or null. No earlier command may be in flight. `nowMs` is log time. */
@@ -36,9 +36,9 @@ export class Upkeep {
     if (calendar.isHeld) return null;
     // TTLs also count the time during which log time stood still, such as downtime (F11).
     const { skippedMs } = calendar;
-    const early = this.#streamsFirst ? this.#streams.next(nowMs) : null;
+    const early = this.#streamsFirst ? this.streams.next(nowMs) : null;
     const command =
-      early ?? this.#expiry.next(nowMs + skippedMs, logTimeMs + skippedMs) ?? this.#streams.next(nowMs);
+      early ?? this.expiry.next(nowMs + skippedMs, logTimeMs + skippedMs) ?? this.streams.next(nowMs);
     if (command !== null) this.#streamsFirst = command.kind !== "streamUpkeep";
     return command;
   }

@@ -8,8 +8,8 @@ import type { Watcher } from "./watcher.js";
 
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
-/** A read takes several event-loop turns, in which more large values than that can be written. It then grows to this. */
-const GROWN_BYTES_MAX = 8 * 1024 * 1024;
+/** A read takes several event-loop turns, in which more than that can be written. It then grows by up to this factor (C29). */
+const STEP_FACTOR_MAX = 32;
 const EVENTS_PER_TURN = 1_024;
 /** `#matchChanges` may yield to the event loop after this many changes, as a transaction can have 100,000 (C5). */
 const CHANGES_PER_CHECK = 256;
@@ -54,6 +54,7 @@ export class CatchingUp {
   /** The watchers in round-robin order. The first is served next. */
   readonly #watchers = new Set<Watcher>();
   #running = false;
+  #stepFactor = 1;
 
   constructor(options: CatchingUpOptions) {
     this.#options = options;
@@ -94,7 +95,7 @@ export class CatchingUp {
 
   async #run(): Promise<void> {
     let servesFurthestBehind = false;
-    let { maxBytes } = CHUNK;
+    this.#stepFactor = 1;
     for (;;) {
       const publishedBefore = this.#options.publishedRevision();
       await nextTurn();
@@ -104,11 +105,12 @@ export class CatchingUp {
       const store = this.#options.store();
       if (leadWatcher === undefined || store === null) return;
       const { revision: from, takesFloor: fromFloor } = leadWatcher;
-      const chunk = await this.#read(store, from, { maxBytes, fromFloor });
+      const chunk = await this.#read(store, from, fromFloor);
       if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
       const written = this.#options.publishedRevision() - publishedBefore;
-      if (!this.#watchers.has(leadWatcher)) ({ maxBytes } = CHUNK);
-      else if (2 * written > leadWatcher.revision - from) maxBytes = Math.min(2 * maxBytes, GROWN_BYTES_MAX);
+      if (!this.#watchers.has(leadWatcher)) this.#stepFactor = 1;
+      else if (2 * written > leadWatcher.revision - from)
+        this.#stepFactor = Math.min(2 * this.#stepFactor, STEP_FACTOR_MAX);
       servesFurthestBehind = !servesFurthestBehind;
     }
   }
@@ -125,13 +127,10 @@ export class CatchingUp {
     return furthest;
   }
 
-  async #read(
-    store: Pick<WatchHistory, "changes">,
-    from: number,
-    { fromFloor, maxBytes }: { readonly fromFloor: boolean; readonly maxBytes: number },
-  ): Promise<Chunk | null> {
+  async #read(store: Pick<WatchHistory, "changes">, from: number, fromFloor: boolean): Promise<Chunk | null> {
+    const [maxChanges, maxBytes] = [CHUNK.maxChanges * this.#stepFactor, CHUNK.maxBytes * this.#stepFactor];
     try {
-      return await store.changes(from, { ...CHUNK, maxBytes, fromFloor });
+      return await store.changes(from, { maxChanges, maxBytes, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
       // A read at the floor itself fails if an older raftkv version compacted, and discarded the floor's deletions.
@@ -176,7 +175,7 @@ export class CatchingUp {
           await nextTurn();
           const store = this.#options.store();
           if (store === null) return;
-          eventsLeftInTurn = EVENTS_PER_TURN;
+          eventsLeftInTurn = EVENTS_PER_TURN * Math.ceil(this.#stepFactor / 4);
           events = new ChangeEvents(store);
           continue;
         }

@@ -55,7 +55,7 @@ export class WatchHistory {
       return kept;
     }
     const list = await this.#held.changes(from, limit);
-    // A list ends with the first revision that is large.
+    // A list of the usual size ends with the first revision that is large.
     const last = list.changes.at(-1);
     if (last === undefined || last.sub < LARGE_CHANGES) return list;
     const changes = list.changes.slice(-1 - last.sub);

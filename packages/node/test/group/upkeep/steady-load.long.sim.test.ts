@@ -1,60 +1,181 @@
-// The leader's duties run beside loads that make one of them due after every commit. All times are virtual.
+// Every kind of background work runs beside every steady load. Each load makes one kind due after every commit, and
+// would outrun its small steps. All times are virtual.
 import type { Client } from "@raftkv/client";
-import { pause, simulate } from "@raftkv/kit/sim";
-import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { until } from "@raftkv/kit";
+import { BACKUP, pause, simulate } from "@raftkv/kit/sim";
+import type { Patch, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { findingsOf } from "../../../dist/service/findings.js";
+import { SLOWLY } from "../../support/auto-cluster.js";
+import { DEFAULT_PERIODS, writeFor } from "../../support/simulated-backup.js";
 
 const STEP_MS = 25;
-const KEYS_PER_STEP = 50;
-const LOAD_MS = 9_000;
-/** Everything below is due after a second or two, and must be gone after this time. */
-const GONE_MS = 4_500;
+const WARM_UP_MS = 6_000;
+/** Everything below is due after a second or two, and must be done after this time. */
+const DONE_MS = 5_000;
+const STREAMS = 80;
+const SETTINGS = { ...BACKUP, historyKeepMs: 1_000, checkpointIntervalMs: 500, hashCheckIntervalMs: 500 };
 
-const LOADS: Record<string, (cluster: SimulatedCluster, client: Client, step: number) => Promise<unknown>> = {
-  "leases that run out": async (_cluster, client) => (await client.lease({ ttlSeconds: 2 })).stop(),
-  "keys that expire": ({ product }, client, step) => {
-    const keys = Array.from({ length: KEYS_PER_STEP }, (_, at) => `seen/${step}/${at}`);
-    return client
+const scaled = (file: string, name: string, from: string, to: number): Patch => ({
+  file: `packages/${file}.ts`,
+  original: `${name}${from}`,
+  replacement: `${name}${to}`,
+});
+/** The steps are scaled down, so that hundreds of writes a second do what tens of thousands would. */
+const SMALL_STEPS = [
+  scaled("node/src/group/upkeep/key-expiry", "ENTRY_KEYS_MAX = ", "200", 10),
+  scaled("fsm/src/stream/stream-change", "TRIM_CHUNKS_MAX = ", "1_000", 2),
+  scaled("store/src/collection/collection-pace", "CHANGES_PER_TURN = ", "512", 1),
+  scaled("node/src/service/watch/catching-up", "maxChanges: ", "1_024", 1),
+];
+
+type Load = (cluster: SimulatedCluster, client: Client, step: number) => Promise<unknown>;
+
+const puts =
+  (count: number, keyOf: (step: number) => string, options = {}): Load =>
+  ({ product }, client, step) =>
+    client
       .txn()
-      .then(...keys.map((key) => product.client.put(key, "x", { ttlSeconds: 1 })))
+      .then(
+        ...Array.from({ length: count }, (_, at) =>
+          product.client.put(`load/${keyOf(step)}/${at}`, "x", options),
+        ),
+      )
       .commit();
-  },
-  "plain puts": (_cluster, client) => client.put("plain", "x"),
+
+const LOADS: Record<string, Load> = {
+  "leases that run out": async (_cluster, client) => (await client.lease({ ttlSeconds: 2 })).stop(),
+  "keys that expire": puts(6, String, { ttlSeconds: 1 }),
+  "transactions that overwrite": puts(12, () => "same"),
+  "large values": (_cluster, client) => client.put("load/large", Buffer.alloc(16 * 1024)),
+  "appends to one stream": (_cluster, client) => client.stream("load-0").append([{ body: "x" }]),
+  "appends to many streams": (_cluster, client, step) =>
+    client.stream(`load-${step % STREAMS}`).append([{ body: "x" }]),
 };
 
-describe("the leader's duties under a steady load (F9)", () => {
+/** Runs `act` while the load is sent to the leader. */
+async function beside(
+  cluster: SimulatedCluster,
+  load: Load,
+  roundTripMs: number,
+  act: (client: Client) => Promise<void>,
+): Promise<void> {
+  const client = await cluster.connect({ endpoints: [cluster.endpoint((await cluster.leader()).name)] });
+  await Promise.all(
+    Array.from({ length: STREAMS }, (_, at) => client.stream(`load-${at}`).create({ keepMs: 500 })),
+  );
+  for (const from of cluster.machines.values())
+    for (const to of cluster.machines.values())
+      cluster.world.network.impair({ from, to, lane: null, delayMs: roundTripMs / 2 });
+  const state = { isOver: false };
+  const acting = act(client).finally(() => (state.isOver = true));
+  acting.catch(() => undefined);
+  const sent: Promise<unknown>[] = [];
+  for (; !state.isOver; await pause(STEP_MS)) sent.push(load(cluster, client, sent.length));
+  await Promise.all([acting, ...sent]);
+}
+
+/** Returns the titles of what `health` finds, and the work that the leader's metric names. */
+async function reports(cluster: SimulatedCluster): Promise<string[]> {
+  const { text } = await cluster.page((await cluster.leader()).name, "/metrics");
+  return [
+    ...findingsOf(await cluster.statuses(), { nowMs: 0 }).map(({ title }) => title),
+    ...[...text.matchAll(/^raftkv_overdue\{.*work="([^"]+)".* 1$/gm)].map(([, work]) => work ?? ""),
+  ];
+}
+
+/** Gives each kind of work something to do, and returns the kinds that have not done it in time. */
+async function lateWork(cluster: SimulatedCluster, client: Client, leader: string): Promise<string[]> {
+  const metric = (name: string): Promise<number> => cluster.metric(leader, `raftkv_${name}`);
+  const stream = client.stream("probe");
+  const [lease] = await Promise.all([client.lease({ ttlSeconds: 2 }), stream.create({ keepMs: 1_000 })]);
+  lease.stop();
+  const [{ revision }, hashChecks] = await Promise.all([
+    client.put("ttl", "x", { ttlSeconds: 1 }),
+    metric("hash_checks_total"),
+    client.put("leased", "x", { lease: lease.id }),
+    stream.append([{ body: "record" }]),
+  ]);
+  await pause(800);
+  let watched = 0;
+  void (async () => {
+    for await (const _ of client.watch({ prefix: "" }, { fromRevision: revision })) watched += 1;
+  })();
+  await pause(DONE_MS - 800);
+  const statuses = await cluster.statuses();
+  const info = await stream.info();
+  const isDone = {
+    "key expiry": (await client.get("ttl")) === null,
+    "lease expiry": (await client.get("leased")) === null,
+    retention: info?.first === 1,
+    trimming: (await metric("stream_chunks_waiting")) < DONE_MS / STEP_MS / 2,
+    compaction: (await metric("store_compaction_floor")) >= revision,
+    "garbage collection": (await metric("store_collected_revision")) >= revision,
+    "hash checks": (await metric("hash_checks_total")) > hashChecks,
+    "a late watch": watched > 0 && (await metric("watches_behind")) === 0,
+    backup: (await metric("backup_lag_seconds")) < DONE_MS / 1_000,
+    replication: statuses.every((status) => status.revision >= revision && status.lag === null),
+  };
+  return Object.entries(isDone).flatMap(([work, done]) => (done ? [] : work));
+}
+
+describe("background work under a steady load (C29)", () => {
   for (const roundTripMs of [0, 100])
-    for (const [load, send] of Object.entries(LOADS))
-      it(`all keep up beside ${load}, with ${roundTripMs} ms between the members`, () =>
-        simulate({ settings: { historyKeepMs: 1_000 } }, async (cluster, { name }) => {
-          const { network } = cluster.world;
-          for (const from of cluster.machines.values())
-            for (const to of cluster.machines.values())
-              network.impair({ from, to, lane: null, delayMs: roundTripMs / 2 });
-          const client = await cluster.connect({ endpoints: [cluster.endpoint(name)] });
-          const stream = client.stream("events");
-          await stream.create({ keepMs: 1_000 });
-          const sent: Promise<unknown>[] = [];
-          const loading = (async () => {
-            for (; sent.length * STEP_MS < LOAD_MS; await pause(STEP_MS))
-              sent.push(send(cluster, client, sent.length));
-          })();
-          await pause(LOAD_MS - GONE_MS);
-          const lease = await client.lease({ ttlSeconds: 2 });
-          lease.stop();
-          const [{ revision }] = await Promise.all([
-            client.put("probe/ttl", "x", { ttlSeconds: 1 }),
-            client.put("probe/lease", "x", { lease: lease.id }),
-            stream.append([{ body: "record" }]),
-          ]);
-          await loading;
-          const [probes, { first, next }, floor] = await Promise.all([
-            client.count({ prefix: "probe/" }),
-            stream.info().then((info) => info ?? expect.fail("the stream is gone")),
-            cluster.metric(name, "raftkv_store_compaction_floor"),
-          ]);
-          expect({ probes, records: next - first }).to.deep.equal({ probes: 0, records: 0 });
-          expect(floor).to.be.at.least(revision);
-          await Promise.all(sent);
-        }));
+    for (const [what, load] of Object.entries(LOADS))
+      it(`keeps up beside ${what}, with ${roundTripMs} ms between the members`, () =>
+        simulate(
+          { settings: { ...SETTINGS, backupEveryMs: 1_000 }, patches: SMALL_STEPS },
+          (cluster, { name }) =>
+            beside(cluster, load, roundTripMs, async (client) => {
+              await pause(WARM_UP_MS);
+              expect(await lateWork(cluster, client, name)).to.deep.equal([]);
+              expect(await reports(cluster)).to.deep.equal([]);
+            }),
+        ));
+
+  const overloads = {
+    "key expiry": puts(25, String, { ttlSeconds: 1 }),
+    "stream trimming": (_cluster, client) =>
+      Promise.all([1, 2, 3, 4].map(() => client.stream("load-0").append([{ body: "x" }]))),
+  } satisfies Record<string, Load>;
+  for (const [work, load] of Object.entries(overloads))
+    it(`reports ${work} for as long as even its largest steps do not keep up`, () =>
+      simulate(
+        { settings: { electionTimeoutMs: 3_000 }, patches: SMALL_STEPS },
+        async (cluster, { name }) => {
+          await beside(cluster, load, 500, async () => {
+            await until("it is reported", async () => (await reports(cluster)).includes(work), SLOWLY);
+            expect(await reports(cluster)).to.include(`${work} is overdue on ${name}`);
+          });
+          await until("all is well", async () => (await reports(cluster)).length === 0, SLOWLY);
+        },
+      ));
+
+  it("reports a backup whose bucket is too slow", () =>
+    simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
+      cluster.backup.bucket.latencyMs = 600_000;
+      await writeFor(cluster, await cluster.connect(), 130_000, 5_000);
+      expect(await reports(cluster)).to.include.members(["the backup is behind", "backup"]);
+    }));
+
+  const slowByDefault = [
+    {
+      file: "packages/node/src/settings/knobs/knobs.ts",
+      original: "  snapshotBytesPerSecond: {\n    default:",
+      replacement: "  snapshotBytesPerSecond: {\n    default: 65536, unscaled:",
+    },
+    scaled("node/src/backup/format/folder", "OBJECT_BYTES = ", "4 * 1024 * 1024", 65_536),
+    scaled("node/src/backup/ship/shipper", "SNAPSHOT_AFTER_BYTES = ", "256 * 1024 * 1024", 2_000_000),
+  ];
+  for (const limit of [{}, { snapshotBytesPerSecond: 65_536 }])
+    it(`paces a backup's late snapshot only by the operator's limit: ${JSON.stringify(limit)}`, () =>
+      simulate({ settings: { ...BACKUP, ...limit, backupEveryMs: 200 }, patches: slowByDefault }, (cluster) =>
+        beside(cluster, LOADS["large values"] as Load, 0, async () => {
+          await pause(2_000);
+          let snapshots = 0;
+          cluster.backup.onStored = (object) => (snapshots += Number(object.includes("/snapshots/")));
+          await pause(10_000);
+          expect(snapshots === 0).to.equal("snapshotBytesPerSecond" in limit);
+        }),
+      ));
 });

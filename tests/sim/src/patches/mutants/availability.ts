@@ -19,8 +19,16 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "F9",
     says: "overdue keys starve in small steps",
     file: "node/src/group/upkeep/key-expiry.ts",
-    original: "entryFactorMax: 25",
-    replacement: "entryFactorMax: 1",
+    original: "const factor = stepFactor(this.lateMs);",
+    replacement: "const factor = 1;",
+    tests: STEADY_LOAD,
+  },
+  {
+    rule: "C29",
+    says: "late streams starve in steps of one entry",
+    file: "node/src/group/group.ts",
+    original: "[first, ...duties.alongside(first)]",
+    replacement: "[first]",
     tests: STEADY_LOAD,
   },
   {
