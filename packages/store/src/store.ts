@@ -299,8 +299,8 @@ export class Store extends ReadableStore {
     let resumeWrites = (): void => undefined;
     this.#snapshotOpening = new Promise((resolve) => (resumeWrites = resolve));
     try {
-      do await this.parts.queue.drained();
-      while (this.parts.queue.unwrittenBytes > 0);
+      do await this.parts.queue.settled();
+      while (!this.parts.queue.isSettled);
       this.assertServing();
       const { inlineValueBytesMax } = this.#options;
       const isStamped = withStamps && this.isStamped;

@@ -12,7 +12,7 @@ export interface DurabilityTarget {
 /** Makes all entries queued before the call durable by flushing LevelDB's write buffer (S2). Writes may continue. */
 export async function makeDurable(target: DurabilityTarget): Promise<void> {
   const { database, queue } = target;
-  await queue.drained();
+  await queue.settled();
   await database.flushChanges();
   await confirmLevelFlush(target);
 }

@@ -22,7 +22,7 @@ import { UnmappedReads } from "./unmapped-reads.js";
  * Combines LevelDB, which holds the history of changes, with the `SortedTables`, which hold each key's latest version.
  *
  * Changes suit LevelDB because they are keyed by revision and so arrive in key order. LevelDB need not rewrite their
- * tables, unless a flush also holds a mark of the lease index, which sorts before all history. Latest versions would
+ * tables, unless a flush also holds a mark of the lease index, which `WriteQueue` mostly avoids. Latest versions would
  * suit it badly, because each flush would span the whole key space and overlap every existing table.
  *
  * A batch writes to only one of the two databases, and a power loss affects each database independently (S1).

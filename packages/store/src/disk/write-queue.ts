@@ -3,7 +3,8 @@ import type { ChangeRef } from "../record/change-ref.js";
 import { ChangeRun } from "./change-run.js";
 import type { Database, DatabaseBatch } from "./database.js";
 import { asError, invariant } from "../bytes/errors.js";
-import { MARK } from "../record/record-keys.js";
+import { PendingBatch } from "./pending-batch.js";
+import type { Mark } from "./pending-batch.js";
 import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 
 /**
@@ -13,38 +14,11 @@ import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 const WRITE_BYTES_MIN = 256 * 1024;
 const WRITE_DELAY_MS = 250;
 
+/** Marks are deferred only while no batch has more of them than this. */
+const SPARSE_MARKS_MAX = 256;
+const DEFERRED_MARKS_MAX = 4_096;
+
 const NO_BATCH = { put: () => undefined, del: () => undefined, close: () => Promise.resolve() };
-
-/** The changes of whole log entries, which are written to LevelDB as one batch (S5). */
-class PendingBatch {
-  readonly batch: DatabaseBatch;
-  /** The lease index keys added by this batch, by lease. */
-  readonly attached = new Map<number, Buffer[]>();
-  bytes = 0;
-  /** The revision of the batch's last change, or null if it has none. */
-  lastRevision: number | null = null;
-  sync = false;
-  /** True if the batch must end up in its own LevelDB table. See `writeIsolated`. */
-  isIsolated = false;
-  #done: Promise<void> | null = null;
-  /** Settles the promise of `whenDone`, if a caller has asked for one. */
-  settle: ((error: Error | null) => void) | null = null;
-
-  constructor(batch: DatabaseBatch) {
-    this.batch = batch;
-  }
-
-  get isAwaited(): boolean {
-    return this.#done !== null;
-  }
-
-  whenDone(): Promise<void> {
-    this.#done ??= new Promise((resolve, reject) => {
-      this.settle = (error) => (error === null ? resolve() : reject(error));
-    });
-    return this.#done;
-  }
-}
 
 /**
  * Serializes all writes to LevelDB, one batch at a time (S5). Changes that arrive during a write go into the next
@@ -52,6 +26,10 @@ class PendingBatch {
  *
  * A log entry calls `open`, then `change`, `attach` and `delete`, and then `handOver`. Its records go into `#filling`.
  * That batch becomes `#writing` when it is due, no entry is open, and the batches in `#aside` have been written.
+ *
+ * The marks of the lease index sort before all history, so a single one makes LevelDB rewrite the table that it shares
+ * with new changes. Under heavy writes, sparse marks are therefore *deferred*, and get a table of their own. A flush
+ * precedes that table, because the rollback can undo a mark only if it finds the change (S5).
  */
 export class WriteQueue {
   readonly #database: Database;
@@ -65,6 +43,10 @@ export class WriteQueue {
   #writing: PendingBatch | null = null;
   /** Batches that belong to no log entry. They are written in order, before `#filling`. */
   readonly #aside: PendingBatch[] = [];
+  /** Holds the deferred marks, whose changes have all left `#filling`. */
+  #deferred: PendingBatch | null = null;
+  /** Dense marks rule out deferring until the next checkpoint, because each switch costs two flushes. */
+  #areMarksDense = false;
   /** True between `open` and `handOver`, when `#filling` may end with an incomplete entry. */
   #entryOpen = false;
   #handOverWaiters: (() => void)[] = [];
@@ -108,21 +90,29 @@ export class WriteQueue {
   /** Adds a record to the lease index. The queue keeps `key`, so the caller must not modify it. */
   attach(lease: number, key: Buffer): void {
     invariant(this.#entryOpen, "a record belongs to an entry that was begun (S5)");
-    const { attached, batch } = this.#pending();
-    batch.put(key, MARK);
-    const leaseKeys = attached.get(lease);
-    if (leaseKeys === undefined) attached.set(lease, [key]);
-    else leaseKeys.push(key);
+    this.#mark([key, lease]);
   }
 
   /** Returns the lease's index keys that are not in LevelDB yet. Some may have been detached again since. */
   attachedTo(lease: number): Buffer[] {
-    return [this.#writing, this.#filling].flatMap((pending) => pending?.attached.get(lease) ?? []);
+    return this.#unwritten().flatMap(({ attached }) => attached.get(lease) ?? []);
+  }
+
+  /** Does the same for the leases in [from, to), but only for deferred marks. */
+  deferredIn(from: number, to: number): Buffer[] {
+    const keys: Buffer[] = [];
+    for (const { attached } of this.#unwritten().filter(({ isIsolated }) => isIsolated))
+      for (const [lease, leaseKeys] of attached) if (lease >= from && lease < to) keys.push(...leaseKeys);
+    return keys;
+  }
+
+  get isSettled(): boolean {
+    return this.unwrittenBytes === 0 && this.#deferred === null;
   }
 
   delete(key: Buffer): void {
     invariant(this.#entryOpen, "a record is removed by an entry that was begun (S5)");
-    this.#pending().batch.del(key);
+    this.#mark([key, 0]);
   }
 
   /** Adds the next change. See `ChangeRun.add`. */
@@ -157,12 +147,24 @@ export class WriteQueue {
     return this.unwrittenBytes > this.#unwrittenBytesMax ? this.#waitForRoom() : null;
   }
 
-  /** Resolves when LevelDB has everything that was handed over before the call. */
+  /** Resolves when LevelDB has everything that was handed over before the call, except for deferred marks. */
   async drained(): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     const last = (this.#filling ?? this.#aside.at(-1) ?? this.#writing)?.whenDone();
     if (this.#writing === null) this.#writeNext();
     await last;
+  }
+
+  /** Like `drained`, but LevelDB then has the deferred marks too. */
+  async settled(): Promise<void> {
+    await this.drained();
+    if (this.#failure !== null) throw this.#failure;
+    this.#areMarksDense = false;
+    this.#queueDeferred();
+    const last = this.#unwritten().findLast(({ isIsolated }) => isIsolated);
+    if (last === undefined) return;
+    this.#schedule();
+    await last.whenDone();
   }
 
   /** Writes a batch without change records, ahead of all entries that are handed over later. */
@@ -207,16 +209,56 @@ export class WriteQueue {
     this.#failure ??= error;
     this.#stopTimer();
     this.#endEntry();
-    for (const pending of [this.#writing, ...this.#aside, this.#filling]) pending?.settle?.(error);
+    for (const pending of this.#unwritten()) pending.settle?.(error);
   }
 
   /** Discards unwritten batches. Call it after `drained` has resolved or the store has failed. */
   async close(): Promise<void> {
     this.#stopTimer();
     await this.#filling?.batch.close();
+    await this.#deferred?.batch.close();
+    this.#deferred = null;
     for (const pending of this.#aside) await pending.batch.close();
     this.#filling = null;
     this.#aside.length = 0;
+  }
+
+  #unwritten(): PendingBatch[] {
+    return [this.#writing, ...this.#aside, this.#deferred, this.#filling].filter(
+      (pending) => pending !== null,
+    );
+  }
+
+  #mark(mark: Mark): void {
+    const pending = this.#pending();
+    pending.note(mark);
+    if (pending.marks === null) pending.add(mark);
+    else if (pending.marks.push(mark) > SPARSE_MARKS_MAX || this.#areMarksDense) {
+      this.#areMarksDense = true;
+      this.#queueDeferred();
+      pending.addMarks();
+    }
+  }
+
+  /** Marks must reach LevelDB in order, so a small batch's are deferred too if earlier ones are. */
+  #deferMarks(pending: PendingBatch): void {
+    if (!pending.marks?.length || (this.#deferred === null && !this.#isFull(pending))) return;
+    const deferred = (this.#deferred ??= new PendingBatch(this.#database.batch()));
+    deferred.isIsolated = true;
+    for (const mark of pending.marks.splice(0)) {
+      deferred.note(mark);
+      deferred.marks?.push(mark);
+    }
+    if ((deferred.marks?.length ?? 0) >= DEFERRED_MARKS_MAX) this.#queueDeferred();
+  }
+
+  #queueDeferred(): void {
+    if (this.#deferred !== null) this.#aside.push(this.#deferred);
+    this.#deferred = null;
+  }
+
+  #isFull({ bytes }: PendingBatch): boolean {
+    return bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
   }
 
   #endEntry(): void {
@@ -244,8 +286,7 @@ export class WriteQueue {
     }
     const pending = this.#filling;
     if (pending === null || this.#entryOpen) return;
-    const isFull = pending.bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
-    if (pending.isAwaited || isFull) this.#writeNext();
+    if (pending.isAwaited || this.#isFull(pending)) this.#writeNext();
     else this.#timer ??= setTimeout(() => this.#delayPassed(), WRITE_DELAY_MS);
   }
 
@@ -265,6 +306,7 @@ export class WriteQueue {
     const pending = this.#aside.shift() ?? this.#takeFilling();
     if (pending === null) return;
     this.#writing = pending;
+    pending.addMarks();
     this.#write(pending).then(
       () => this.#written(pending),
       (error: unknown) => this.onFailure(asError(error)),
@@ -276,6 +318,7 @@ export class WriteQueue {
     if (pending === null || this.#entryOpen) return null;
     this.#filling = null;
     this.#changes.end(pending.batch);
+    this.#deferMarks(pending);
     return pending;
   }
 

@@ -141,8 +141,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S2", "a checkpoint does not flush LevelDB", "disk/make-durable.ts", [
-    "  await queue.drained();\n  await database.flushChanges();\n",
-    "  await queue.drained();\n",
+    "  await queue.settled();\n  await database.flushChanges();\n",
+    "  await queue.settled();\n",
   ]),
   mutant("S2", "nothing is written behind the flush, whose errors stay unseen", "disk/make-durable.ts", [
     "  await queue.barrier();\n",
@@ -230,7 +230,7 @@ export const MUTANTS: readonly Mutant[] = [
     "collected: position.floor,",
   ]),
   mutant("S8", "what was removed keeps its room", "collection/collector.ts", [
-    "    await this.#merge(range);\n",
+    "if (await this.#merge(range)) ",
     "",
   ]),
   mutant("S8", "what was there at the opening keeps its room", "collection/collector.ts", [
