@@ -131,6 +131,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is refusing writes because its disk is full"
 
+      - alert: RaftkvWorkOverdue
+        expr: avg_over_time(raftkv_overdue{work!="backup"}[10m]) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.work }} does not keep up on {{ $labels.node }}"
+
       - alert: RaftkvBackupBehind
         expr: raftkv_backup_lag_seconds > 120
         labels: { severity: critical }

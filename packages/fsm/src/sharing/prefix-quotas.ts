@@ -210,7 +210,7 @@ class Plan {
   readonly #newEntries = new Map<PrefixQuota, Use>();
   readonly #jobs = new Map<PrefixQuota, Use>();
 
-  /** Only growth is refused, so a prefix that is over its quota can always shrink. Of several, the lowest is named. */
+  /** An entry that adds nothing is never refused, so a full prefix can shrink. Of several quotas, the lowest is named. */
   refusal(logFormat: number): Refused | null {
     for (const [quota, net] of [...this.#all].sort(([a], [b]) => (a.name < b.name ? -1 : 1))) {
       const growth = this.#addsJob(quota, logFormat) ? net : (this.#withoutQueueGrowth.get(quota) ?? NOTHING);

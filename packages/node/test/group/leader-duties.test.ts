@@ -37,7 +37,7 @@ function idleMachine() {
       takeEarliestMs: () => Infinity,
       between: async () => ({ keys: [] as DueKey[], more: false }),
     },
-    streams: { needingUpkeep: () => [], upkeep: async () => null, sweep: () => null },
+    streams: { chunksWaiting: 0, needingUpkeep: () => [], upkeep: async () => null, sweep: () => null },
   };
 }
 

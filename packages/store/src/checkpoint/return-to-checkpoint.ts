@@ -41,7 +41,7 @@ export interface ReturnSource {
  * LevelDB holds the history of changes and the lease index. The sorted tables hold each key's latest version. After a
  * crash, LevelDB may hold any subset of the batches written since the checkpoint (S1). The rollback relies on three
  * facts about writes:
- *   - A change record and its update to the lease index are always in the same batch.
+ *   - An update to the lease index is in its change's batch, or is written after that batch is durable (S5).
  *   - Each change stores its base, which is the revision that its key had at the checkpoint.
  *   - A latest version reaches the tables only after its change is durable (see `flushMemtable`).
  *

@@ -70,9 +70,18 @@ export class CollectionPace {
     const newRevisions = Math.min(revisions, revisionsInTimeLimit);
     this.#scheduledRevision = position.revision;
     this.#deadlineRevision = position.revision + newRevisions * SHARE_OF_TIME;
-    this.#lateRevision = position.revision + Math.max(revisions * LATE.share, writtenPerMs() * LATE.ms);
+    const slack = Math.max(revisions * LATE.share, writtenPerMs() * LATE.ms);
+    // A run that follows a late one begins late.
+    this.#lateRevision = position.revision + (this.isLate ? -slack : slack);
     this.#newPerOldRevision = newRevisions / revisions;
     this.#workBeganMs = performance.now();
+  }
+
+  /** Gives a schedule to work that has had to wait, as for a snapshot or a restart. */
+  resume(): void {
+    const { position, writtenPerMs } = this.#options;
+    if (this.#lateRevision === Infinity)
+      this.#lateRevision = position.revision + (writtenPerMs() || Infinity) * LATE.ms;
   }
 
   /** Ends the schedule, so that later upkeep does not count as late. */

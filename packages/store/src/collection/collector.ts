@@ -21,6 +21,8 @@ import { performance } from "../bytes/timers.js";
 const TOMBSTONES_PER_STEP = 4_096;
 /** With less free space than this, a node may be refusing writes until the collector has made room (W15). */
 const URGENT_BYTES = 128 * 1024 * 1024;
+/** The collector has lost ground once runs that follow each other without a break have grown by this factor. */
+const LOST_GROUND_FACTOR = 1.5;
 const EMPTY_SAMPLE: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
 
 export interface CollectorSource extends DurabilityTarget {
@@ -75,9 +77,8 @@ export class Collector {
   /** The key at which the next window starts, if the last window stopped early. */
   #nextWindowKey: Buffer | null = null;
 
-  /** The size of the current run's history, or Infinity while the collector is idle. */
-  #runBytes = Infinity;
-  /** True if the current run has followed a smaller one without a break. */
+  /** The size of the smallest run since the collector last had nothing to do. */
+  #leastRunBytes = Infinity;
   #hasLostGround = false;
 
   /** The next ranges to merge. They may be waiting for disk space or for a LevelDB snapshot to close. */
@@ -199,15 +200,16 @@ export class Collector {
     } finally {
       this.#source.collectable.clear();
       this.#pace.end();
-      this.#runBytes = Infinity;
+      this.#leastRunBytes = Infinity;
+      this.#hasLostGround = false;
       this.#running = null;
     }
   }
 
   async #beginRun(goal: number): Promise<void> {
     const bytes = await this.#trigger.diskBytes(this.#collected, goal);
-    this.#hasLostGround = bytes > this.#runBytes;
-    this.#runBytes = bytes;
+    this.#hasLostGround = bytes > LOST_GROUND_FACTOR * this.#leastRunBytes;
+    this.#leastRunBytes = Math.min(this.#leastRunBytes, bytes);
     this.#goal = goal;
     this.#pace.begin(goal - this.#collected);
   }
@@ -258,6 +260,7 @@ export class Collector {
     const freeBytes = await this.#source.fileSystem.freeBytes(this.#source.database.location);
     this.#lacksRoom = this.#roomFor(range) > freeBytes;
     if (this.#lacksRoom) return false;
+    this.#pace.resume();
     // A merge waits for five flushes whatever its size, so a late collector joins neighbouring ranges.
     let count = 1;
     for (; count < this.#pace.stepFactor; count += 1) {
@@ -309,6 +312,7 @@ export class Collector {
   async #collectWindow(to: number): Promise<void> {
     const { database, collectable, collectedPerStep, recorded } = this.#source;
     this.#pace.isUrgent = (await this.#source.fileSystem.freeBytes(database.location)) < URGENT_BYTES;
+    this.#pace.resume();
     const window = new CollectionWindow(database, this.#garbage, {
       collected: this.#collected,
       next: this.#nextWindowKey,

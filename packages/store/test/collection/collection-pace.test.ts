@@ -57,6 +57,16 @@ describe("CollectionPace", () => {
     expect([await merged(230), pace.stepFactor]).to.deep.equal([40, 1]);
   });
 
+  it("is not late while it has to wait, but can be once it has resumed", () => {
+    const { pace, position } = setUp(10_000);
+    pace.end();
+    position.revision += 1_000_000;
+    pace.resume();
+    expect(pace.isLate).to.equal(false);
+    position.revision += 1_001;
+    expect(pace.isLate).to.equal(true);
+  });
+
   it("is not late for missing the ten minutes, as long as it gains on the writers", async () => {
     const { merged, pace, position } = setUp(10 * 600_000);
     await merged(2_300_000);

@@ -80,11 +80,11 @@ describe("Collector's merges (S8)", () => {
       { tableBytes: 16 * 1024 },
       { openDatabase: disk.openDatabase, fileSystem: disk.fileSystem },
     );
-    // Each run meets twice as much garbage as the last, and a second's writes are few beside it.
+    // Each run meets twice as much garbage as the last. A second checkpoint takes the clock out of the schedule.
     const rounds = [1, 3, 7, 15];
     const operations = Array.from({ length: 15 }, () => OPERATIONS).flat();
     const wasBehind: boolean[] = [];
-    disk.beforeScanEnds = async () => {
+    const writeRound = async (): Promise<void> => {
       const round = rounds.shift();
       if (round === undefined) return;
       await applyTo(store, operations, round * OPERATIONS.length);
@@ -92,7 +92,11 @@ describe("Collector's merges (S8)", () => {
       await store.checkpoint(durableNow);
       wasBehind.push(store.isCollectionBehind);
     };
-    await disk.beforeScanEnds();
+    // The pin keeps the first run from beginning between the two checkpoints.
+    const pin = store.hold(store.revision);
+    await writeRound();
+    disk.beforeScanEnds = writeRound;
+    pin.release();
     await until("all is written", () => wasBehind.length === 4);
     await whenCollected(store);
     await until("the space is free", async () => (await store.sizes()).historyBytes < 1_000_000);

@@ -2,7 +2,7 @@ import type { Command, StreamReads } from "@raftkv/fsm";
 import { stepFactor } from "../../pace/overdue.js";
 import { BackgroundScan } from "./background-scan.js";
 
-export type DueStreams = Pick<StreamReads, "needingUpkeep" | "upkeep" | "sweep">;
+export type DueStreams = Pick<StreamReads, "needingUpkeep" | "upkeep" | "sweep" | "chunksWaiting">;
 
 /** The shortest interval between rounds. A round is one pass over all streams that need upkeep. */
 const ROUND_MS = 500;
@@ -24,8 +24,9 @@ export class StreamUpkeep {
   readonly #readyCommands: Command[] = [];
   /** The streams in this round that may have more chunks to delete than fit in one entry. */
   #unfinishedTrims: Uint8Array[] = [];
-  /** The start of the first round that has left work undone, or Infinity. */
+  /** Work has been left undone since then without shrinking, so a single large trim is not late. Otherwise Infinity. */
   #busySinceMs = Infinity;
+  #leastWaiting = Infinity;
 
   constructor(streams: DueStreams, wallMs: () => number) {
     this.#streams = streams;
@@ -61,8 +62,10 @@ export class StreamUpkeep {
       // sweeps may delay the next round for as long as this one took.
       const roundAndGapMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundStartMs));
       const sweep = sinceStartMs < roundAndGapMs ? this.#continueTrim() : null;
-      if (this.#unfinishedTrims.length === 0) this.#busySinceMs = Infinity;
+      if (this.#unfinishedTrims.length === 0) this.#busySinceMs = this.#leastWaiting = Infinity;
       if (sweep !== null || sinceStartMs < ROUND_MS) return sweep;
+      const waiting = this.#unfinishedTrims.length > 0 ? this.#streams.chunksWaiting : Infinity;
+      if (waiting < this.#leastWaiting) [this.#busySinceMs, this.#leastWaiting] = [nowMs, waiting];
       this.#roundStartMs = nowMs;
       this.#roundEndMs = null;
       this.#unfinishedTrims = [];

@@ -10,7 +10,7 @@ import { SLOWLY } from "../../support/auto-cluster.js";
 import { DEFAULT_PERIODS, writeFor } from "../../support/simulated-backup.js";
 
 const STEP_MS = 25;
-const WARM_UP_MS = 6_000;
+const WARM_UP_MS = 9_000;
 /** Everything below is due after a second or two, and must be done after this time. */
 const DONE_MS = 5_000;
 const STREAMS = 80;

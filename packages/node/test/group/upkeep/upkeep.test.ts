@@ -17,6 +17,7 @@ function setUp({ isHeld = false, isStreamScanStuck = false } = {}) {
     calendar: { isHeld, skippedMs: 0 },
     expiring: { takeEarliestMs: () => Infinity, between: async () => ({ keys: [...DUE_KEYS], more: false }) },
     streams: {
+      chunksWaiting: 0,
       needingUpkeep: () => [Buffer.from("a"), Buffer.from("b")],
       upkeep: async (name) =>
         isStreamScanStuck
