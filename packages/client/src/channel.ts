@@ -8,7 +8,8 @@ import type { LeaderFinderOwner } from "./transport/leader-finder-owner.js";
 import { LeaderFinder } from "./transport/leader-finder.js";
 import { LeaseKeeper } from "./requests/lease-keeper.js";
 import type { Settings } from "./options/options.js";
-import { unavailable } from "./requests/outcome.js";
+import { closedError, unavailable } from "./requests/outcome.js";
+import { RenewalHedge } from "./requests/renewal-hedge.js";
 import { WatchSet } from "./watch/watch-set.js";
 
 /**
@@ -25,6 +26,7 @@ export class Channel {
   readonly leases: LeaseKeeper;
   /** Null if the client has no user. */
   readonly logins: Logins | null;
+  readonly #hedge: RenewalHedge;
   #closing: Promise<void> | null = null;
 
   /** @param onChange is called whenever a node may have become available. */
@@ -49,6 +51,14 @@ export class Channel {
     };
     const names = new NameBook();
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester, names);
+    // The hedge gives up where the ticket fails, since a login of its own could count against the whole client.
+    const logIn = async (second: Connection): Promise<void> => {
+      if (logins?.ticket || logins?.failure) second.fail(closedError());
+    };
+    this.#hedge = new RenewalHedge(
+      (target, topology, replied) => new Connection(target, settings, topology, { ...requester, replied, logIn }, names),
+      (connection, replies) => dispatcher.replied(connection, replies),
+    );
     // The finder reports here when nodes come and go, so that requests and watches move to another node.
     const owner: LeaderFinderOwner = {
       tryAgain: () => {
@@ -70,7 +80,7 @@ export class Channel {
       left: (connection) => watches.left(connection),
     };
     const finder = new LeaderFinder(settings, owner, dial);
-    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins);
+    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins, (connection, id) => this.#hedge.sent(connection, id));
     const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
     this.settings = settings;
     this.finder = finder;
@@ -91,7 +101,7 @@ export class Channel {
       this.leases.close();
       this.watches.close();
       this.dispatcher.close();
-      void this.finder.close().then(resolveClosing);
+      void Promise.all([this.finder.close(), this.#hedge.close()]).then(resolveClosing);
     }
     return this.#closing;
   }

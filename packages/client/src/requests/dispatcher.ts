@@ -19,7 +19,7 @@ import { SessionKeeper, leaveSession } from "./session.js";
 import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "../base/when-aborted.js";
-import type { Routes } from "./send-queue.js";
+import type { OnRenewal, Routes } from "./send-queue.js";
 import type { OutageFacts } from "./outcome.js";
 import { lastingSignals } from "../base/passing.js";
 
@@ -68,14 +68,12 @@ export class Dispatcher implements SessionTransport {
   readonly #logins: Pick<Logins, "logIn"> | null;
   #closed = false;
 
-  constructor(finder: Finder, settings: Settings, logins: Pick<Logins, "logIn"> | null = null) {
+  constructor(finder: Finder, settings: Settings, logins: Pick<Logins, "logIn"> | null = null, onRenewal: OnRenewal = () => {}) {
     this.#logins = logins;
     this.#finder = finder;
     this.#settings = settings;
     this.#sessions = new SessionKeeper(settings.sessionTtlMs, this);
-    this.#queue = new SendQueue(finder, this.#sessions, settings.sessions, (request, error) =>
-      this.#fail(request, error),
-    );
+    this.#queue = new SendQueue(finder, this.#sessions, settings.sessions, this.#fail.bind(this), onRenewal);
   }
 
   /** Resolves with the call's result, or rejects with a RaftKvError or the signal's reason. */

@@ -9,6 +9,7 @@ import type { PendingRequest } from "./pending-request.js";
 import type { Session, SessionKeeper } from "./session.js";
 import { SendPriority } from "./send-priority.js";
 
+export type OnRenewal = (connection: Connection, id: number) => void;
 export type Routes = Pick<LeaderFinder, "connectionFor" | "lessBusy" | "seek">;
 
 /**
@@ -20,6 +21,7 @@ export class SendQueue {
   readonly #sessions: Pick<SessionKeeper, "currentAt" | "open">;
   readonly #usesSessions: boolean;
   readonly #fail: (request: PendingRequest, error: RaftKvError) => void;
+  readonly #onRenewal: OnRenewal;
   /** The requests that are ready to send. A request that settles meanwhile stays here until the next flush. */
   #waiting: PendingRequest[] = [];
   readonly #priority = new SendPriority();
@@ -35,7 +37,9 @@ export class SendQueue {
     sessions: Pick<SessionKeeper, "currentAt" | "open">,
     usesSessions: boolean,
     fail: (request: PendingRequest, error: RaftKvError) => void,
+    onRenewal: OnRenewal,
   ) {
+    this.#onRenewal = onRenewal;
     this.#finder = finder;
     this.#sessions = sessions;
     this.#usesSessions = usesSessions;
@@ -106,7 +110,7 @@ export class SendQueue {
       const { op, route } = request.call;
       const connection =
         route === "range" ? this.#finder.lessBusy(connections.linearizable, rangesOf) : connections[route];
-      if (connection === null || connection.congested) {
+      if (connection === null || (connection.congested && op !== Op.leaseKeepAlive)) {
         if (connection !== null) this.#priority.noteCongestion(lastSentRequest);
         this.#waiting.push(request);
         continue;
@@ -119,7 +123,8 @@ export class SendQueue {
       if (request.id === 0 && !this.#assignId(request, now)) continue;
       if (op === Op.range) rangeReadCounts.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
-      lastSentRequest = request;
+      if (op === Op.leaseKeepAlive) this.#onRenewal(connection, request.id);
+      else lastSentRequest = request;
       usedConnections.add(connection);
     }
     for (const connection of usedConnections) connection.flush();

@@ -147,7 +147,7 @@ export class Connection {
 
   /**
    * Queues a request, which counts as sent from now on. It goes out no later than the next `flush`, in a frame shared
-   * with other requests where possible. Do not call this while the connection is `congested`.
+   * with other requests where possible. Only a renewal may be sent while the connection is `congested`.
    */
   send(request: Outgoing, now: number): void {
     if (this.welcome === null || this.#ended) return;
