@@ -106,6 +106,7 @@ export class Frontend {
       listen: options.listenClient,
       certificates: this.certificates,
       limits: addressLimits(options),
+      commitMs: () => timings.write.quickestMs,
       kept,
       logRepeatMs: options.logRepeatMs,
       logger,

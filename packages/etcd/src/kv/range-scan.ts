@@ -103,8 +103,8 @@ export class RangeScan {
       needs: query.range,
       run: (_data, context) => {
         const isWanted = (): boolean => {
-          // The node counts the scan's steps by these calls. Its deadline does not apply to a page that has begun.
-          context?.isWanted();
+          // The node's deadline does not apply to a page that has begun.
+          context?.countScanStep();
           return !caller.isCanceled;
         };
         return this.#pinnedRevision.rangeList({ ...query, isWanted });

@@ -9,6 +9,7 @@ export const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
 
 /** A Prometheus histogram of durations. It uses a plain array for speed, because it runs on every write. */
 export class DurationHistogram {
+  quickestMs = 0;
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #sumMs = 0;
 
@@ -22,6 +23,7 @@ export class DurationHistogram {
   }
 
   observe(durationMs: number): void {
+    if (this.#sumMs === 0 || durationMs < this.quickestMs) this.quickestMs = durationMs;
     let at = 0;
     while (durationMs > (BOUNDS_MS[at] ?? Infinity)) at += 1;
     this.#counts[at] = (this.#counts[at] ?? 0) + 1;

@@ -205,8 +205,8 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     const { deadlineMs, requestId } = request;
     const { arrivedMs, pinsFrame, session } = arrival;
     const bytes = counted(bytesOf(request, arrival));
-    // The size of a request whose id is in use stays counted until the client has nothing in progress.
-    if (bytes > 0 && !this.#sizes.has(requestId)) this.#sizes.set(requestId, bytes);
+    // Requests that share an id give back their sizes with the first answer.
+    if (bytes > 0) this.#sizes.set(requestId, bytes + (this.#sizes.get(requestId) ?? 0));
     const waitedMs = performance.now() - arrivedMs;
     if (deadlineMs > 0 && waitedMs > deadlineMs) return this.refused(requestId, TOO_LATE);
     // A request must not run as a user who has logged in after it was sent (A5).

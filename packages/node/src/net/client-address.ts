@@ -48,6 +48,7 @@ export interface ClientAddressOptions {
   readonly certificates: LiveCertificates | null;
   readonly limits: ClientAddressLimits;
   readonly kept: KeptBytes;
+  readonly commitMs?: () => number;
   readonly logRepeatMs: number;
   readonly logger: Logger;
   /** Serves the node's own pages, such as `/health`. */
@@ -104,7 +105,7 @@ export class ClientAddress implements Entrance {
     this.limits = limits;
     this.placesMax = placesMax(limits, filesMax);
     this.kept = options.kept;
-    this.scheduler = new Scheduler({ requests: limits.inflightRequests, bytes: limits.inflightBytes });
+    this.scheduler = new Scheduler({ requests: limits.inflightRequests, bytes: limits.inflightBytes }, options.commitMs);
     this.lines = new RepeatedLines(logger, options.logRepeatMs);
     this.guests = new Guests(limits.handshakeMs, (socket) => this.turnAway("too many clients", socket));
     this.gate = new ConnectionGate({

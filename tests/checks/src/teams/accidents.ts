@@ -1,6 +1,7 @@
 import { ok } from "node:assert/strict";
 import { fork } from "node:child_process";
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
@@ -54,6 +55,9 @@ const QUOTA = {
   bytesPerSecond: 1 << 20,
 };
 const SLOWDOWN_MAX = 2;
+/** Real clients pause between their requests. Even a flood without a quota may slow them only by `PAUSING_SLOWDOWN_MAX`. */
+const PAUSES_MS = [20, 100, 1_000];
+const PAUSING_SLOWDOWN_MAX = 3;
 
 function median(times: readonly number[]): number {
   return times.toSorted((one, other) => one - other)[times.length >> 1] ?? 0;
@@ -97,6 +101,27 @@ async function work(login: Order["login"], scale: Scale): Promise<Record<string,
   return Object.fromEntries([...times].map(([name, list]) => [name, median(list)]));
 }
 
+/** Returns the median time of a put after each of `PAUSES_MS`. */
+async function pausingPuts(login: Order["login"], scale: Scale): Promise<number[]> {
+  const client = await connect(login);
+  const medians = [];
+  try {
+    for (const pauseMs of PAUSES_MS) {
+      const times = [];
+      for (const endMs = performance.now() + scale.roundsMs; performance.now() < endMs; ) {
+        await sleep(pauseMs);
+        const beganMs = performance.now();
+        await client.put("shop/order", "paid");
+        times.push(performance.now() - beganMs);
+      }
+      medians.push(median(times));
+    }
+  } finally {
+    await client.close();
+  }
+  return medians;
+}
+
 async function cleanUp(root: Client): Promise<void> {
   const leases = (await root.leases()).values();
   const revoke = async (): Promise<void> => {
@@ -128,6 +153,16 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
   const root = await connect({ ...as("root"), timeoutMs: 60_000 });
   const faults: string[] = [];
   let quiet: Record<string, number> | null = null;
+  let quietPausing: number[] = [];
+
+  async function judgePausing(title: string): Promise<void> {
+    for (const [at, ms] of (await pausingPuts(as("shop"), scale)).entries()) {
+      const ratio = ms / (quietPausing[at] ?? 0);
+      const line = `${title}: a put every ${PAUSES_MS[at]} ms took ${ratio.toFixed(1)} times as long`;
+      if (ratio > PAUSING_SLOWDOWN_MAX) faults.push(line);
+      else log(line);
+    }
+  }
 
   async function tryAccident(accident: Accident, hasQuotas: boolean): Promise<void> {
     const title = `${accident} ${hasQuotas ? "with" : "without"} quotas`;
@@ -142,6 +177,7 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
       faults.push(`${title}: ${damage.steps} were leaked`);
     try {
       const medians = await work(as("shop"), scale);
+      if (scale.judgesTime && !isLeak && !hasQuotas) await judgePausing(title);
       const operator = await connect(as("root"));
       await operator.put("operator", "was here");
       await operator.close();
@@ -169,6 +205,7 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
     await Promise.all(
       Array.from({ length: scale.tableKeys }, (_, at) => root.put(`reports/table/${at}`, "v".repeat(100))),
     );
+    if (scale.judgesTime) quietPausing = await pausingPuts(as("shop"), scale);
     // The quotas come first, so that no aftermath of an unbounded accident slows the quiet cluster. Where only
     // counts are judged, a rate would just make each leak take longer.
     await root.quotas.set(

@@ -1,4 +1,5 @@
 import { performance } from "@raftkv/protocol/timers";
+import { invariant } from "raft-ts";
 
 /** A piece of work. Its cost is in bytes, and work of another kind counts as the bytes that take as long. */
 export interface Job {
@@ -6,9 +7,9 @@ export interface Job {
   begin(): void;
 }
 
-/** One client's waiting jobs, in order. Only its `FairQueue` changes it. */
-export class Line {
-  /** The virtual time at which the line's first job is due, and the one up to which the client has been served. */
+/** One client's queue of jobs. Only its `FairQueue` changes it. */
+export class Flow {
+  /** The virtual time at which the flow's first job is due, and the one up to which the client has been served. */
   dueAt = 0;
   servedTo = 0;
   /** The real time since which the first job has been first. */
@@ -27,80 +28,82 @@ export class Line {
  * (Goyal, Vin and Cheng, 1996). A client that has been idle is due at once, but has saved nothing up.
  */
 export class FairQueue {
-  readonly #hasRoom: () => boolean;
-  /** The lines that have jobs. The last is due first. */
-  readonly #lines: Line[] = [];
+  readonly #hasCapacity: () => boolean;
+  /** Exactly the flows that have jobs, each once. The last is due first. */
+  readonly #flows: Flow[] = [];
   #virtualTime = 0;
   #isAdvancing = false;
 
-  /** The owner must call `advance` when `hasRoom` becomes true. */
-  constructor(hasRoom: () => boolean) {
-    this.#hasRoom = hasRoom;
+  /** The owner must call `advance` when `hasCapacity` becomes true. */
+  constructor(hasCapacity: () => boolean) {
+    this.#hasCapacity = hasCapacity;
   }
 
   get waiting(): number {
-    return this.#lines.reduce((jobs, line) => jobs + line.length, 0);
+    return this.#flows.reduce((jobs, flow) => jobs + flow.length, 0);
   }
 
   /** The time since which the job that is due has waited for other clients. */
   get dueSinceMs(): number {
-    return this.#lines.at(-1)?.sinceMs ?? Infinity;
+    return this.#flows.at(-1)?.sinceMs ?? Infinity;
   }
 
   /** Is true if a new job may begin without joining the queue. Its cost must then be charged. */
   get isOpen(): boolean {
-    return this.#lines.length === 0 && this.#hasRoom();
+    return this.#flows.length === 0 && this.#hasCapacity();
   }
 
-  add(line: Line, job: Job): void {
-    line.jobs.push(job);
-    if (line.length === 1) this.#insert(line);
+  add(flow: Flow, job: Job): void {
+    flow.jobs.push(job);
+    if (flow.length === 1) this.#insert(flow);
     this.advance();
   }
 
   /** Charges work that did not pass the queue, or that has cost more than its job said. */
-  charge(line: Line, cost: number): void {
-    const startAt = Math.max(line.servedTo, this.#virtualTime);
-    if (this.#lines.length === 0) this.#virtualTime = startAt;
-    line.servedTo = startAt + cost;
+  charge(flow: Flow, cost: number): void {
+    const startAt = Math.max(flow.servedTo, this.#virtualTime);
+    if (this.#flows.length === 0) this.#virtualTime = startAt;
+    flow.servedTo = startAt + cost;
   }
 
-  /** Begins jobs while there is room. */
+  /** Begins jobs while there is capacity. */
   advance(): void {
     // A job can end within its `begin`, which calls this method again.
-    if (this.#isAdvancing || this.#lines.length === 0) return;
+    if (this.#isAdvancing || this.#flows.length === 0) return;
     this.#isAdvancing = true;
     try {
-      for (let line = this.#lines.at(-1); line !== undefined && this.#hasRoom(); line = this.#lines.at(-1)) {
-        this.#virtualTime = Math.max(this.#virtualTime, line.dueAt);
-        this.beginFirst(line);
+      for (let flow = this.#flows.at(-1); flow !== undefined && this.#hasCapacity(); flow = this.#flows.at(-1)) {
+        this.#virtualTime = Math.max(this.#virtualTime, flow.dueAt);
+        this.beginFirst(flow);
       }
     } finally {
       this.#isAdvancing = false;
     }
   }
 
-  /** Begins the line's first job, whether or not it is due. */
-  beginFirst(line: Line): void {
-    const job = line.jobs[line.head] as Job;
-    this.#lines.splice(this.#lines.lastIndexOf(line), 1);
-    line.head += 1;
-    if (2 * line.head >= line.jobs.length) [line.jobs, line.head] = [line.jobs.slice(line.head), 0];
-    this.charge(line, job.cost);
-    if (line.length > 0) this.#insert(line);
+  /** Begins the flow's first job, whether or not it is due. */
+  beginFirst(flow: Flow): void {
+    const job = flow.jobs[flow.head];
+    const at = this.#flows.lastIndexOf(flow);
+    invariant(job !== undefined && at >= 0, "a flow is listed exactly while it has jobs");
+    this.#flows.splice(at, 1);
+    flow.head += 1;
+    if (2 * flow.head >= flow.jobs.length) [flow.jobs, flow.head] = [flow.jobs.slice(flow.head), 0];
+    this.charge(flow, job.cost);
+    if (flow.length > 0) this.#insert(flow);
     job.begin();
   }
 
-  remove(line: Line): void {
-    if (line.length > 0) this.#lines.splice(this.#lines.lastIndexOf(line), 1);
-    [line.jobs, line.head] = [[], 0];
+  remove(flow: Flow): void {
+    if (flow.length > 0) this.#flows.splice(this.#flows.lastIndexOf(flow), 1);
+    [flow.jobs, flow.head] = [[], 0];
   }
 
-  #insert(line: Line): void {
-    line.dueAt = Math.max(line.servedTo, this.#virtualTime);
-    line.sinceMs = performance.now();
-    // A line that has just been served is usually due last, so the search begins there.
-    const at = this.#lines.findIndex((other) => other.dueAt <= line.dueAt);
-    this.#lines.splice(at < 0 ? this.#lines.length : at, 0, line);
+  #insert(flow: Flow): void {
+    flow.dueAt = Math.max(flow.servedTo, this.#virtualTime);
+    flow.sinceMs = performance.now();
+    // A flow that has just been served is usually due last, so the search begins there.
+    const at = this.#flows.findIndex((other) => other.dueAt <= flow.dueAt);
+    this.#flows.splice(at < 0 ? this.#flows.length : at, 0, flow);
   }
 }

@@ -1,7 +1,8 @@
-import { performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
-import { FairQueue, Line } from "./fair-queue.js";
-import { RightOfWay } from "./right-of-way.js";
-import { ACTIVE_MS, SmallestClient } from "./smallest-client.js";
+import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { ACTIVE_MS_MIN, ActiveClients, Activity, LIGHT_COST } from "./active-clients.js";
+import { Anticipation } from "./anticipation.js";
+import { Counters } from "./counters.js";
+import { FairQueue, Flow } from "./fair-queue.js";
 
 /** The fixed part of a request's cost. A small put takes as long as this many bytes of a large one. */
 export const REQUEST_COST = 1024;
@@ -9,10 +10,13 @@ export const REQUEST_COST = 1024;
 export const HEAVY_COST = 64 * REQUEST_COST;
 /** A job is large if it takes every node milliseconds. */
 export const LARGE_COST = 128 * 1024;
-/** Beside a smaller client, the heavy ones together may have this many times its demand in progress, or `BOUND_MIN`. */
+/** Beside a smaller client, the heavy ones together may have this many times its demand in progress. */
 const TIMES_THE_SMALLEST = 16;
-const BOUND_MIN = 256 * REQUEST_COST;
-/** While all clients are heavy, the node has this much room for each, whatever its limits are. */
+/** From this long before a light request is expected, they may have only `HEAVY_COST`, so that the log drains. */
+const DRAIN_MS = 40;
+/** These bounds suit commits of up to this time. Where even the quickest takes longer, they grow in proportion. */
+const NEAR_COMMIT_MS = 3;
+/** While all clients are heavy, the node has this much capacity for each, whatever its limits are. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
 /** One turn of the event loop reads this much from sockets, and makes as much in replies. Each takes about 0.5 ms. */
@@ -22,10 +26,8 @@ const READS_MAX = 8;
 /** One step of a scan costs this much, and a scan that takes `LONG_SCAN_STEPS` lets others begin beside it. */
 const STEP_COST = 4 * 1024;
 const LONG_SCAN_STEPS = 256;
-/** A socket that delivers at most this much in a turn is never paused. */
+/** A socket that delivers at most this much in a turn is never paused. A resumed one is expected to deliver as much. */
 const SMALL_INPUT_BYTES = 32 * 1024;
-/** The size of one read from a socket whose client sends at full speed. */
-const CHUNK_BYTES = 64 * 1024;
 
 export interface ThrottledSocket {
   /** The last event-loop turn in which the socket delivered data. The node maintains this and `turnBytes`. */
@@ -36,13 +38,15 @@ export interface ThrottledSocket {
 }
 
 /** A large read that the scheduler has let run. */
-export interface ReadTurn {
+export interface RunningRead {
   /** The estimate that was charged for it, and the cost of the keys that it has visited so far. */
   readonly paid: number;
   scanCost: number;
   readonly beganMs: number;
-  stepped(): void;
+  countScanStep(): void;
 }
+
+type YieldingQueue = "input" | "payloads" | "reads";
 
 interface Limits {
   readonly requests: number;
@@ -51,109 +55,132 @@ interface Limits {
 
 /**
  * Decides how much of the clients' work may run, and whose is next (C5). docs/internals/waiting.md describes it.
- * Work waits in one of four queues, and begins when other work ends or when the event loop turns.
+ * Work waits in one of four queues, and begins when other work ends or when the event loop turns. A *turn* is
+ * always one of the event loop. `Counters` has the invariants.
  */
 export class Scheduler {
-  /** A heavy client's request waits here if the client has its share in progress, and the node has no spare room. */
+  /** A heavy client's request waits here if the client has its share in progress, and the node has no spare capacity. */
   readonly requests: FairQueue = new FairQueue(
-    () => this.heavy.requests < Math.min(this.#limits.requests, this.bound / REQUEST_COST) || this.#noRoom(),
+    () => this.#totals.heavyRequests < Math.min(this.#limits.requests, this.bound / REQUEST_COST) || this.#noCapacity(),
   );
-  /** It then waits here for room for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
-  readonly payloads: FairQueue = new FairQueue(() => this.#hasRoomForPayload());
+  /** It then waits here for capacity for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
+  readonly payloads: FairQueue = new FairQueue(() => this.#hasCapacityForPayload());
   /** Large reads wait here for the thread, once they are confirmed. */
-  readonly reads: FairQueue = new FairQueue(() => this.#hasRoomForQueuedRead());
+  readonly reads: FairQueue = new FairQueue(() => this.#hasCapacityForQueuedRead());
   /** Paused sockets and HTTP pages wait here for the thread. */
-  readonly #input: FairQueue = new FairQueue(
-    () => this.#inputCost < TURN_COST && !this.way.holdsBack(this.#input),
+  readonly input: FairQueue = new FairQueue(
+    () => this.#inputCost < TURN_COST && !this.#yields("input"),
   );
-  readonly way = new RightOfWay();
-  /** A follower cannot see who writes, so its large reads give way to entries that follow each other closely. */
-  readonly #entriesWay = new RightOfWay();
-  /** The heavy clients that have requests, and what they have in progress. Their admissions keep this up to date. */
-  readonly heavy = { clients: 0, requests: 0, bytes: 0 };
-  /** The waiting reads of clients that are not heavy. While there are any, `reads` gives way to nobody. */
-  smallReads = 0;
+  readonly counters = new Counters();
+  readonly #totals = this.counters.totals;
   readonly #limits: Limits;
-  readonly #sockets = new Line();
-  readonly #pages = new Line();
-  /** The active client that asks for least, unless all are heavy. */
-  readonly #smallest = new SmallestClient();
-  #entriesAtMs = -Infinity;
-  #runningReads = 0;
-  /** The running reads of heavy clients, without the long scans. */
-  #heavyReads = 0;
+  readonly #commitMs: () => number;
+  readonly #sockets = new Flow();
+  readonly #pages = new Flow();
+  readonly #clients = new ActiveClients();
+  /** This stands for the light clients of all other members. */
+  readonly #remoteClient = new Activity();
+  /** A follower cannot see who writes, so its large reads treat the leader's entries as a light client's requests. */
+  readonly #leaders = new ActiveClients();
+  readonly #leader = new Activity();
+  readonly #anticipations = {
+    input: new Anticipation(() => this.#clients.dueMs),
+    payloads: new Anticipation(() => this.#clients.dueMs),
+    reads: new Anticipation(() => Math.min(this.#clients.dueMs, this.#leaders.dueMs)),
+  };
   /** The number of this event-loop turn, and what it has cost so far. */
   #turn = 1;
   #inputCost = 0;
   #inputBeganMs = 0;
   #readsCost = 0;
   #isTurnEndWanted = false;
-  #isLookWanted = false;
+  #poll: { readonly timer: Timer; readonly atMs: number } | null = null;
 
-  constructor(limits: Limits) {
+  /** @param commitMs returns the time of the quickest write, which is spent on distance and not on work. */
+  constructor(limits: Limits, commitMs = (): number => 0) {
+    this.#commitMs = commitMs;
     this.#limits = limits;
   }
 
   /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
   get bound(): number {
-    return TIMES_THE_SMALLEST * this.#smallest.demand;
+    const near = this.hasLightClients ? HEAVY_COST : TIMES_THE_SMALLEST * this.#clients.leastDemand;
+    return near * Math.max(1, this.#commitMs() / NEAR_COMMIT_MS);
   }
 
   /** The number of requests that each heavy client may have in progress, whatever the others have. */
   get share(): number {
-    const { bound, heavy } = this;
-    const { requests } = this.#limits;
-    const share = Math.max(REQUESTS_MIN, requests / Math.max(1, heavy.clients));
-    return Math.min(share, bound / REQUEST_COST / Math.max(1, heavy.clients));
+    const clients = Math.max(1, this.#totals.heavyClients);
+    return Math.min(Math.max(REQUESTS_MIN, this.#limits.requests / clients), this.bound / REQUEST_COST / clients);
   }
 
-  /** Other members are told this, since all writes share the leader's log. */
+  /** Is true if a light request is in progress or near. Other members are told, since all writes share the leader's log. */
   get hasLightClients(): boolean {
-    return this.bound === BOUND_MIN;
+    const { dueMs } = this.#clients;
+    return dueMs < Infinity && dueMs <= performance.now() + DRAIN_MS;
   }
 
-  get hasRoomForRead(): boolean {
-    return this.#runningReads < READS_MAX && this.#readsCost < TURN_COST;
+  get hasCapacityForRead(): boolean {
+    return this.#totals.reads < READS_MAX && this.#readsCost < TURN_COST;
   }
 
   /** Notes a request of a client that has lately asked for `demand` at once. */
-  active(client: object, demand: number, nowMs: number): void {
-    if (demand > HEAVY_COST) this.#smallest.forget(client);
-    else this.#smallest.note(client, Math.max(demand, BOUND_MIN / TIMES_THE_SMALLEST), nowMs);
+  asked(client: Activity, demand: number, nowMs: number): void {
+    if (demand > HEAVY_COST) this.#clients.forget(client);
+    else this.#clients.asked(client, Math.max(demand, LIGHT_COST), nowMs);
+  }
+
+  /** Notes that a client has nothing in progress any more. */
+  idle(client: Activity): void {
+    this.#clients.idle(client, performance.now());
+    this.#advance();
+  }
+
+  /** Notes that another member has forwarded a light request. */
+  askedElsewhere(nowMs: number): void {
+    this.#clients.asked(this.#remoteClient, LIGHT_COST, nowMs);
+    this.#clients.idle(this.#remoteClient, nowMs);
+  }
+
+  /** Notes the leader's `hasLightClients`, which holds until its next answer. */
+  heardFromLeader(hasLightClients: boolean): void {
+    if (hasLightClients) this.#clients.asked(this.#remoteClient, LIGHT_COST, performance.now());
+    else this.#clients.idle(this.#remoteClient, Infinity);
   }
 
   /** Notes that this follower has applied entries. */
   followed(): void {
-    this.#entriesAtMs = performance.now();
-    this.#entriesWay.began(this, this.#entriesAtMs);
-    this.#entriesWay.ended(this);
+    const nowMs = performance.now();
+    this.#leaders.asked(this.#leader, LIGHT_COST, nowMs);
+    this.#leaders.idle(this.#leader, nowMs);
+    if (this.reads.waiting > 0) this.#wantTurnEnd();
   }
 
-  /** Notes the end of a read that has turned out to be a large job. */
-  readLarge(beganMs: number): void {
-    this.way.owe(this.reads, beganMs);
-    this.#entriesWay.owe(this.reads, beganMs);
+  /** Notes the end of a large job, after which its queue may have to wait for light clients. */
+  yieldToLightClients(queue: YieldingQueue, beganMs: number): void {
+    const idleMs = queue === "payloads" ? this.#commitMs() : 0;
+    this.#anticipations[queue].jobEnded(Math.max(0, performance.now() - beganMs - idleMs));
   }
 
   /** Runs a large read, which must not reject. */
-  async read(paid: number, isHeavy: boolean, run: (turn: ReadTurn) => Promise<void>): Promise<void> {
+  async read(paid: number, isHeavy: boolean, run: (read: RunningRead) => Promise<void>): Promise<void> {
     let counted = Number(isHeavy);
     const leave = (): void => {
-      this.#heavyReads -= counted;
+      this.counters.addReads("heavyReads", -counted);
       counted = 0;
       this.#wantTurnEnd();
     };
-    const stepped = (): void => {
-      turn.scanCost += STEP_COST;
-      if (turn.scanCost === LONG_SCAN_STEPS * STEP_COST) leave();
+    const countScanStep = (): void => {
+      read.scanCost += STEP_COST;
+      if (read.scanCost === LONG_SCAN_STEPS * STEP_COST) leave();
     };
-    const turn: ReadTurn = { paid, scanCost: 0, beganMs: performance.now(), stepped };
-    this.#runningReads += 1;
-    this.#heavyReads += counted;
+    const read: RunningRead = { paid, scanCost: 0, beganMs: performance.now(), countScanStep };
+    this.counters.addReads("reads", 1);
+    this.counters.addReads("heavyReads", counted);
     this.replied(paid);
-    await run(turn);
-    this.#runningReads -= 1;
+    await run(read);
     leave();
+    this.counters.addReads("reads", -1);
     this.reads.advance();
   }
 
@@ -174,10 +201,10 @@ export class Scheduler {
     if (this.#inputCost <= TURN_COST || socket.turnBytes <= SMALL_INPUT_BYTES) return;
     socket.hold(true);
     const begin = (): void => {
-      this.#countInput(CHUNK_BYTES / 2);
+      this.#countInput(SMALL_INPUT_BYTES);
       socket.hold(false);
     };
-    this.#input.add(this.#sockets, { cost: socket.turnBytes, begin });
+    this.input.add(this.#sockets, { cost: socket.turnBytes, begin });
   }
 
   /** Answers a request for an HTTP page. It gets a whole turn, since rendering the metrics takes milliseconds. */
@@ -186,35 +213,54 @@ export class Scheduler {
       this.#countInput(TURN_COST);
       answer();
     };
-    this.#input.add(this.#pages, { cost: TURN_COST, begin });
+    this.input.add(this.#pages, { cost: TURN_COST, begin });
   }
 
-  #hasRoomForPayload(): boolean {
-    const { bytes, clients } = this.heavy;
+  #hasCapacityForPayload(): boolean {
+    const { heavyBytes: bytes, heavyClients: clients } = this.#totals;
     const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), this.bound);
-    return bytes < bytesMax ? !this.way.holdsBack(this.payloads) : this.#noRoom();
+    return bytes < bytesMax ? !this.#yields("payloads") : this.#noCapacity();
   }
 
-  /** Beside a smaller client, heavy reads run one by one, so that there is an end at which it can take the way. */
-  #hasRoomForQueuedRead(): boolean {
-    if (!this.hasRoomForRead) return false;
-    if (this.smallReads > 0) return true;
-    const hasOthers = this.bound !== Infinity || performance.now() - this.#entriesAtMs <= ACTIVE_MS;
-    if (hasOthers && this.#heavyReads > 0) return this.#noRoom();
-    return !this.way.holdsBack(this.reads) && !this.#entriesWay.holdsBack(this.reads);
+  /** Beside a smaller client, heavy reads run one by one, so that a light request can run between two of them. */
+  #hasCapacityForQueuedRead(): boolean {
+    if (!this.hasCapacityForRead) return false;
+    if (this.#totals.queuedSmallReads > 0) return true;
+    return this.#totals.heavyReads > 0 && this.#hasSmallerClients ? this.#noCapacity() : !this.#yields("reads");
   }
 
-  /** Returns false. The room grows when the smaller clients fall silent, which no event shows, so a timer looks again. */
-  #noRoom(): false {
-    const { silentAtMs } = this.#smallest;
-    if (this.#isLookWanted || (silentAtMs === Infinity && this.#heavyReads === 0)) return false;
-    const waitMs = Math.min(ACTIVE_MS, Math.max(0, silentAtMs - performance.now()));
-    this.#isLookWanted = true;
-    setTimeout(() => {
-      this.#isLookWanted = false;
-      for (const queue of [this.payloads, this.requests, this.reads]) queue.advance();
-    }, waitMs + 1).unref();
+  get #hasSmallerClients(): boolean {
+    return Math.min(this.#clients.leastDemand, this.#leaders.leastDemand) < Infinity;
+  }
+
+  #yields(queue: YieldingQueue): boolean {
+    const yieldMs = this.#anticipations[queue].yieldMs(this[queue].dueSinceMs);
+    if (yieldMs > 0) this.#pollWithin(Math.min(yieldMs, ACTIVE_MS_MIN));
+    return yieldMs > 0;
+  }
+
+  /** Returns false. The capacity grows when the smaller clients fall silent, which no event shows, so a timer polls. */
+  #noCapacity(): false {
+    if (this.#poll === null && this.#hasSmallerClients) this.#pollWithin(ACTIVE_MS_MIN);
     return false;
+  }
+
+  #pollWithin(waitMs: number): void {
+    const atMs = performance.now() + waitMs;
+    if (this.#poll !== null && this.#poll.atMs < atMs + 1) return;
+    if (this.#poll !== null) clearTimeout(this.#poll.timer);
+    const poll = (): void => {
+      this.#poll = null;
+      this.#advance();
+    };
+    this.#poll = { timer: setTimeout(poll, Math.ceil(waitMs)).unref(), atMs };
+  }
+
+  #advance(): void {
+    this.payloads.advance();
+    this.requests.advance();
+    this.input.advance();
+    this.reads.advance();
   }
 
   #countInput(cost: number): void {
@@ -231,11 +277,11 @@ export class Scheduler {
 
   readonly #endTurn = (): void => {
     this.#isTurnEndWanted = false;
-    if (this.#inputCost >= TURN_COST) this.way.owe(this.#input, this.#inputBeganMs);
+    if (this.#inputCost >= TURN_COST) this.yieldToLightClients("input", this.#inputBeganMs);
     this.#turn += 1;
     this.#inputCost = 0;
     this.#readsCost = 0;
-    this.#input.advance();
+    this.input.advance();
     this.reads.advance();
   };
 }

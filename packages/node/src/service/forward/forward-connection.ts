@@ -50,7 +50,7 @@ export class ForwardConnection implements ForwardingMember {
   received(bytes: Buffer): void {
     const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
     const nowMs = performance.now();
-    if (hasLightClients) this.#options.scheduler.active(this, 0, nowMs);
+    if (hasLightClients) this.#options.scheduler.askedElsewhere(nowMs);
     const reader = this.#reader;
     // Each write consists of its id, its sequence number in the member's session (0 for none), the milliseconds left
     // until its deadline, and the encoded command.

@@ -1,6 +1,6 @@
 import { ByteReader, readResult } from "@raftkv/fsm";
 import { ProtocolError, decodeForwardAnswers } from "@raftkv/protocol";
-import { delay, performance, setImmediate } from "@raftkv/protocol/timers";
+import { delay, setImmediate } from "@raftkv/protocol/timers";
 import type { Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { ReplyChannel } from "../../peer/acceptor.js";
 import type { ForwardEnds } from "../../peer/forward-lane.js";
@@ -50,7 +50,7 @@ export class Forwarding implements ForwardEnds {
    */
   onAnswers(bytes: Buffer): void {
     const { hasLightClients, replies, results } = decodeForwardAnswers(bytes);
-    if (hasLightClients) this.#options.scheduler.active(this, 0, performance.now());
+    this.#options.scheduler.heardFromLeader(hasLightClients);
     const reader = this.#reader;
     for (reader.open(results); reader.at < results.length;) {
       const id = reader.varint();

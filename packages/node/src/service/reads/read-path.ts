@@ -9,7 +9,7 @@ import { whyReceiving, readRefusal, readableData } from "../../group/serving.js"
 import type { ServingData, ServingGroup } from "../../group/serving.js";
 import type { ReadSubject } from "../../group/reads/unapplied-entries.js";
 import { isStoreGone } from "../../group/upkeep/store-gone.js";
-import type { ReadTurn } from "../../pace/scheduling/scheduler.js";
+import type { RunningRead } from "../../pace/scheduling/scheduler.js";
 import { revisionRefusal } from "../refusals.js";
 import type { ClientAdmission } from "../scheduling/client-admission.js";
 
@@ -39,6 +39,8 @@ export interface Reader {
 export interface ReadContext {
   permit: ReadPermit;
   /** A scan calls this before each step of at most 256 keys, which is how the scheduler learns of its cost. */
+  countScanStep(): void;
+  /** Counts a step too. */
   isWanted(): boolean;
 }
 
@@ -118,14 +120,14 @@ export class ReadPath {
   #enqueue(attempt: Attempt): void {
     const { read, reader } = attempt;
     if (reader.admission.waitingReads >= this.#options.waitingMax) return read.refused(TOO_MANY_WAIT);
-    const run = async (turn: ReadTurn): Promise<void> => {
+    const run = async (running: RunningRead): Promise<void> => {
       if (reader.closed) return;
       if (reader.isBehind) return read.refused(TOO_MUCH_UNREAD);
       if (!attempt.isWanted()) return read.refused(TOO_LATE);
-      attempt.turn = turn;
+      attempt.running = running;
       await this.#run(attempt);
     };
-    reader.admission.read((turn) => run(turn).catch(this.#options.onFailed));
+    reader.admission.read((running) => run(running).catch(this.#options.onFailed));
   }
 
   /** Returns null if the read finished synchronously, so that a single-key read allocates no promise. */
@@ -164,7 +166,7 @@ export class ReadPath {
       read.discard?.(result);
       return;
     }
-    reader.admission.replied(read.send(result), attempt.turn);
+    reader.admission.replied(read.send(result), attempt.running);
   }
 
   /** A refusal such as "compacted" depends on the stored data, so it needs the same leader lease check as a result. */
@@ -201,7 +203,7 @@ class Attempt implements ReadRequest, ReadContext {
   readonly expiresAtMs: number;
   permit = LASTING_PERMIT;
   /** Null unless the read has passed the scheduler's queue. */
-  turn: ReadTurn | null = null;
+  running: RunningRead | null = null;
   readonly #options: ReadPathOptions;
   readonly #proceed: (attempt: Attempt) => void;
   readonly #beganMs: number;
@@ -223,8 +225,12 @@ class Attempt implements ReadRequest, ReadContext {
     this.#beganMs = beganMs;
   }
 
+  countScanStep(): void {
+    this.running?.countScanStep();
+  }
+
   isWanted(): boolean {
-    this.turn?.stepped();
+    this.countScanStep();
     return !this.reader.closed && performance.now() <= this.expiresAtMs;
   }
 

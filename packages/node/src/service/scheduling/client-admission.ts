@@ -1,19 +1,17 @@
 import { performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { Line } from "../../pace/scheduling/fair-queue.js";
-import { TIMES_THE_JOB } from "../../pace/scheduling/right-of-way.js";
+import { Activity, LIGHT_COST } from "../../pace/scheduling/active-clients.js";
+import { Account } from "../../pace/scheduling/counters.js";
+import { Flow } from "../../pace/scheduling/fair-queue.js";
 import { HEAVY_COST, LARGE_COST, REQUEST_COST } from "../../pace/scheduling/scheduler.js";
-import type { ReadTurn, Scheduler } from "../../pace/scheduling/scheduler.js";
+import type { RunningRead, Scheduler } from "../../pace/scheduling/scheduler.js";
 import type { PendingCall } from "../service.js";
 import type { UserRate } from "./user-rate.js";
 
-/** A client is light if it has lately asked for at most this. The gap to `HEAVY_COST` keeps equal clients on one side. */
-const LIGHT_COST = 16 * REQUEST_COST;
 /** A client's demand halves in this time. It is capped, so the heaviest client is light again after a second. */
 const HALF_LIFE_MS = 250;
 const DEMAND_MAX = 4 * HEAVY_COST;
-/** After a reply of this size, all of the client's reads count as large for `LARGE_REPLIES_MS`. */
-const LARGE_REPLY_BYTES = 64 * 1024;
+/** After a reply of `HEAVY_COST`, all of the client's reads count as large for this long. */
 const LARGE_REPLIES_MS = 1_000;
 
 /** A request that may have to wait. */
@@ -45,16 +43,12 @@ export class ClientAdmission {
   closed = false;
   readonly #scheduler: Scheduler;
   readonly #onFull: (isFull: boolean) => void;
-  readonly #requestLine = new Line();
-  readonly #payloadLine = new Line();
-  readonly #readLine = new Line();
-  /** The requests in progress include those in `#payloadLine`, but not their bytes. */
-  #requests = 0;
-  #bytes = 0;
-  /** This client's part of `scheduler.heavy`. */
-  readonly #counted = { requests: 0, bytes: 0 };
-  /** This client's part of `scheduler.smallReads`. */
-  #smallReads = 0;
+  readonly #requestFlow = new Flow();
+  readonly #payloadFlow = new Flow();
+  readonly #readFlow = new Flow();
+  /** The requests in progress include those in `#payloadFlow`, but not their bytes. */
+  readonly #account: Readonly<Account> = new Account();
+  readonly #activity = new Activity();
   /** The cost of the requests that have had to wait since none was waiting. */
   #backlog = 0;
   #demand = 0;
@@ -78,11 +72,11 @@ export class ClientAdmission {
   }
 
   get isWaiting(): boolean {
-    return this.#requestLine.length + this.#payloadLine.length > 0;
+    return this.#requestFlow.length + this.#payloadFlow.length > 0;
   }
 
   get waitingReads(): number {
-    return this.#readLine.length;
+    return this.#readFlow.length;
   }
 
   get expectsLargeReplies(): boolean {
@@ -92,13 +86,13 @@ export class ClientAdmission {
   /** Returns true if the request may begin now, and `ended` must follow. Otherwise pass it to `wait`. */
   tryStart(bytes: number, nowMs: number): boolean {
     const payload = counted(bytes);
-    this.#asks((this.#requests + 1) * REQUEST_COST + this.#bytes + this.#backlog + payload, nowMs);
+    this.#asks((this.#account.requests + 1) * REQUEST_COST + this.#account.bytes + this.#backlog + payload, nowMs);
     if (this.isWaiting) return false;
-    const { payloads, way } = this.#scheduler;
+    const { payloads } = this.#scheduler;
     if (this.#demand > HEAVY_COST) {
-      if (!this.#hasRoomForRequest || (payload > 0 && !payloads.isOpen)) return false;
-      if (payload > 0) payloads.charge(this.#payloadLine, payload);
-    } else if (this.isLight) way.began(this, nowMs);
+      if (!this.#hasCapacityForRequest || (payload > 0 && !payloads.isOpen)) return false;
+      if (payload > 0) payloads.charge(this.#payloadFlow, payload);
+    }
     this.#count(1, payload);
     return true;
   }
@@ -107,23 +101,23 @@ export class ClientAdmission {
   wait(request: Applicant): void {
     const { payloads, requests } = this.#scheduler;
     const payload = counted(request.bytes);
-    const line = this.#payloadLine;
+    const flow = this.#payloadFlow;
     const begin = (): void => {
       this.#count(0, payload);
       request.begin();
-      // The small requests that were behind this one need no room for bytes.
-      if (payload > 0) while (line.jobs[line.head]?.cost === 0) payloads.beginFirst(line);
+      // The small requests that were behind this one need no capacity for bytes.
+      if (payload > 0) while (flow.jobs[flow.head]?.cost === 0) payloads.beginFirst(flow);
       if (!this.isWaiting) this.#backlog = 0;
       this.#reportFull();
     };
     const awaitPayload = (): void => {
       this.#count(1, 0);
-      if (payload === 0 && line.length === 0) begin();
-      else payloads.add(line, { cost: payload, begin });
+      if (payload === 0 && flow.length === 0) begin();
+      else payloads.add(flow, { cost: payload, begin });
     };
     this.#backlog += REQUEST_COST + payload;
-    if (this.#requestLine.length === 0 && this.#hasRoomForRequest) awaitPayload();
-    else requests.add(this.#requestLine, { cost: REQUEST_COST, begin: awaitPayload });
+    if (this.#requestFlow.length === 0 && this.#hasCapacityForRequest) awaitPayload();
+    else requests.add(this.#requestFlow, { cost: REQUEST_COST, begin: awaitPayload });
     this.#reportFull();
   }
 
@@ -132,7 +126,7 @@ export class ClientAdmission {
     else this.wait(request);
   }
 
-  /** A request waits for the rate outside the client's line, so that the client's renewals pass it. */
+  /** A request waits for the rate outside the client's queue, so that the client's renewals pass it. */
   admitAt(rate: UserRate, request: RatedApplicant): void {
     const { call, deadlineMs, refuse, writtenBytes: bytes } = request;
     const start = (): void => this.admit(request);
@@ -143,64 +137,63 @@ export class ClientAdmission {
   /** Reports answered requests. `bytes` is the sum of their `counted` sizes. */
   ended(requests: number, bytes: number): void {
     if (this.closed) return;
-    this.#count(-requests, requests === this.#requests - this.#payloadLine.length ? -this.#bytes : -bytes);
-    const { payloads, requests: queue, way } = this.#scheduler;
-    if (bytes >= LARGE_COST * requests && bytes > 0)
-      way.owe(payloads, this.#largeBeganMs, TIMES_THE_JOB.write);
-    if (this.#requests === 0 || !this.isLight) way.ended(this);
+    this.#count(-requests, -bytes);
+    const { payloads, requests: queue } = this.#scheduler;
+    if (bytes >= LARGE_COST * requests && bytes > 0) this.#scheduler.yieldToLightClients("payloads", this.#largeBeganMs);
+    if (this.#account.requests === 0 && this.isLight) this.#scheduler.idle(this.#activity);
     payloads.advance();
     queue.advance();
     // A request can end within its `begin`, which calls this method again.
     if (this.#isResuming) return;
     this.#isResuming = true;
-    while (this.#requestLine.length > 0 && this.#requests < this.#scheduler.share)
-      queue.beginFirst(this.#requestLine);
+    while (this.#requestFlow.length > 0 && this.#account.requests < this.#scheduler.share)
+      queue.beginFirst(this.#requestFlow);
     this.#isResuming = false;
   }
 
   /** Runs a large read when it is due. `run` must not reject. */
-  read(run: (turn: ReadTurn) => Promise<void>): void {
+  read(run: (read: RunningRead) => Promise<void>): void {
     const scheduler = this.#scheduler;
     const cost = REQUEST_COST + this.#readCost;
     const isHeavy = this.#demand > HEAVY_COST;
-    if (!isHeavy && this.#readLine.length === 0 && scheduler.hasRoomForRead)
+    if (!isHeavy && this.#readFlow.length === 0 && scheduler.hasCapacityForRead)
       return void scheduler.read(cost, false, run);
     const begin = (): void => {
-      if (!isHeavy) this.#countSmallReads(-1);
+      if (!isHeavy) scheduler.counters.addQueuedReads(this.#account, -1);
       void scheduler.read(cost, isHeavy, run);
     };
-    if (!isHeavy) this.#countSmallReads(1);
-    scheduler.reads.add(this.#readLine, { cost, begin });
+    if (!isHeavy) scheduler.counters.addQueuedReads(this.#account, 1);
+    scheduler.reads.add(this.#readFlow, { cost, begin });
   }
 
-  /** Corrects the estimate of a read's cost. `turn` is null for a read that was expected to be small. */
-  replied(bytes: number, turn: ReadTurn | null): void {
+  /** Corrects the estimate of a read's cost. `read` is null for one that was expected to be small. */
+  replied(bytes: number, read: RunningRead | null): void {
     if (this.#largeRepliesUntilMs === Infinity) this.#largeRepliesUntilMs = 0;
-    if (bytes < LARGE_REPLY_BYTES && turn === null) return;
+    if (bytes < HEAVY_COST && read === null) return;
     const nowMs = performance.now();
-    if (bytes >= LARGE_REPLY_BYTES) this.#largeRepliesUntilMs = nowMs + LARGE_REPLIES_MS;
-    const cost = Math.max(bytes, turn?.scanCost ?? 0);
-    const unpaid = cost - (turn?.paid ?? 0);
+    if (bytes >= HEAVY_COST) this.#largeRepliesUntilMs = nowMs + LARGE_REPLIES_MS;
+    const cost = Math.max(bytes, read?.scanCost ?? 0);
+    const unpaid = cost - (read?.paid ?? 0);
     this.#readCost = cost;
-    this.#asks(cost * Math.max(1, this.#requests), nowMs);
-    if (cost >= LARGE_COST) this.#scheduler.readLarge(turn?.beganMs ?? nowMs);
+    this.#asks(cost * Math.max(1, this.#account.requests), nowMs);
+    if (cost >= LARGE_COST) this.#scheduler.yieldToLightClients("reads", read?.beganMs ?? nowMs);
     if (unpaid <= 0) return;
     this.#scheduler.replied(unpaid);
-    this.#scheduler.reads.charge(this.#readLine, unpaid);
+    this.#scheduler.reads.charge(this.#readFlow, unpaid);
   }
 
   close(): void {
     if (this.closed) return;
-    this.#scheduler.requests.remove(this.#requestLine);
-    this.#scheduler.payloads.remove(this.#payloadLine);
-    this.#scheduler.reads.remove(this.#readLine);
-    this.#countSmallReads(-this.#smallReads);
-    this.ended(this.#requests, 0);
+    this.#scheduler.requests.remove(this.#requestFlow);
+    this.#scheduler.payloads.remove(this.#payloadFlow);
+    this.#scheduler.reads.remove(this.#readFlow);
+    this.#scheduler.counters.addQueuedReads(this.#account, -this.#account.queuedSmallReads);
+    this.ended(this.#account.requests, this.#account.bytes);
     this.closed = true;
   }
 
-  get #hasRoomForRequest(): boolean {
-    return this.#scheduler.requests.isOpen || this.#requests < this.#scheduler.share;
+  get #hasCapacityForRequest(): boolean {
+    return this.#scheduler.requests.isOpen || this.#account.requests < this.#scheduler.share;
   }
 
   #asks(cost: number, nowMs: number): void {
@@ -212,28 +205,12 @@ export class ClientAdmission {
     if (nowMs === this.#askedAtMs && Math.min(cost, DEMAND_MAX) <= this.#demand) return;
     this.#askedAtMs = nowMs;
     this.#demand = Math.max(this.#demand, Math.min(cost, DEMAND_MAX));
-    this.#scheduler.active(this, this.#demand, nowMs);
+    this.#scheduler.asked(this.#activity, this.#demand, nowMs);
   }
 
   #count(requests: number, bytes: number): void {
-    this.#requests += requests;
-    this.#bytes += bytes;
     if (bytes >= LARGE_COST) this.#largeBeganMs = performance.now();
-    const mine = this.#counted;
-    const all = this.#scheduler.heavy;
-    const isHeavy = this.#demand > HEAVY_COST;
-    const countedRequests = isHeavy ? this.#requests : 0;
-    const countedBytes = isHeavy ? this.#bytes : 0;
-    all.clients += Math.sign(countedRequests) - Math.sign(mine.requests);
-    all.requests += countedRequests - mine.requests;
-    all.bytes += countedBytes - mine.bytes;
-    mine.requests = countedRequests;
-    mine.bytes = countedBytes;
-  }
-
-  #countSmallReads(change: number): void {
-    this.#smallReads += change;
-    this.#scheduler.smallReads += change;
+    this.#scheduler.counters.add(this.#account, requests, bytes, this.#demand > HEAVY_COST);
   }
 
   #reportFull(): void {

@@ -10,7 +10,7 @@ import type { KeptBytes } from "../../pace/kept-bytes.js";
 import type { PendingCall } from "../service.js";
 import { hasEnded } from "../time-left.js";
 
-/** How often the waiting requests are looked at. */
+/** How often the waiting requests are polled. */
 const STEP_MS = 10;
 /** These bound the memory of one user's waiting requests. A request beyond them is refused at once. */
 const WAITING_MAX = 10_000;
@@ -36,7 +36,7 @@ export interface Delayed {
 
 /**
  * Keeps one user's requests at this member to a number of requests and of written bytes a second. Each has a bucket
- * that holds one second's worth. A write may overdraw the bytes, so that a value of any size gets its turn.
+ * that holds one second's worth. A write may overdraw the bytes, so that a value of any size is served.
  *
  * The requests wait here in order, and not in their connections, whose renewals thus pass them. A request waits for up
  * to half of its deadline, which leaves it time to be served, or its refusal time to arrive.

@@ -17,7 +17,7 @@ const named = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, at) => `${prefix}${1_000 + at}`);
 /** The keys, in the order in which they expire. */
 const KEYS = [...named("a/", 1_000), ...named("hidden/", 1_100), "a/last", ...named("a".repeat(60_000), 20)];
-const WANTED = { permit: LASTING_PERMIT, isWanted: () => true };
+const WANTED = { permit: LASTING_PERMIT, countScanStep() {}, isWanted: () => true };
 
 describe("listingReply", () => {
   let logins: { root: Login; ann: Login };

@@ -78,7 +78,7 @@ describe("Reads", () => {
   });
 
   it("sends a scan's result only if it is still wanted, since it may otherwise be incomplete", async () => {
-    const context = { permit: LASTING_PERMIT, isWanted: () => false };
+    const context = { permit: LASTING_PERMIT, countScanStep() {}, isWanted: () => false };
     for (const request of [
       rangeOf(),
       pastExpiry(),

@@ -91,7 +91,7 @@ describe("Forwarding", () => {
   it("bounds the follower's heavy clients only if the leader knows of light ones (C5)", async () => {
     for (const hasOtherClients of [false, true]) {
       const { applyAll, followerScheduler, forward, leaderScheduler } = setUp();
-      if (hasOtherClients) leaderScheduler.active({}, 0, 0);
+      if (hasOtherClients) leaderScheduler.askedElsewhere(0);
       await forward();
       applyAll();
       expect(followerScheduler.hasLightClients).to.equal(hasOtherClients);

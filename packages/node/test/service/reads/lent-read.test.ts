@@ -14,7 +14,7 @@ describe("adaptLentRead", () => {
   ] as const)
     it(`${hasReplied ? "never repeats" : "repeats"} a read that returns ${bytes}, whatever the lease says`, async () => {
       for (const isAsync of [false, true]) {
-        const context = { isWanted: () => true, permit: { isValid: () => !hasReplied } };
+        const context = { countScanStep() {}, isWanted: () => true, permit: { isValid: () => !hasReplied } };
         const read = adaptLentRead({
           linearizable: true,
           deadlineMs: 0,

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
-import type { ReadTurn } from "../../../dist/pace/scheduling/scheduler.js";
+import type { RunningRead } from "../../../dist/pace/scheduling/scheduler.js";
 import { ClientAdmission, counted } from "../../../dist/service/scheduling/client-admission.js";
 
 const KIB = 1024;
@@ -12,7 +12,7 @@ const LIMITS = { requests: 1_024, bytes: 8_192 * KIB };
 class Client {
   readonly admission: ClientAdmission;
   readonly running: number[] = [];
-  readonly reads: { turn: ReadTurn; end: () => void }[] = [];
+  readonly reads: { read: RunningRead; end: () => void }[] = [];
   servedBytes = 0;
   isFull = false;
 
@@ -36,20 +36,20 @@ class Client {
 
   read(count = 1): this {
     for (let sent = 0; sent < count; sent += 1)
-      this.admission.read((turn) => new Promise((end) => this.reads.push({ turn, end })));
+      this.admission.read((read) => new Promise((end) => this.reads.push({ read, end })));
     return this;
   }
 
   async reply(bytes: number): Promise<void> {
-    const { end, turn } = this.reads.shift() ?? expect.fail("no read is running");
-    this.admission.replied(bytes, turn);
+    const { end, read } = this.reads.shift() ?? expect.fail("no read is running");
+    this.admission.replied(bytes, read);
     end();
     await nextTurn();
   }
 }
 
-function node(limits = LIMITS) {
-  const scheduler = new Scheduler(limits);
+function node(limits = LIMITS, commitMs = 0) {
+  const scheduler = new Scheduler(limits, () => commitMs);
   return { scheduler, client: () => new Client(scheduler) };
 }
 
@@ -145,7 +145,7 @@ describe("a client's admission (C5, C7)", () => {
 
   it("keeps the heavy clients' work small while a smaller client is active, and no longer", () => {
     for (const [callers, fitting] of [
-      [1, 16],
+      [1, 4],
       [64, 64],
     ] as const) {
       const { client } = node();
@@ -164,7 +164,7 @@ describe("a client's admission (C5, C7)", () => {
     const flood = client().send(2_000, 16 * KIB);
     for (const newcomer of newcomers) newcomer.send(1);
     for (const newcomer of newcomers.toReversed()) newcomer.send(1, 100 * KIB).admission.close();
-    expect(flood.answer().running).to.have.length(16);
+    expect(flood.answer().running).to.have.length(4);
   });
 
   it("goes by the smallest active client, although a larger one has asked since", () => {
@@ -174,7 +174,7 @@ describe("a client's admission (C5, C7)", () => {
     client().send(1);
     clock.pass(1);
     larger.answer().send(64);
-    expect(flood.answer().running).to.have.length(16);
+    expect(flood.answer().running).to.have.length(4);
   });
 
   it("holds no request of one heavy client behind the slow small requests of another", () => {
@@ -208,26 +208,47 @@ describe("a client's admission (C5, C7)", () => {
     expect(next.running).to.have.length(1);
   });
 
-  it("looks again whether a light client is silent, if it was not the first time", () => {
+  it("polls again whether a light client is silent, if it was not the first time", () => {
     const { client } = node();
     const light = client().send(1).answer();
     const flood = client().send(2, 300 * KIB);
     for (let puts = 0; puts < 5; puts += 1, clock.pass(60)) light.send(1).answer();
     expect(flood.running).to.have.length(1);
-    clock.pass(150);
+    for (let polls = 0; polls < 6; polls += 1) clock.pass(100);
     expect(flood.running).to.have.length(2);
   });
 
-  it("uses the room as soon as a light client has been silent for long enough", () => {
+  it("remembers a light client across its pauses, drains before its return, and forgets it after 2 s", () => {
     const { client } = node();
     const light = client().send(1).answer();
-    const flood = client().send(2_000, 16 * KIB);
-    clock.pass(2);
+    const flood = client().send(5_000, 16 * KIB);
+    clock.pass(1_000);
     light.send(1).answer();
-    clock.pass(99);
-    expect(flood.running).to.have.length(16);
-    clock.pass(3);
-    expect(flood.running).to.have.length(512);
+    const running = [900, 70, 1_000, 200].map((ms) => (clock.pass(ms), flood.answer().running.length));
+    expect(running).to.deep.equal([16, 4, 4, 512]);
+  });
+
+  it("remembers light clients that connect anew for each request", () => {
+    const { client } = node();
+    for (let puts = 0; puts < 2; puts += 1, clock.pass(1_000)) client().send(1).answer().admission.close();
+    expect(client().send(2_000).running).to.have.length(64);
+  });
+
+  it("lets a flood have more in progress beside a light client if the members are far apart", () => {
+    const { client } = node(LIMITS, 30);
+    client().send(1);
+    expect(client().send(2_000).running).to.have.length(640);
+  });
+
+  it("follows the leader's word on whether a light request is near", () => {
+    const { scheduler } = node();
+    const bounds = [false, true, false].map((isNear) => (scheduler.heardFromLeader(isNear), scheduler.bound));
+    expect(bounds).to.deep.equal([Infinity, 64 * KIB, 256 * KIB]);
+  });
+
+  it("takes it for a bug if a client gives back more or less than it has taken", () => {
+    for (const [requests, bytes] of [[2, KIB], [1, 2 * KIB], [1, 0]] as const)
+      expect(() => node().client().send(1, KIB).admission.ended(requests, bytes)).to.throw("gives back");
   });
 
   it("starts nothing of a closed client, and gives back what it held", () => {
@@ -235,60 +256,44 @@ describe("a client's admission (C5, C7)", () => {
     const flood = client().send(2_000, 16 * KIB);
     flood.admission.close();
     expect(flood.answer().running).to.deep.equal([]);
-    expect(scheduler.heavy).to.deep.equal({ clients: 0, requests: 0, bytes: 0 });
+    expect(Object.values(scheduler.counters.totals).filter(Boolean)).to.deep.equal([]);
   });
 
-  describe("after a large write beside a light client", () => {
-    /** The write has taken 10 ms, and a light request that came right after another is in progress. */
-    function afterLargeWrite() {
+  describe("of large writes beside a light client", () => {
+    /** Runs writes of 10 ms beside requests of 2 ms. Returns the writes' share of the time, and of the requests they met. */
+    function beside(pauseMs: number): { busy: number; met: number } {
       const { client } = node();
-      const light = client().send(1).answer().send(1);
-      const flood = client().send(9, 512 * KIB);
-      clock.pass(10);
-      expect(flood.running).to.have.length(1);
-      return { flood: flood.answer(), light };
+      const [light, flood] = [client(), client().send(1, 512 * KIB)];
+      const [warmUpMs, spanMs] = [3_000, 10_000];
+      const met: number[] = [];
+      let [workedMs, busyMs] = [0, 0];
+      for (let ms = 0; ms < warmUpMs + spanMs; ms += 1, clock.pass(1)) {
+        if ((ms - 2) % (pauseMs + 2) === 0) light.answer();
+        if (ms % (pauseMs + 2) === 0 && light.send(1) && ms >= warmUpMs) met.push(flood.running.length);
+        if (workedMs === 10) {
+          flood.answer().send(1, 512 * KIB);
+          workedMs = 0;
+        }
+        workedMs += flood.running.length;
+        if (ms >= warmUpMs) busyMs += flood.running.length;
+      }
+      return { busy: busyMs / spanMs, met: met.filter(Boolean).length / met.length };
     }
 
-    it("keeps the way while light requests follow each other, for eight times the write's time", () => {
-      const { flood, light } = afterLargeWrite();
-      while (flood.running.length === 0) {
-        light.answer();
-        clock.pass(1);
-        light.send(1);
-      }
-      expect(clock.nowMs).to.be.within(90, 91);
-    });
+    for (const [pauseMs, busyMin, metMax] of [[0, 1 / 3, 0.4], [5, 1 / 3, 0.45], [20, 0.4, 0], [100, 0.8, 0], [1_000, 0.97, 0]] as const)
+      it(`keeps them out of the way of a client that pauses for ${pauseMs} ms, and lets them use the pauses`, () => {
+        const { busy, met } = beside(pauseMs);
+        expect(busy).to.be.at.least(busyMin);
+        expect(met).to.be.at.most(metMax);
+      });
 
-    it("takes the way from a light request that is slow", () => {
-      const { flood } = afterLargeWrite();
-      clock.pass(100);
-      expect(flood.answer().send(1, 512 * KIB).running).to.have.length(1);
-    });
-
-    it("does not keep the way for a slow light request because another one has come and gone", () => {
+    it("lets the next begin once the credit is spent, although the light request is unanswered", () => {
       const { client } = node();
       client().send(1);
-      clock.pass(300);
-      const light = client().send(1).answer();
       const flood = client().send(9, 512 * KIB);
       clock.pass(20);
-      light.send(1).answer();
-      expect(flood.answer().running).to.have.length(1);
-    });
-
-    it("keeps the way for a client whose quick requests always overlap", () => {
-      const { client } = node();
-      const light = client().send(2);
-      const flood = client().send(9, 512 * KIB);
-      clock.pass(30);
       flood.answer();
-      while (clock.nowMs < 250) {
-        light.answer(1);
-        clock.pass(6);
-        expect(flood.running).to.have.length(0);
-        light.send(1);
-        clock.pass(10);
-      }
+      expect([34, 1].map((ms) => (clock.pass(ms), flood.running.length))).to.deep.equal([0, 1]);
     });
 
     it("keeps no writer waiting for much more than a second, however many there are", () => {
@@ -302,32 +307,6 @@ describe("a client's admission (C5, C7)", () => {
         for (const writer of running) writer.answer();
       }
       expect(clock.nowMs).to.be.below(1_000 + 64 * 10);
-    });
-
-    it("waits 4 ms for a client that does not return", () => {
-      const { flood, light } = afterLargeWrite();
-      light.answer();
-      clock.pass(3);
-      expect(flood.running).to.have.length(0);
-      clock.pass(1);
-      expect(flood.running).to.have.length(1);
-    });
-
-    it("takes the way back from a client that had several requests in progress", () => {
-      const { flood, light } = afterLargeWrite();
-      light.send(2).answer();
-      clock.pass(4);
-      expect(flood.running).to.have.length(1);
-    });
-
-    it("does not wait for a client whose requests are far apart", () => {
-      const { flood, light } = afterLargeWrite();
-      light.answer();
-      clock.pass(20);
-      light.send(1);
-      expect(flood.answer().running).to.have.length(0);
-      light.answer();
-      expect(flood.running).to.have.length(1);
     });
   });
 
@@ -365,7 +344,7 @@ describe("a client's admission (C5, C7)", () => {
       poller.read(3);
       await nextTurn();
       expect([poller.reads.length, light.read().reads.length]).to.deep.equal([1, 1]);
-      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.turn.stepped();
+      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.read.countScanStep();
       await nextTurn();
       expect(poller.reads).to.have.length(2);
     });
@@ -374,7 +353,7 @@ describe("a client's admission (C5, C7)", () => {
       const { client } = node();
       const [poller] = (await pollers(client, 1)) as [Client];
       poller.read();
-      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.turn.stepped();
+      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.read.countScanStep();
       await poller.reply(10);
       expect(await readsBesideLight(client(), poller)).to.equal(1);
     });
@@ -397,13 +376,13 @@ describe("a client's admission (C5, C7)", () => {
       for (let entries = 0; entries < 2; entries += 1, clock.pass(1)) scheduler.followed();
       await poller.reply(1024 * KIB);
       expect(poller.reads).to.have.length(0);
-      clock.pass(3);
+      clock.pass(4);
       expect(poller.reads).to.have.length(1);
     });
 
     it("takes a client for heavy by the keys that it visits, however small its replies are", async () => {
       const counter = node().client().read();
-      for (let steps = 0; steps < 40; steps += 1) counter.reads[0]?.turn.stepped();
+      for (let steps = 0; steps < 40; steps += 1) counter.reads[0]?.read.countScanStep();
       await counter.reply(10);
       expect(counter.admission.isLight).to.equal(false);
     });

@@ -1,0 +1,90 @@
+import { performance } from "@raftkv/protocol/timers";
+
+/** A client is light if it has lately asked for at most this. The gap to `HEAVY_COST` keeps equal clients on one side. */
+export const LIGHT_COST = 16 * 1024;
+/** A client stays active for twice as long as requests have kept coming, so that a lone request costs a flood little. */
+export const ACTIVE_MS_MIN = 100;
+const ACTIVE_MS_MAX = 2_000;
+
+/** What is remembered of a client that is not heavy. Only `ActiveClients` changes it. */
+export class Activity {
+  demand = 0;
+  activeUntilMs = -Infinity;
+  /** The time since which the client has had nothing in progress, or null. */
+  idleSinceMs: number | null = null;
+  /** The client's last pause between an answer and a request, and the shorter of its last two. */
+  lastPauseMs = 0;
+  thinkTimeMs = 0;
+}
+
+/**
+ * Remembers the clients that are not heavy across their pauses. It must know them all, because a heavy client's first
+ * requests look light, and the truly light one must still be known when that client has shown its size.
+ */
+export class ActiveClients {
+  readonly #clients = new Set<Activity>();
+  /** No active client has less demand than this one, until `#searchAtMs`. */
+  #smallest: Activity | null = null;
+  #searchAtMs = Infinity;
+  #dueMs: number | null = null;
+  /** The first and the last request of the current run. All clients share it, as some connect anew for each request. */
+  #firstMs = 0;
+  #lastMs = -Infinity;
+
+  /** Is Infinity if no client is active. */
+  get leastDemand(): number {
+    if (this.#smallest !== null && performance.now() >= this.#searchAtMs) this.#search();
+    return this.#smallest?.demand ?? Infinity;
+  }
+
+  /** The time at which a light request is expected, or Infinity. It is in the past while one is in progress. */
+  get dueMs(): number {
+    if (this.leastDemand > LIGHT_COST) return Infinity;
+    if (this.#dueMs !== null) return this.#dueMs;
+    let dueMs = Infinity;
+    for (const { demand, idleSinceMs, thinkTimeMs } of this.#clients) {
+      if (demand <= LIGHT_COST) dueMs = Math.min(dueMs, (idleSinceMs ?? -Infinity) + thinkTimeMs);
+      if (dueMs <= this.#lastMs) break;
+    }
+    return (this.#dueMs = dueMs);
+  }
+
+  asked(client: Activity, demand: number, nowMs: number): void {
+    if (nowMs - this.#lastMs > ACTIVE_MS_MAX) this.#firstMs = nowMs;
+    this.#lastMs = nowMs;
+    if (client.idleSinceMs !== null) {
+      const pauseMs = Math.max(0, nowMs - client.idleSinceMs);
+      client.thinkTimeMs = Math.min(pauseMs, client.lastPauseMs || pauseMs);
+      client.lastPauseMs = pauseMs;
+      client.idleSinceMs = null;
+    }
+    const hasGrown = demand > client.demand;
+    if (Math.min(demand, client.demand) <= LIGHT_COST) this.#dueMs = null;
+    client.demand = demand;
+    client.activeUntilMs = nowMs + Math.min(Math.max(2 * (nowMs - this.#firstMs), ACTIVE_MS_MIN), ACTIVE_MS_MAX);
+    this.#clients.add(client);
+    // The smallest client may grow with each request of a burst, so that search is left to the next reader.
+    if (this.#smallest === null || nowMs > this.#searchAtMs + ACTIVE_MS_MIN) this.#search();
+    else if (demand < this.#smallest.demand) this.#smallest = client;
+    else if (hasGrown && client === this.#smallest) this.#searchAtMs = Math.min(this.#searchAtMs, nowMs);
+  }
+
+  idle(client: Activity, sinceMs: number): void {
+    client.idleSinceMs = sinceMs;
+    this.#dueMs = null;
+  }
+
+  forget(client: Activity): void {
+    if (this.#clients.delete(client)) this.#searchAtMs = Math.min(this.#searchAtMs, this.#lastMs);
+  }
+
+  #search(): void {
+    const nowMs = performance.now();
+    this.#smallest = this.#dueMs = null;
+    this.#searchAtMs = nowMs + ACTIVE_MS_MIN;
+    for (const client of this.#clients) {
+      if (nowMs >= client.activeUntilMs) this.#clients.delete(client);
+      else if (client.demand < (this.#smallest?.demand ?? Infinity)) this.#smallest = client;
+    }
+  }
+}
