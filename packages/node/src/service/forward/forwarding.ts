@@ -46,7 +46,7 @@ export class Forwarding implements ForwardEnds {
   /**
    * Handles a frame of the leader's answers, which are of two kinds. `results` are those of applied writes, each with
    * its call's id and its log index. `replies` are refusals and the answers to other requests. `hasLightClients` says
-   * that a light client is active in the cluster, so this node bounds its heavy clients too (C5).
+   * that the leader has or expects a light request, so this node bounds its heavy clients too (C5).
    */
   onAnswers(bytes: Buffer): void {
     const { hasLightClients, replies, results } = decodeForwardAnswers(bytes);

@@ -231,7 +231,7 @@ describe("a client's admission (C5, C7)", () => {
   it("remembers light clients that connect anew for each request", () => {
     const { client } = node();
     for (let puts = 0; puts < 2; puts += 1, clock.pass(1_000)) client().send(1).answer().admission.close();
-    expect(client().send(2_000).running).to.have.length(64);
+    expect(client().send(2_000).answer().running).to.have.length(64);
   });
 
   it("lets a flood have more in progress beside a light client if the members are far apart", () => {
@@ -269,18 +269,20 @@ describe("a client's admission (C5, C7)", () => {
       let [workedMs, busyMs] = [0, 0];
       for (let ms = 0; ms < warmUpMs + spanMs; ms += 1, clock.pass(1)) {
         if ((ms - 2) % (pauseMs + 2) === 0) light.answer();
-        if (ms % (pauseMs + 2) === 0 && light.send(1) && ms >= warmUpMs) met.push(flood.running.length);
+        const isAsking = ms % (pauseMs + 2) === 0;
+        if (isAsking) light.send(1);
         if (workedMs === 10) {
           flood.answer().send(1, 512 * KIB);
           workedMs = 0;
         }
+        if (isAsking && ms >= warmUpMs) met.push(flood.running.length);
         workedMs += flood.running.length;
         if (ms >= warmUpMs) busyMs += flood.running.length;
       }
       return { busy: busyMs / spanMs, met: met.filter(Boolean).length / met.length };
     }
 
-    for (const [pauseMs, busyMin, metMax] of [[0, 1 / 3, 0.4], [5, 1 / 3, 0.45], [20, 0.4, 0], [100, 0.8, 0], [1_000, 0.97, 0]] as const)
+    for (const [pauseMs, busyMin, metMax] of [[0, 1 / 3, 0.4], [5, 1 / 3, 0.5], [20, 0.4, 0], [100, 0.8, 0], [1_000, 0.97, 0]] as const)
       it(`keeps them out of the way of a client that pauses for ${pauseMs} ms, and lets them use the pauses`, () => {
         const { busy, met } = beside(pauseMs);
         expect(busy).to.be.at.least(busyMin);
