@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { get } from "node:http";
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
-import { metricOf, until } from "@raftkv/kit";
+import { closeWithTest, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
@@ -19,21 +19,20 @@ import {
 import { WebSocket } from "ws";
 import { RawClient } from "../support/raw-client.js";
 
-describe("the client address (C6, C7)", () => {
-  let nodes: LocalNodes;
-  let endpoint: string;
-
-  before(async () => {
-    nodes = await startCluster({
-      nodes: 1,
-      settings: {
+const SETTINGS = {
         maxKeyBytes: "16",
         maxValueBytes: "1KiB",
         maxConnections: "3",
         maxFrameBytes: "64KiB",
         maxUnreadBytes: "64KiB",
-      },
-    });
+      };
+
+describe("the client address (C6, C7)", () => {
+  let nodes: LocalNodes;
+  let endpoint: string;
+
+  before(async () => {
+    nodes = await startCluster({ nodes: 1, settings: SETTINGS });
     endpoint = nodes.endpoint("n1");
   });
   after(() => nodes.close());
@@ -149,7 +148,9 @@ describe("the client address (C6, C7)", () => {
   });
 
   it("refuses gets beyond --max-unread-bytes with OVERLOADED, and keeps the connection (C7)", async () => {
-    const client = await RawClient.greeted(endpoint);
+    // Beside the light clients of earlier tests, too few gets would run at once to reach the limit.
+    const alone = closeWithTest(await startCluster({ nodes: 1, settings: SETTINGS }));
+    const client = await RawClient.greeted(alone.endpoint("n1"));
     await client.ask([putRequest(1, 0, Buffer.from("k"), Buffer.alloc(1024))]);
     const gets = Array.from({ length: 2_000 }, (_, i) => getRequest(i + 2, 0, Buffer.from("k"), i % 2 === 0));
     const replies = [...(await client.ask(gets)).values()];

@@ -37,7 +37,7 @@ describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", ()
       admission: { admit: (proposal: LogProposal) => proposals.push(proposal) },
 
       scheduler: Object.assign(new Scheduler({ requests: 1, bytes: 1 }), {
-        active: () => (lightClients += 1),
+        askedElsewhere: () => (lightClients += 1),
       }),
       onAnswers: () => undefined,
     };

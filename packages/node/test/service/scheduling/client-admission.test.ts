@@ -282,7 +282,7 @@ describe("a client's admission (C5, C7)", () => {
       return { busy: busyMs / spanMs, met: met.filter(Boolean).length / met.length };
     }
 
-    for (const [pauseMs, busyMin, metMax] of [[0, 1 / 3, 0.4], [5, 1 / 3, 0.5], [20, 0.4, 0], [100, 0.8, 0], [1_000, 0.97, 0]] as const)
+    for (const [pauseMs, busyMin, metMax] of [[0, 1 / 3, 0.4], [3, 1 / 3, 0.4], [20, 0.4, 0], [100, 0.8, 0], [1_000, 0.97, 0]] as const)
       it(`keeps them out of the way of a client that pauses for ${pauseMs} ms, and lets them use the pauses`, () => {
         const { busy, met } = beside(pauseMs);
         expect(busy).to.be.at.least(busyMin);
