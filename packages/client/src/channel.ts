@@ -56,7 +56,8 @@ export class Channel {
       if (logins?.ticket || logins?.failure) second.fail(closedError());
     };
     this.#hedge = new RenewalHedge(
-      (target, topology, replied) => new Connection(target, settings, topology, { ...requester, replied, logIn }, names),
+      (target, topology, replied) =>
+        new Connection(target, settings, topology, { ...requester, replied, logIn }, names),
       (connection, replies) => dispatcher.replied(connection, replies),
     );
     // The finder reports here when nodes come and go, so that requests and watches move to another node.
@@ -80,7 +81,9 @@ export class Channel {
       left: (connection) => watches.left(connection),
     };
     const finder = new LeaderFinder(settings, owner, dial);
-    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins, (connection, id) => this.#hedge.sent(connection, id));
+    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins, (connection, id) =>
+      this.#hedge.sent(connection, id),
+    );
     const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
     this.settings = settings;
     this.finder = finder;

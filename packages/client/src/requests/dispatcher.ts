@@ -68,7 +68,12 @@ export class Dispatcher implements SessionTransport {
   readonly #logins: Pick<Logins, "logIn"> | null;
   #closed = false;
 
-  constructor(finder: Finder, settings: Settings, logins: Pick<Logins, "logIn"> | null = null, onRenewal: OnRenewal = () => {}) {
+  constructor(
+    finder: Finder,
+    settings: Settings,
+    logins: Pick<Logins, "logIn"> | null = null,
+    onRenewal: OnRenewal = () => {},
+  ) {
     this.#logins = logins;
     this.#finder = finder;
     this.#settings = settings;

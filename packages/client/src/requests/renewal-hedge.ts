@@ -55,7 +55,10 @@ export class RenewalHedge {
     };
     const replied = (second: Connection, replies: readonly Reply[]): void => {
       for (const { requestId } of replies) second.inFlight.delete(requestId);
-      this.#replied(first, replies.filter(({ op }) => op === Op.leaseKeepAlive));
+      this.#replied(
+        first,
+        replies.filter(({ op }) => op === Op.leaseKeepAlive),
+      );
     };
     const { address, isRelayed, welcome } = first;
     this.#second = this.#dial(
@@ -69,5 +72,7 @@ export class RenewalHedge {
 /** Any read may have a large reply. A lock's holder sends a small transaction with each renewal. */
 function isBusy({ congested, inFlight }: Connection): boolean {
   if (congested || inFlight.size > FEW_REQUESTS) return true;
-  return inFlight.values().some(({ call }) => call.isBulk === true || !(call.isWrite || UPKEEP_OPS.has(call.op)));
+  return inFlight
+    .values()
+    .some(({ call }) => call.isBulk === true || !(call.isWrite || UPKEEP_OPS.has(call.op)));
 }

@@ -51,7 +51,12 @@ export interface FrameSession {
 /** What a connection needs to know of a request. */
 export interface Outgoing {
   readonly id: number;
-  readonly call: { readonly op: number; readonly isWrite: boolean; readonly isBulk?: boolean; readonly isOutsideSessions?: boolean };
+  readonly call: {
+    readonly op: number;
+    readonly isWrite: boolean;
+    readonly isBulk?: boolean;
+    readonly isOutsideSessions?: boolean;
+  };
   readonly session: FrameSession | null;
   readonly isRepeatable: boolean;
   connection: Connection | null;

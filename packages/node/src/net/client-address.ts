@@ -105,7 +105,10 @@ export class ClientAddress implements Entrance {
     this.limits = limits;
     this.placesMax = placesMax(limits, filesMax);
     this.kept = options.kept;
-    this.scheduler = new Scheduler({ requests: limits.inflightRequests, bytes: limits.inflightBytes }, options.commitMs);
+    this.scheduler = new Scheduler(
+      { requests: limits.inflightRequests, bytes: limits.inflightBytes },
+      options.commitMs,
+    );
     this.lines = new RepeatedLines(logger, options.logRepeatMs);
     this.guests = new Guests(limits.handshakeMs, (socket) => this.turnAway("too many clients", socket));
     this.gate = new ConnectionGate({

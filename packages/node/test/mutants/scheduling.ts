@@ -23,13 +23,34 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   anticipation("C5", "a flood yields without spending its credit", ["yields ? nowMs : Infinity", "Infinity"]),
-  anticipation("C5", "the last of many writers yields after each of the others", ["< WAIT_MS_MAX", "< WAIT_MS_MAX * 99"]),
-  anticipation("C5", "a large job begins just before a light request is due", ["nowMs + YIELD_FACTOR *", "nowMs + 0 *"]),
-  scheduler("C5", "a yield ends only with the poll that was planned first", [" && this.#poll.atMs < atMs + 1", " && atMs > 0"]),
-  scheduler("C5", "the scheduler polls only once whether the smaller clients have fallen silent", ["      this.#poll = null;\n", ""]),
-  active("C5", "a client of middling demand hides a light one", ["demand < this.#smallest.demand", "demand !== this.#smallest.demand"]),
-  active("C5", "a light client is forgotten whenever it pauses", ["2 * (nowMs - this.#firstMs)", "0 * this.#firstMs"]),
-  scheduler("C5", "each heavy client gets the whole of the requests as its share", ["this.#limits.requests / clients", "this.#limits.requests"]),
+  anticipation("C5", "the last of many writers yields after each of the others", [
+    "< WAIT_MS_MAX",
+    "< WAIT_MS_MAX * 99",
+  ]),
+  anticipation("C5", "a large job begins just before a light request is due", [
+    "nowMs + YIELD_FACTOR *",
+    "nowMs + 0 *",
+  ]),
+  scheduler("C5", "a yield ends only with the poll that was planned first", [
+    " && this.#poll.atMs < atMs + 1",
+    " && atMs > 0",
+  ]),
+  scheduler("C5", "the scheduler polls only once whether the smaller clients have fallen silent", [
+    "      this.#poll = null;\n",
+    "",
+  ]),
+  active("C5", "a client of middling demand hides a light one", [
+    "demand < this.#smallest.demand",
+    "demand !== this.#smallest.demand",
+  ]),
+  active("C5", "a light client is forgotten whenever it pauses", [
+    "2 * (nowMs - this.#firstMs)",
+    "0 * this.#firstMs",
+  ]),
+  scheduler("C5", "each heavy client gets the whole of the requests as its share", [
+    "this.#limits.requests / clients",
+    "this.#limits.requests",
+  ]),
   scheduler("C5", "a long scan is counted out twice, so heavy reads run side by side for ever", [
     "      counted = 0;\n",
     "",
@@ -39,7 +60,8 @@ export const SCHEDULING: readonly Mutant[] = [
     "socket.turnBytes + bytes",
   ]),
   scheduler("C5", "reads that have found the turn full are not begun in the next", [
-    "    this.reads.advance();\n  };", "  };"
+    "    this.reads.advance();\n  };",
+    "  };",
   ]),
   admission("C5", "a new request passes those of its client that wait", [
     "    if (this.isWaiting) return false;\n",
@@ -62,7 +84,11 @@ export const SCHEDULING: readonly Mutant[] = [
     "",
   ]),
   admission("C5", "the waiting reads of a closed client keep heavy reads from giving way", [
-    "-this.#account.queuedSmallReads", "0"
+    "-this.#account.queuedSmallReads",
+    "0",
   ]),
-  admission("C5", "a flood cannot use the pauses of a light client", ["=== 0 && this.isLight", "< 0 && this.isLight"]),
+  admission("C5", "a flood cannot use the pauses of a light client", [
+    "=== 0 && this.isLight",
+    "< 0 && this.isLight",
+  ]),
 ];

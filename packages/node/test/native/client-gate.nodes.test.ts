@@ -20,12 +20,12 @@ import { WebSocket } from "ws";
 import { RawClient } from "../support/raw-client.js";
 
 const SETTINGS = {
-        maxKeyBytes: "16",
-        maxValueBytes: "1KiB",
-        maxConnections: "3",
-        maxFrameBytes: "64KiB",
-        maxUnreadBytes: "64KiB",
-      };
+  maxKeyBytes: "16",
+  maxValueBytes: "1KiB",
+  maxConnections: "3",
+  maxFrameBytes: "64KiB",
+  maxUnreadBytes: "64KiB",
+};
 
 describe("the client address (C6, C7)", () => {
   let nodes: LocalNodes;

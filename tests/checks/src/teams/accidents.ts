@@ -108,7 +108,7 @@ async function pausingPuts(login: Order["login"], scale: Scale): Promise<number[
   try {
     for (const pauseMs of PAUSES_MS) {
       const times = [];
-      for (const endMs = performance.now() + scale.roundsMs; performance.now() < endMs; ) {
+      for (const endMs = performance.now() + scale.roundsMs; performance.now() < endMs;) {
         await sleep(pauseMs);
         const beganMs = performance.now();
         await client.put("shop/order", "paid");

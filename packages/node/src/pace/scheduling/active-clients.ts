@@ -61,7 +61,8 @@ export class ActiveClients {
     const hasGrown = demand > client.demand;
     if (Math.min(demand, client.demand) <= LIGHT_COST) this.#dueMs = null;
     client.demand = demand;
-    client.activeUntilMs = nowMs + Math.min(Math.max(2 * (nowMs - this.#firstMs), ACTIVE_MS_MIN), ACTIVE_MS_MAX);
+    client.activeUntilMs =
+      nowMs + Math.min(Math.max(2 * (nowMs - this.#firstMs), ACTIVE_MS_MIN), ACTIVE_MS_MAX);
     this.#clients.add(client);
     // The smallest client may grow with each request of a burst, so that search is left to the next reader.
     if (this.#smallest === null || nowMs > this.#searchAtMs + ACTIVE_MS_MIN) this.#search();

@@ -72,7 +72,11 @@ export class FairQueue {
     if (this.#isAdvancing || this.#flows.length === 0) return;
     this.#isAdvancing = true;
     try {
-      for (let flow = this.#flows.at(-1); flow !== undefined && this.#hasCapacity(); flow = this.#flows.at(-1)) {
+      for (
+        let flow = this.#flows.at(-1);
+        flow !== undefined && this.#hasCapacity();
+        flow = this.#flows.at(-1)
+      ) {
         this.#virtualTime = Math.max(this.#virtualTime, flow.dueAt);
         this.beginFirst(flow);
       }

@@ -61,16 +61,16 @@ interface Limits {
 export class Scheduler {
   /** A heavy client's request waits here if the client has its share in progress, and the node has no spare capacity. */
   readonly requests: FairQueue = new FairQueue(
-    () => this.#totals.heavyRequests < Math.min(this.#limits.requests, this.bound / REQUEST_COST) || this.#noCapacity(),
+    () =>
+      this.#totals.heavyRequests < Math.min(this.#limits.requests, this.bound / REQUEST_COST) ||
+      this.#noCapacity(),
   );
   /** It then waits here for capacity for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
   readonly payloads: FairQueue = new FairQueue(() => this.#hasCapacityForPayload());
   /** Large reads wait here for the thread, once they are confirmed. */
   readonly reads: FairQueue = new FairQueue(() => this.#hasCapacityForQueuedRead());
   /** Paused sockets and HTTP pages wait here for the thread. */
-  readonly input: FairQueue = new FairQueue(
-    () => this.#inputCost < TURN_COST && !this.#yields("input"),
-  );
+  readonly input: FairQueue = new FairQueue(() => this.#inputCost < TURN_COST && !this.#yields("input"));
   readonly counters = new Counters();
   readonly #totals = this.counters.totals;
   readonly #limits: Limits;
@@ -111,7 +111,10 @@ export class Scheduler {
   /** The number of requests that each heavy client may have in progress, whatever the others have. */
   get share(): number {
     const clients = Math.max(1, this.#totals.heavyClients);
-    return Math.min(Math.max(REQUESTS_MIN, this.#limits.requests / clients), this.bound / REQUEST_COST / clients);
+    return Math.min(
+      Math.max(REQUESTS_MIN, this.#limits.requests / clients),
+      this.bound / REQUEST_COST / clients,
+    );
   }
 
   /** Is true if a light request is in progress or near. Other members are told, since all writes share the leader's log. */
@@ -226,7 +229,9 @@ export class Scheduler {
   #hasCapacityForQueuedRead(): boolean {
     if (!this.hasCapacityForRead) return false;
     if (this.#totals.queuedSmallReads > 0) return true;
-    return this.#totals.heavyReads > 0 && this.#hasSmallerClients ? this.#noCapacity() : !this.#yields("reads");
+    return this.#totals.heavyReads > 0 && this.#hasSmallerClients
+      ? this.#noCapacity()
+      : !this.#yields("reads");
   }
 
   get #hasSmallerClients(): boolean {

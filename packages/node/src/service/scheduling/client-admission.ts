@@ -86,7 +86,10 @@ export class ClientAdmission {
   /** Returns true if the request may begin now, and `ended` must follow. Otherwise pass it to `wait`. */
   tryStart(bytes: number, nowMs: number): boolean {
     const payload = counted(bytes);
-    this.#asks((this.#account.requests + 1) * REQUEST_COST + this.#account.bytes + this.#backlog + payload, nowMs);
+    this.#asks(
+      (this.#account.requests + 1) * REQUEST_COST + this.#account.bytes + this.#backlog + payload,
+      nowMs,
+    );
     if (this.isWaiting) return false;
     const { payloads } = this.#scheduler;
     if (this.#demand > HEAVY_COST) {
@@ -139,7 +142,8 @@ export class ClientAdmission {
     if (this.closed) return;
     this.#count(-requests, -bytes);
     const { payloads, requests: queue } = this.#scheduler;
-    if (bytes >= LARGE_COST * requests && bytes > 0) this.#scheduler.yieldToLightClients("payloads", this.#largeBeganMs);
+    if (bytes >= LARGE_COST * requests && bytes > 0)
+      this.#scheduler.yieldToLightClients("payloads", this.#largeBeganMs);
     if (this.#account.requests === 0 && this.isLight) this.#scheduler.idle(this.#activity);
     payloads.advance();
     queue.advance();

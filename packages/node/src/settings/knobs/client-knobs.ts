@@ -51,14 +51,16 @@ export const CLIENT_KNOBS = {
     min: 1,
     max: 1_000_000,
     unit: "count",
-    description: "requests in progress, which heavy clients share equally; at least 64 each, but fewer beside a smaller client",
+    description:
+      "requests in progress, which heavy clients share equally; at least 64 each, but fewer beside a smaller client",
   },
   maxInflightBytes: {
     default: 8 * MIB,
     min: 64 * KIB,
     max: 4 * GIB,
     unit: "bytes",
-    description: "request bytes in progress, which heavy clients share equally; at least 256 KiB each, but less beside a smaller client",
+    description:
+      "request bytes in progress, which heavy clients share equally; at least 256 KiB each, but less beside a smaller client",
   },
   maxKeyBytes: { default: 64 * KIB, min: 1, max: 16 * MIB, unit: "bytes", description: "the largest key" },
   maxValueBytes: {

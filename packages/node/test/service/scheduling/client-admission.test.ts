@@ -247,7 +247,11 @@ describe("a client's admission (C5, C7)", () => {
   });
 
   it("takes it for a bug if a client gives back more or less than it has taken", () => {
-    for (const [requests, bytes] of [[2, KIB], [1, 2 * KIB], [1, 0]] as const)
+    for (const [requests, bytes] of [
+      [2, KIB],
+      [1, 2 * KIB],
+      [1, 0],
+    ] as const)
       expect(() => node().client().send(1, KIB).admission.ended(requests, bytes)).to.throw("gives back");
   });
 
@@ -282,7 +286,13 @@ describe("a client's admission (C5, C7)", () => {
       return { busy: busyMs / spanMs, met: met.filter(Boolean).length / met.length };
     }
 
-    for (const [pauseMs, busyMin, metMax] of [[0, 1 / 3, 0.4], [3, 1 / 3, 0.4], [20, 0.4, 0], [100, 0.8, 0], [1_000, 0.97, 0]] as const)
+    for (const [pauseMs, busyMin, metMax] of [
+      [0, 1 / 3, 0.4],
+      [3, 1 / 3, 0.4],
+      [20, 0.4, 0],
+      [100, 0.8, 0],
+      [1_000, 0.97, 0],
+    ] as const)
       it(`keeps them out of the way of a client that pauses for ${pauseMs} ms, and lets them use the pauses`, () => {
         const { busy, met } = beside(pauseMs);
         expect(busy).to.be.at.least(busyMin);

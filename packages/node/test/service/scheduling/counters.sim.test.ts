@@ -41,7 +41,8 @@ function burst(cluster: SimulatedCluster, client: Client, random: Random): Promi
   const options = { signal: stop.signal, timeoutMs: random.pick([5, 100, 3_000]) };
   const [key, node] = [`k/${random.below(4)}`, random.pick(cluster.names)];
   const value = "v".repeat(random.pick([4, 2_000, 140_000]));
-  const etcd = (path: string, body: object) => cluster.request(node, `POST /v3/${path}`, {}, JSON.stringify(body));
+  const etcd = (path: string, body: object) =>
+    cluster.request(node, `POST /v3/${path}`, {}, JSON.stringify(body));
   const [countMax, send] = random.pick<[number, () => Promise<unknown>]>([
     [150, () => client.put("small", "", options)],
     [6, () => client.put(key, value, options)],
@@ -54,7 +55,9 @@ function burst(cluster: SimulatedCluster, client: Client, random: Random): Promi
     [3, () => etcd("kv/range", { key: btoa("k/"), range_end: btoa("k0") })],
     [3, () => etcd("lease/leases", {})],
   ]);
-  return Promise.allSettled(Array.from({ length: random.between(1, countMax) }, send)).then(() => stop.abort());
+  return Promise.allSettled(Array.from({ length: random.between(1, countMax) }, send)).then(() =>
+    stop.abort(),
+  );
 }
 
 describe("the scheduler's counters (C5)", () => {
