@@ -107,6 +107,7 @@ export class Frontend {
       certificates: this.certificates,
       limits: addressLimits(options),
       commitMs: () => timings.write.quickestMs,
+      hasOverdueWork: () => (serving()?.group.overdue.names.size ?? 0) > 0,
       kept,
       logRepeatMs: options.logRepeatMs,
       logger,

@@ -1,8 +1,7 @@
 import type { Registry } from "prom-client";
 import { registerFamily } from "../base/metric-family.js";
 import type { Group } from "../group/group.js";
-import { BACKGROUND_WORK } from "../pace/overdue.js";
-import { LAG_MS_MAX } from "../service/backup-concerns.js";
+import { BACKGROUND_WORK, BACKUP_OVERDUE_MS } from "../pace/overdue.js";
 
 export function registerOverdueMetric(
   registry: Registry,
@@ -13,7 +12,7 @@ export function registerOverdueMetric(
   registerFamily(registry, { name: "raftkv_overdue", help, type: "gauge", labelNames: ["work"] }, () => [
     ...BACKGROUND_WORK.map((work) => sample(work, group()?.overdue.names.has(work) === true)),
     sample("replication", Boolean(group()?.leader && group()?.lag)),
-    sample("backup", backupLagMs() > LAG_MS_MAX),
+    sample("backup", backupLagMs() > BACKUP_OVERDUE_MS),
   ]);
 }
 

@@ -49,6 +49,7 @@ export interface ClientAddressOptions {
   readonly limits: ClientAddressLimits;
   readonly kept: KeptBytes;
   readonly commitMs?: () => number;
+  readonly hasOverdueWork?: () => boolean;
   readonly logRepeatMs: number;
   readonly logger: Logger;
   /** Serves the node's own pages, such as `/health`. */
@@ -108,6 +109,7 @@ export class ClientAddress implements Entrance {
     this.scheduler = new Scheduler(
       { requests: limits.inflightRequests, bytes: limits.inflightBytes },
       options.commitMs,
+      options.hasOverdueWork,
     );
     this.lines = new RepeatedLines(logger, options.logRepeatMs);
     this.guests = new Guests(limits.handshakeMs, (socket) => this.turnAway("too many clients", socket));

@@ -8,6 +8,8 @@ const STRETCH_MS = 100;
 const STEP_FACTOR_MAX = 25;
 /** A burst is worked off within this time, and should neither raise an alarm nor slow anybody. */
 const OVERDUE_MS = 10_000;
+/** A backup that lags by more than this is reported, as in contrib/prometheus/alerts.yaml. */
+export const BACKUP_OVERDUE_MS = 120_000;
 
 export const BACKGROUND_WORK = [
   "lease expiry",

@@ -1,12 +1,10 @@
 // Derives warnings about the backup from the members' statuses. `raftkv status` and the console both use them, so that
 // they agree. The "promise" is the cluster's record of the backup that it expects (location, key and retention), and a
 // "finding" is a deviation from it.
+import { BACKUP_OVERDUE_MS } from "../pace/overdue.js";
 import type { NodeStatus } from "./status.js";
 import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";
-
-/** A backup that lags by more than this is reported, as in contrib/prometheus/alerts.yaml. */
-export const LAG_MS_MAX = 120_000;
 
 const SAME_SETTINGS_ADVICE =
   "Give every member the same backup settings, and restart those that change, one at a time.";
@@ -62,7 +60,7 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
   const clusterView = backupOf(statuses);
   const concerns = statuses.flatMap(promiseConcerns);
   if (clusterView !== null) {
-    if (clusterView.lagMs > LAG_MS_MAX) {
+    if (clusterView.lagMs > BACKUP_OVERDUE_MS) {
       concerns.push({
         ...headline(null, "is behind"),
         reason: `it lacks the writes of the last ${lagOf(clusterView)}`,
@@ -99,7 +97,7 @@ function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generato
       reason: `${backup.failure.message} (${backup.failure.code})`,
       advice: "It keeps trying, and the cluster keeps serving.",
     };
-  const lagsAlone = backup.lagMs > LAG_MS_MAX && clusterView.lagMs <= LAG_MS_MAX;
+  const lagsAlone = backup.lagMs > BACKUP_OVERDUE_MS && clusterView.lagMs <= BACKUP_OVERDUE_MS;
   if (clusterView.promise === null && backup.location !== clusterView.location)
     yield {
       ...headline(name, "backs up elsewhere"),

@@ -56,6 +56,7 @@ const ALERTS: Record<string, readonly [Series, Series]> = {
     { raftkv_disk_free_bytes: steady(1_000) },
   ],
   RaftkvDiskFull: flag("raftkv_disk_full"),
+  RaftkvWorkOverdue: flag('raftkv_overdue{work="key expiry"}'),
   RaftkvBackupBehind: level("raftkv_backup_lag_seconds", 300, 5),
   RaftkvBackupAtRisk: flag("raftkv_backup_findings"),
   RaftkvBackupFailing: flag("raftkv_backup_failing"),

@@ -44,8 +44,9 @@ export class StreamUpkeep {
    */
   alongside(nowMs: number): Command[] {
     const count = stepFactor(nowMs - this.#busySinceMs) - 1;
+    if (count === 0) return [];
     const commands: (Command | null)[] = [];
-    while (count > 0 && this.#readyCommands.length > 0) commands.push(this.#takeReady());
+    while (this.#readyCommands.length > 0) commands.push(this.#takeReady());
     while (this.#roundEndMs !== null && commands.length < count) commands.push(this.#continueTrim());
     return commands.filter((command) => command !== null);
   }

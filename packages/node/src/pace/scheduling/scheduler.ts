@@ -75,6 +75,7 @@ export class Scheduler {
   readonly #totals = this.counters.totals;
   readonly #limits: Limits;
   readonly #commitMs: () => number;
+  readonly #hasOverdueWork: () => boolean;
   readonly #sockets = new Flow();
   readonly #pages = new Flow();
   readonly #clients = new ActiveClients();
@@ -97,13 +98,16 @@ export class Scheduler {
   #poll: { readonly timer: Timer; readonly atMs: number } | null = null;
 
   /** @param commitMs returns the time of the quickest write, which is spent on distance and not on work. */
-  constructor(limits: Limits, commitMs = (): number => 0) {
+  constructor(limits: Limits, commitMs = (): number => 0, hasOverdueWork = (): boolean => false) {
+    this.#hasOverdueWork = hasOverdueWork;
     this.#commitMs = commitMs;
     this.#limits = limits;
   }
 
   /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
   get bound(): number {
+    // Background work takes one step for each commit or turn, so fewer writes in each let it gain (C29).
+    if (this.#hasOverdueWork()) return LIGHT_COST;
     const near = this.hasLightClients ? HEAVY_COST : TIMES_THE_SMALLEST * this.#clients.leastDemand;
     return near * Math.max(1, this.#commitMs() / NEAR_COMMIT_MS);
   }

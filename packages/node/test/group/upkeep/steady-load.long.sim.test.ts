@@ -151,6 +151,35 @@ describe("background work under a steady load (C29)", () => {
         },
       ));
 
+  it("slows a heavy writer until overdue work has caught up, and never stops it", () =>
+    simulate({ settings: { electionTimeoutMs: 3_000 }, patches: SMALL_STEPS }, (cluster) =>
+      beside(
+        cluster,
+        async () => undefined,
+        500,
+        async (client) => {
+          const flood = { puts: 0, isOver: false };
+          const callers = Array.from({ length: 250 }, async () => {
+            while (!flood.isOver)
+              await client.put(`k/${flood.puts++}`, "x", { ttlSeconds: 1, timeoutMs: 60_000 });
+          });
+          const rate = async (): Promise<number> => {
+            await pause(1_000);
+            const before = flood.puts;
+            await pause(1_000);
+            return flood.puts - before;
+          };
+          const free = await rate();
+          await until("it is overdue", async () => (await reports(cluster)).includes("key expiry"), SLOWLY);
+          expect(await rate()).to.be.within(1, free / 4);
+          await until("it has caught up", async () => (await reports(cluster)).length === 0, SLOWLY);
+          expect(await rate()).to.be.above(free / 2);
+          flood.isOver = true;
+          await Promise.all(callers);
+        },
+      ),
+    ));
+
   it("reports a backup whose bucket is too slow", () =>
     simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
       cluster.backup.bucket.latencyMs = 600_000;
