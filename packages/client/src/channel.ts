@@ -52,8 +52,10 @@ export class Channel {
     const names = new NameBook();
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester, names);
     // The hedge gives up where the ticket fails, since a login of its own could count against the whole client.
+    // Without a ticket, it might act as its certificate's user (A5).
     const logIn = async (second: Connection): Promise<void> => {
-      if (logins?.ticket || logins?.failure) second.fail(closedError());
+      if (logins !== null && (logins.ticket || logins.failure || settings.secureDial))
+        second.fail(closedError());
     };
     this.#hedge = new RenewalHedge(
       (target, topology, replied) =>

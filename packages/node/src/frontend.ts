@@ -102,17 +102,21 @@ export class Frontend {
     const limits = clientLimits(options);
     const kept = new KeptBytes(keptBytesMax(options));
     this.certificates = LiveCertificates.ofClientAddress(options, logger);
+    let tripMs = 0;
     const address = new ClientAddress({
       listen: options.listenClient,
       certificates: this.certificates,
       limits: addressLimits(options),
-      commitMs: () => timings.write.quickestMs,
+      commitMs: () => Math.max(timings.write.quickestMs, tripMs),
       hasOverdueWork: () => (serving()?.group.overdue.names.size ?? 0) > 0,
       kept,
       logRepeatMs: options.logRepeatMs,
       logger,
       onPage: this.#servePage,
-      onLook: (nowMs) => this.#metricsListener?.look(nowMs),
+      onLook: (nowMs) => {
+        tripMs = frontend.peers.majorityTripMs(group()?.status.configuration.voters ?? [], 0) ?? 0;
+        this.#metricsListener?.look(nowMs);
+      },
     });
     const { scheduler } = address;
     const readPath = new ReadPath({ waitingMax: limits.frameRequests, serving, whyNot, timings, onFailed });

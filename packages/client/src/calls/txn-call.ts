@@ -37,6 +37,12 @@ export class TxnCall extends WriteCall implements Call {
     return Op.txn;
   }
 
+  get isCheck(): boolean {
+    return (
+      !this.isWrite && !this.isBulk && this.#transaction.then.length + this.#transaction.else.length === 0
+    );
+  }
+
   /** Returns the error for a transaction that exceeds the cluster's limits, or null. */
   fault(limits: Limits): RaftKvError | null {
     const fault = txnFault(this.#transaction.txn, limits);

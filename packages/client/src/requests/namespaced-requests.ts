@@ -76,6 +76,10 @@ class NamespacedCall implements Call {
     return this.#call.isOfVersion6 === true;
   }
 
+  get isCheck(): boolean {
+    return this.#call.isCheck === true;
+  }
+
   get isBulk(): boolean {
     return this.#call.isBulk === true;
   }

@@ -1,13 +1,13 @@
 import { Op } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
-import type { DialTarget, Requester, TopologyListener } from "../transport/connection-listeners.js";
+import type { DialTarget, Outgoing, Requester, TopologyListener } from "../transport/connection-listeners.js";
 import type { Connection } from "../transport/connection.js";
+import { isRefusal } from "./pending-request.js";
 
 /** A renewal is sent a second time once it has been unanswered for this long. */
 const HEDGE_MS = 100;
 const FEW_REQUESTS = 16;
-const UPKEEP_OPS: ReadonlySet<number> = new Set([Op.leaseKeepAlive, Op.sessionKeepAlive, Op.txn]);
 
 type Dial = (target: DialTarget, topology: TopologyListener, replied: Requester["replied"]) => Connection;
 
@@ -19,7 +19,7 @@ type Dial = (target: DialTarget, topology: TopologyListener, replied: Requester[
 export class RenewalHedge {
   readonly #dial: Dial;
   readonly #replied: Requester["replied"];
-  #second: Connection | null = null;
+  readonly #secondOf = new Map<Connection, Connection>();
   #closed = false;
 
   constructor(dial: Dial, replied: Requester["replied"]) {
@@ -31,24 +31,24 @@ export class RenewalHedge {
   sent(first: Connection, id: number): void {
     setTimeout(() => {
       if (this.#closed || first.inFlight.get(id) === undefined || !isBusy(first)) return;
-      if (this.#second === null) this.#hedge(first);
-      else this.sent(first, id);
+      if (this.#secondOf.has(first)) this.sent(first, id);
+      else this.#hedge(first);
     }, HEDGE_MS).unref();
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    await this.#second?.close();
+    await Promise.all([...this.#secondOf.values()].map((second) => second.close()));
   }
 
   #hedge(first: Connection): void {
     const ignore = (): void => {};
     const end = (second: Connection): void => {
-      this.#second = null;
+      if (this.#secondOf.get(first) === second) this.#secondOf.delete(first);
       void second.close();
     };
     const opened = (second: Connection): void => {
-      for (const renewal of first.inFlight.values(({ call }) => call.op === Op.leaseKeepAlive))
+      for (const renewal of first.inFlight.values(isRenewal))
         second.send({ ...renewal, toWire: (now) => renewal.toWire(now) }, performance.now());
       second.flush();
       if (second.inFlight.size === 0) end(second);
@@ -57,22 +57,31 @@ export class RenewalHedge {
       for (const { requestId } of replies) second.inFlight.delete(requestId);
       this.#replied(
         first,
-        replies.filter(({ op }) => op === Op.leaseKeepAlive),
+        replies.filter((reply) => !isRefusal(reply)),
       );
     };
     const { address, isRelayed, welcome } = first;
-    this.#second = this.#dial(
+    const dialled = this.#dial(
       { address, isRelayed, clusterId: welcome?.clusterId ?? null },
       { opened, idle: end, down: end, leaderChanged: ignore, membersChanged: ignore },
       replied,
     );
+    this.#secondOf.set(first, dialled);
   }
 }
 
-/** Any read may have a large reply. A lock's holder sends a small transaction with each renewal. */
+/** A holder's check must keep up with its renewals, or a lock that was taken away would seem to be held (C23). */
+export function isRenewal({ call }: Pick<Outgoing, "call">): boolean {
+  return call.op === Op.leaseKeepAlive || call.isCheck === true;
+}
+
+/** Any read may have a large reply. */
 function isBusy({ congested, inFlight }: Connection): boolean {
   if (congested || inFlight.size > FEW_REQUESTS) return true;
   return inFlight
     .values()
-    .some(({ call }) => call.isBulk === true || !(call.isWrite || UPKEEP_OPS.has(call.op)));
+    .some(
+      ({ call }) =>
+        call.isBulk === true || !(call.isWrite || call.op === Op.sessionKeepAlive || isRenewal({ call })),
+    );
 }

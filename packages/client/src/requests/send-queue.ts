@@ -7,6 +7,7 @@ import type { LeaderFinder, Route } from "../transport/leader-finder.js";
 import { notUpgraded } from "./outcome.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { Session, SessionKeeper } from "./session.js";
+import { isRenewal } from "./renewal-hedge.js";
 import { SendPriority } from "./send-priority.js";
 
 export type OnRenewal = (connection: Connection, id: number) => void;
@@ -110,7 +111,7 @@ export class SendQueue {
       const { op, route } = request.call;
       const connection =
         route === "range" ? this.#finder.lessBusy(connections.linearizable, rangesOf) : connections[route];
-      if (connection === null || (connection.congested && op !== Op.leaseKeepAlive)) {
+      if (connection === null || (connection.congested && !isRenewal(request))) {
         if (connection !== null) this.#priority.noteCongestion(lastSentRequest);
         this.#waiting.push(request);
         continue;
@@ -123,7 +124,7 @@ export class SendQueue {
       if (request.id === 0 && !this.#assignId(request, now)) continue;
       if (op === Op.range) rangeReadCounts.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
-      if (op === Op.leaseKeepAlive) this.#onRenewal(connection, request.id);
+      if (isRenewal(request)) this.#onRenewal(connection, request.id);
       else lastSentRequest = request;
       usedConnections.add(connection);
     }

@@ -55,6 +55,7 @@ export interface Outgoing {
     readonly op: number;
     readonly isWrite: boolean;
     readonly isBulk?: boolean;
+    readonly isCheck?: boolean;
     readonly isOutsideSessions?: boolean;
   };
   readonly session: FrameSession | null;

@@ -32,6 +32,20 @@ describe("a lease's renewal (C5)", () => {
           expect([lease.signal.aborted, openSockets(cluster)]).to.deep.equal([false, 1]);
         }));
 
+  for (const [name, call] of Object.entries(BULK))
+    it(`does not hide the loss of a lock behind large ${name} (C23)`, () =>
+      simulate({ nodes: 1 }, async (cluster) => {
+        const [client, operator] = [await cluster.connect({ timeoutMs: 60_000 }), await cluster.connect()];
+        await client.put("large", LARGE);
+        const lock = await client.lock("job", { ttlSeconds: 2 });
+        await operator.delete(lock.key);
+        cluster.world.network.bytesPerMs = 400;
+        const bulk = Promise.all(Array.from({ length: 30 }, () => call(client)));
+        await pause(2_000);
+        expect(lock.signal.aborted).to.equal(true);
+        await bulk;
+      }));
+
   it("takes no second connection if the node is merely slow", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       await (await cluster.connect()).lease({ ttlSeconds: 3 });

@@ -227,15 +227,15 @@ export class PeerTransport {
     for (const { lanes } of this.#links.values()) for (const ping of changed) lanes.control.ping(ping);
   }
 
-  /** Returns the round trip to the nearest majority of these voters, or null unless all of them have been measured. */
-  majorityTripMs(voters: readonly ServerId[]): number | null {
+  /** Returns the round trip to the nearest majority of these voters, or null unless `needed` of them have been measured. */
+  majorityTripMs(voters: readonly ServerId[], needed = voters.length): number | null {
     const { formation } = this.#options;
     const trips = voters.flatMap((id) =>
       id === formation.record.serverId
         ? 0
         : (this.#links.get(formation.member(id)?.name ?? "")?.lanes.control.tripMs ?? []),
     );
-    return trips.length < voters.length ? null : (trips.sort((a, b) => a - b)[voters.length >> 1] ?? null);
+    return trips.length < needed ? null : (trips.sort((a, b) => a - b)[voters.length >> 1] ?? null);
   }
 
   /** The figures of the peer address, for the metrics. */

@@ -42,8 +42,12 @@ export class ActiveClients {
     if (this.leastDemand > LIGHT_COST) return Infinity;
     if (this.#dueMs !== null) return this.#dueMs;
     let dueMs = Infinity;
+    const nowMs = performance.now();
     for (const { demand, idleSinceMs, thinkTimeMs } of this.#clients) {
-      if (demand <= LIGHT_COST) dueMs = Math.min(dueMs, (idleSinceMs ?? -Infinity) + thinkTimeMs);
+      // A client that has not come back in time is no longer waited for.
+      const hasLapsed = nowMs - (idleSinceMs ?? nowMs) > thinkTimeMs + ACTIVE_MS_MIN;
+      if (demand <= LIGHT_COST && !hasLapsed)
+        dueMs = Math.min(dueMs, (idleSinceMs ?? -Infinity) + thinkTimeMs);
       if (dueMs <= this.#lastMs) break;
     }
     return (this.#dueMs = dueMs);

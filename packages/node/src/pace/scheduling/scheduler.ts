@@ -97,7 +97,7 @@ export class Scheduler {
   #isTurnEndWanted = false;
   #poll: { readonly timer: Timer; readonly atMs: number } | null = null;
 
-  /** @param commitMs returns the time of the quickest write, which is spent on distance and not on work. */
+  /** @param commitMs returns the least time that a write spends on distance and not on work. */
   constructor(limits: Limits, commitMs = (): number => 0, hasOverdueWork = (): boolean => false) {
     this.#hasOverdueWork = hasOverdueWork;
     this.#commitMs = commitMs;
@@ -106,9 +106,10 @@ export class Scheduler {
 
   /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
   get bound(): number {
-    // Background work takes one step for each commit or turn, so fewer writes in each let it gain (C29).
-    if (this.#hasOverdueWork()) return LIGHT_COST;
-    const near = this.hasLightClients ? HEAVY_COST : TIMES_THE_SMALLEST * this.#clients.leastDemand;
+    const near =
+      this.hasLightClients || this.#hasOverdueWork()
+        ? HEAVY_COST
+        : TIMES_THE_SMALLEST * this.#clients.leastDemand;
     return near * Math.max(1, this.#commitMs() / NEAR_COMMIT_MS);
   }
 
@@ -225,7 +226,9 @@ export class Scheduler {
 
   #hasCapacityForPayload(): boolean {
     const { heavyBytes: bytes, heavyClients: clients } = this.#totals;
-    const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), this.bound);
+    // Background work takes one step for each commit, however long that takes, so less in each lets it gain (C29).
+    const bound = this.#hasOverdueWork() ? HEAVY_COST : this.bound;
+    const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), bound);
     return bytes < bytesMax ? !this.#yields("payloads") : this.#noCapacity();
   }
 

@@ -139,7 +139,10 @@ export class ClientAdmission {
 
   /** Reports answered requests. `bytes` is the sum of their `counted` sizes. */
   ended(requests: number, bytes: number): void {
-    if (this.closed) return;
+    if (!this.closed) this.#release(requests, bytes);
+  }
+
+  #release(requests: number, bytes: number): void {
     this.#count(-requests, -bytes);
     const { payloads, requests: queue } = this.#scheduler;
     if (bytes >= LARGE_COST * requests && bytes > 0)
@@ -179,7 +182,9 @@ export class ClientAdmission {
     const cost = Math.max(bytes, read?.scanCost ?? 0);
     const unpaid = cost - (read?.paid ?? 0);
     this.#readCost = cost;
-    this.#asks(cost * Math.max(1, this.#account.requests), nowMs);
+    // A light reply follows the end of its request, and must not look like the beginning of another.
+    const demand = cost * Math.max(1, this.#account.requests);
+    if (demand > LIGHT_COST) this.#asks(demand, nowMs);
     if (cost >= LARGE_COST) this.#scheduler.yieldToLightClients("reads", read?.beganMs ?? nowMs);
     if (unpaid <= 0) return;
     this.#scheduler.replied(unpaid);
@@ -192,8 +197,8 @@ export class ClientAdmission {
     this.#scheduler.payloads.remove(this.#payloadFlow);
     this.#scheduler.reads.remove(this.#readFlow);
     this.#scheduler.counters.addQueuedReads(this.#account, -this.#account.queuedSmallReads);
-    this.ended(this.#account.requests, this.#account.bytes);
     this.closed = true;
+    this.#release(this.#account.requests, this.#account.bytes);
   }
 
   get #hasCapacityForRequest(): boolean {

@@ -161,7 +161,10 @@ describe("background work under a steady load (C29)", () => {
           const flood = { puts: 0, isOver: false };
           const callers = Array.from({ length: 250 }, async () => {
             while (!flood.isOver)
-              await client.put(`k/${flood.puts++}`, "x", { ttlSeconds: 1, timeoutMs: 60_000 });
+              await client.put(`k/${flood.puts++}`, Buffer.alloc(1_500), {
+                ttlSeconds: 1,
+                timeoutMs: 60_000,
+              });
           });
           const rate = async (): Promise<number> => {
             await pause(1_000);

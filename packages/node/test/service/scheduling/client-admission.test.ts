@@ -225,13 +225,13 @@ describe("a client's admission (C5, C7)", () => {
     clock.pass(1_000);
     light.send(1).answer();
     const running = [900, 70, 1_000, 200].map((ms) => (clock.pass(ms), flood.answer().running.length));
-    expect(running).to.deep.equal([16, 4, 4, 512]);
+    expect(running).to.deep.equal([16, 4, 16, 512]);
   });
 
   it("remembers light clients that connect anew for each request", () => {
     const { client } = node();
     for (let puts = 0; puts < 2; puts += 1, clock.pass(1_000)) client().send(1).answer().admission.close();
-    expect(client().send(2_000).answer().running).to.have.length(64);
+    expect(client().send(2_000).answer().running).to.have.length(256);
   });
 
   it("lets a flood have more in progress beside a light client if the members are far apart", () => {
