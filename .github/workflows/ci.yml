@@ -32,3 +32,5 @@ jobs:
       # .ci/run has only the brief form of the long tier, so the weekly run adds the whole one and the recipes in contrib.
       - run: npm run test:tools && npm run check readme -- contrib
         if: github.event_name == 'schedule'
+      - run: RAFTKV_SEED=fresh npm test
+        if: github.event_name == 'schedule'
