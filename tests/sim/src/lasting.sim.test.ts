@@ -4,7 +4,7 @@ import { ROOMY_BYTES, pause, simulate } from "@raftkv/kit/sim";
 import { ERRORS, RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
 import { expect } from "chai";
-import { LONG } from "./inside/workloads/lasting/calls.js";
+import { CALLS, LONG } from "./inside/workloads/lasting/calls.js";
 import type { CallName } from "./inside/workloads/lasting/calls.js";
 import { TEAM_EVENTS } from "./inside/workloads/lasting/events.js";
 import type { Event } from "./inside/workloads/lasting/events.js";
@@ -19,11 +19,30 @@ interface Column {
   readonly endings?: Partial<Record<CallName, ErrorCode>>;
   /** Whether root cannot write during the event. */
   readonly stopsRoot?: boolean;
+  /** Each call that waits must warn with this cause during the event. */
+  readonly warning?: RegExp;
 }
 
 const EVENT_SECONDS = 12;
 const BY_QUOTA = { codes: ["QUOTA_EXCEEDED"], refusesBatches: true } as const;
 const OUTAGE = ["UNAVAILABLE", "TIMEOUT", "OUTCOME_UNKNOWN", "SESSION_EXPIRED"] as const;
+
+/** A holder waits for nothing, and is told when its lease is lost. A writer fails with the cause. */
+// prettier-ignore
+const NOT_WAITING: readonly CallName[] = [
+  "client.lease", "client.attachLease", "client.withLock", "election.run", "stream.writer", "client.appender",
+];
+const WAITING = (Object.keys(CALLS) as CallName[]).filter((name) => !NOT_WAITING.includes(name));
+
+const failingDials =
+  (code: string): Event =>
+  async (team) => {
+    const { handshakeErrors } = team.cluster.world.network;
+    for (const { machine } of [team.process, ...team.apart.values()])
+      handshakeErrors.set(machine, Object.assign(new Error(code), { code }));
+    team.reset();
+    return () => handshakeErrors.clear();
+  };
 
 function cutOff({ cluster, process }: Team): () => void {
   const ends = [...cluster.machines.values()].map((to) =>
@@ -64,6 +83,30 @@ const COLUMNS: Record<string, Column> = {
     async begin({ cluster }) {
       for (const name of cluster.names) cluster.kill(name);
       return () => cluster.start();
+    },
+  },
+  "a cluster that stays unreachable": {
+    codes: OUTAGE,
+    refusesBatches: true,
+    warning: /EHOSTUNREACH/,
+    begin: failingDials("EHOSTUNREACH"),
+  },
+  "a certificate that is not trusted": {
+    codes: OUTAGE,
+    refusesBatches: true,
+    warning: /certificate is not trusted/,
+    begin: failingDials("DEPTH_ZERO_SELF_SIGNED_CERT"),
+  },
+  "the loss of the majority": {
+    codes: OUTAGE,
+    refusesBatches: true,
+    stopsRoot: true,
+    warning: /leader/,
+    async begin({ cluster }) {
+      const leader = await cluster.leader();
+      const followers = cluster.names.filter((name) => name !== leader.name);
+      for (const name of followers) cluster.kill(name);
+      return () => Promise.all(followers.map((name) => cluster.start(name)));
     },
   },
   "the loss of the waiters' leases": {
@@ -111,10 +154,17 @@ const COLUMNS: Record<string, Column> = {
 };
 
 describe("every long-lived call, on three nodes", () => {
-  for (const [name, { begin, codes, endings = {}, refusesBatches, stopsRoot }] of Object.entries(COLUMNS))
+  for (const [name, { begin, codes, endings = {}, refusesBatches, stopsRoot, warning }] of Object.entries(
+    COLUMNS,
+  ))
     it(`outlasts ${name}`, () =>
       simulate({ nodes: 3 }, async (cluster) => {
         const team = new Team(cluster, await cluster.connect({ ...ROOT, ...PATIENT }));
+        for (const call of warning ? WAITING : [])
+          team.apart.set(
+            call,
+            cluster.newMachine(call).spawn((error) => cluster.world.fail(error)),
+          );
         await team.start();
         await team.tick();
         await pause(500);
@@ -122,6 +172,12 @@ describe("every long-lived call, on three nodes", () => {
         if (stopsRoot !== true) await team.stir();
         for (let second = 0; second < EVENT_SECONDS; second += 2)
           await Promise.all([pause(2_000), stopsRoot === true || team.tick()]);
+        const hasWarned = (call: CallName): boolean =>
+          cluster.world.lines.some(({ source, text }) => source === call && warning?.test(text));
+        expect(
+          [...team.apart.keys()].filter((call) => !hasWarned(call)),
+          "silent calls",
+        ).to.deep.equal([]);
         await end();
         const fates = await team.judge();
         for (const writer of ["stream.writer", "client.appender"] as const)

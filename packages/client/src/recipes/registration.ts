@@ -273,8 +273,7 @@ export class Registration {
     const forgetLease = lost && whenAborted(lost, () => wake.abort());
     try {
       if (revision === null) return await new Promise((resolve) => whenAborted(signal, resolve));
-      // The loop reports outages itself, when the lease is lost.
-      const options = { fromRevision: revision + 1, signal, onDisconnected: () => {}, ...INNER };
+      const options = { fromRevision: revision + 1, signal, ...INNER };
       for await (const _ of this.#registrar.client.watch(this.#key, options)) break;
     } catch (error) {
       if (!signal.aborted) throw error;

@@ -51,6 +51,7 @@ export function openWatch<K extends Bytes>(
     signal: toSignal(options.signal),
     isInner: IS_INNER in Object(options),
     outages: {
+      isOwn: IS_INNER in Object(options),
       onDisconnected: toCallback("onDisconnected", options.onDisconnected),
       onConnected: toCallback("onConnected", options.onConnected),
     },

@@ -6,6 +6,8 @@ import { callListener } from "../base/listener.js";
 export interface OutageListener {
   readonly onDisconnected: ((reason: RaftKvError) => void) | null;
   readonly onConnected: (() => void) | null;
+  /** Whether the callbacks are the library's own, which do not replace the warning. */
+  readonly isOwn?: boolean;
 }
 
 const CHECK_MS = 100;

@@ -1,6 +1,6 @@
-import type { RaftKvError } from "@raftkv/protocol";
+import { RaftKvError } from "@raftkv/protocol";
 import type { Refusal, WatchEvents } from "@raftkv/protocol";
-import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import { EventBatch } from "./event-batch.js";
 import { backoffMs, wantedWaitMs } from "../base/backoff.js";
@@ -17,6 +17,7 @@ import type { OutageListener } from "./watch-outage.js";
 import { willPass } from "../base/passing.js";
 
 const BACKOFF_MS = { first: 10, last: 1_000 };
+const CHECK_MS = 1_000;
 
 /**
  * A watch is in one of four states: served by a node (`connection` is set), paused (`isPaused`), backing off (`timer`
@@ -63,6 +64,7 @@ export class WatchSet implements WatchRegistry {
   readonly #registrations = new Map<WatchFeed, Registration>();
   readonly #byWatchId = new Map<number, Registration>();
   #lastWatchId = 0;
+  #checks: Timer | undefined;
   #closed = false;
 
   /** @param unavailable returns the error that explains why no node is available. */
@@ -101,6 +103,7 @@ export class WatchSet implements WatchRegistry {
         () => watch.refusal !== null && !watch.hasStarted,
       ),
     };
+    if (this.#registrations.size === 0) this.#checks = setInterval(() => this.#warnOfOutages(), CHECK_MS);
     this.#registrations.set(feed, watch);
     // A watch that is added to a closed client ends with an error. If it ended quietly, a program that restarts its
     // watch would spin forever.
@@ -124,6 +127,7 @@ export class WatchSet implements WatchRegistry {
     if (watch.timer !== null) clearTimeout(watch.timer);
     watch.stopListening();
     this.#registrations.delete(feed);
+    if (this.#registrations.size === 0) clearInterval(this.#checks);
     feed.end(error);
     watch.owner.ended(error);
   }
@@ -204,6 +208,17 @@ export class WatchSet implements WatchRegistry {
     for (const feed of this.#registrations.keys()) this.end(feed, null);
   }
 
+  /** A registration fails only at its deadline, and a watch on a node without a leader never does. */
+  #warnOfOutages(): void {
+    let cause: RaftKvError | undefined;
+    for (const watch of this.#registrations.values()) {
+      const { isOwn, onDisconnected } = watch.owner.outages;
+      if (isServed(watch)) watch.outageWarning.passed();
+      else if (onDisconnected === null || isOwn === true)
+        watch.outageWarning.failed(watch.refusal ?? (cause ??= leaderless(watch) ?? this.#unavailable()));
+    }
+  }
+
   #register(watch: Registration): void {
     this.#dispatcher
       .submit(new WatchCall(watch.feed, this), this.#timeoutMs, null)
@@ -235,6 +250,9 @@ export class WatchSet implements WatchRegistry {
     watch.watchId = 0;
   }
 }
+
+const leaderless = ({ connection }: Registration): RaftKvError | null =>
+  connection && new RaftKvError("UNAVAILABLE", `${connection.address} knows of no leader`);
 
 /** A paused watch counts as served. A watch on a leaderless node does not, because that node sees no changes. */
 function isServed({ connection, isPaused }: Registration): boolean {

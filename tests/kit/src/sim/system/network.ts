@@ -28,6 +28,8 @@ export class Network {
   readonly machines = new Map<string, Machine>();
   /** The keys are "address:port". */
   readonly listeners = new Map<string, Listener>();
+  /** Each connection that such a machine opens fails with its error, as a TLS handshake would. */
+  readonly handshakeErrors = new Map<Machine, Error>();
   readonly sockets = new Set<Socket>();
   readonly names: NameServers;
   latencyMs = 0.1;

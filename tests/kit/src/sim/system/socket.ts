@@ -240,7 +240,9 @@ export class Socket extends EventEmitter {
 
   #signal(packet: Exclude<Packet, Buffer>): void {
     const where = `${this.remoteAddress}:${this.remotePort}`;
-    if (packet === "connected") this.emit("connect");
+    const handshakeError = this.owner.world.network.handshakeErrors.get(this.owner.machine);
+    if (packet === "connected" && handshakeError !== undefined) this.destroy(handshakeError);
+    else if (packet === "connected") this.emit("connect");
     else if (packet === "refused") this.destroy(systemError("ECONNREFUSED", where));
     else if (packet === "reset") this.destroy(systemError("ECONNRESET", where));
     else {

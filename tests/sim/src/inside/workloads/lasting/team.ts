@@ -16,6 +16,8 @@ export class Team {
   readonly cluster: SimulatedCluster;
   readonly root: Client;
   readonly process: SimulatedCluster["driver"];
+  /** A call that is entered here before the start runs in its own process, which tells its warnings from the others'. */
+  readonly apart: Map<CallName, Team["process"]> = new Map();
   /** The team's password function returns this value. */
   password = "first";
   readonly #shared: Shared;
@@ -72,7 +74,7 @@ export class Team {
         life,
         this.#shared,
       );
-    this.process.post(() => {
+    (this.apart.get(name) ?? this.process).post(() => {
       run().then(
         () => (life.end = "no error"),
         ({ code, message }: Error & { code?: string }) => (life.end = code ?? message),
@@ -106,7 +108,7 @@ export class Team {
   /** Breaks the team's connections. */
   reset(): void {
     for (const socket of this.cluster.world.network.sockets)
-      if (socket.owner === this.process && !socket.destroyed) socket.reset();
+      if ([this.process, ...this.apart.values()].includes(socket.owner) && !socket.destroyed) socket.reset();
   }
 
   /** Hands root's locks over and ends the program. Returns the fate of each call that has not simply gone on. */
@@ -124,7 +126,7 @@ export class Team {
         return [name, life.harm ?? (await this.#harmOf(name)) ?? life.end ?? (isAlive ? null : "silent")];
       }),
     );
-    this.process.kill();
+    for (const process of [this.process, ...this.apart.values()]) process.kill();
     return Object.fromEntries(fates.filter(([, fate]) => fate !== null));
   }
 
