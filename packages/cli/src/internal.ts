@@ -3,5 +3,5 @@ export { CliError } from "./base/errors.js";
 export { environmentsOf } from "./config/environments.js";
 export { Restarter } from "./config/fleet/restarter.js";
 export type { Program } from "./config/fleet/restarter.js";
-export { awaitRollout, revisionOf } from "./config/fleet/rollout.js";
+export { awaitRollout, revisionOf, wayBack } from "./config/fleet/rollout.js";
 export type { Rollout } from "./config/fleet/rollout.js";

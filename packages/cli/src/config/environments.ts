@@ -12,6 +12,8 @@ import type { Variables } from "./variables.js";
 export interface Wanted extends Pick<Settings, "revision" | "writtenAt" | "digest"> {
   readonly client: Client;
   readonly env: Variables;
+  /** These variables are set already, to other values than their settings have. */
+  readonly overridden: readonly string[];
   /** Reads what was wanted at another revision. */
   at(revision: number): Promise<Wanted>;
 }
@@ -29,12 +31,13 @@ export async function* environmentsOf(
   const wantedOf = (client: Client, { digest, revision, values, writtenAt }: Settings): Wanted => {
     const variables = variablesOf(values, warn);
     const env = unlessSet(variables, present);
-    for (const [name, value] of Object.entries(variables))
-      if (!Object.hasOwn(env, name) && present[name] !== value)
-        warn(`the variable ${name} is set already, and wins over its setting`);
+    const overridden = Object.keys(variables).filter(
+      (name) => !Object.hasOwn(env, name) && present[name] !== variables[name],
+    );
+    for (const name of overridden) warn(`the variable ${name} is set already, and wins over its setting`);
     const at = async (other: number): Promise<Wanted> =>
       wantedOf(client, await readSettings(client, prefix, { consistency, revision: other }));
-    return { client, env, digest, revision, writtenAt, at };
+    return { client, env, overridden, digest, revision, writtenAt, at };
   };
   let earlier: Settings | null = null;
   let source: Client | null = null;
@@ -63,7 +66,7 @@ export async function* environmentsOf(
  */
 async function newestSettings(
   { client, revision }: State,
-  { consistency, prefix, signal }: Following,
+  { consistency, prefix, signal, warn }: Following,
 ): Promise<Settings | null> {
   for (; !signal.aborted; await pause(RETRY_MS, signal)) {
     try {
@@ -71,6 +74,7 @@ async function newestSettings(
       if (settings.revision >= revision) return settings;
     } catch (error) {
       if (!isRefusal(error) || error.code === "CLOSED") break;
+      warn(`the settings cannot be read, and raftkv keeps trying (${error.code})`);
     }
   }
   return null;

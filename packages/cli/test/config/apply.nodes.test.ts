@@ -51,7 +51,9 @@ describe("raftkv config apply and show", () => {
       `${diff}nothing was written\n`,
     );
     const output = await must("config apply - --format env --into shop --prune", file);
-    expect(output).to.equal(`${diff}revision ${first + 1}\nto undo this: raftkv kv undo ${first + 1}\n`);
+    expect(output).to.equal(
+      `${diff}revision ${first + 1}\nto undo this: raftkv kv undo ${first + 1} --endpoints ${endpoint}\n`,
+    );
     expect(await must("config apply - --format env --into shop --prune", file)).to.equal(
       "nothing to change\n",
     );
@@ -121,7 +123,7 @@ describe("raftkv config apply and show", () => {
     ).to.deep.equal({
       changes: [{ kind: "changed", key: "hide/A", keyBase64: null }],
       revision: next,
-      undo: `raftkv kv undo ${next}`,
+      undo: `raftkv kv undo ${next} --endpoints ${endpoint}`,
     });
   });
 

@@ -242,6 +242,41 @@ describe("raftkv config watch and run", () => {
     expect(waiting.output()).not.to.include("pool 2");
   });
 
+  it("status names an overriding variable, and leads a lone copy back past two bad releases", async () => {
+    const { apply, cluster, must, start, status } = await world(1);
+    const endpoints = `--endpoints ${cluster.endpoints.join()}`;
+    expect(await apply("POOL=20\nSET=1")).to.include(endpoints);
+    start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", "lone"], { SET: "mine" });
+    const { code, err } = await raftkv(
+      patient(`config status shop --lock shop/lock --wait ${endpoints}`.split(" ")),
+    );
+    expect([code, /the variable SET is set already/.test(err)]).to.deep.equal([0, true]);
+    await apply("POOL=0");
+    await apply("POOL=0\nOTHER=1");
+    const [show = ""] = /config show .*(?= \|)/.exec((await status("--wait")).out) ?? [];
+    expect(show).to.include(endpoints);
+    expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20, SET: 1 });
+  });
+
+  it("an undone release blocks no other, although its failed copy was stopped", async () => {
+    const { apply, start, status } = await world(1);
+    await apply("POOL=20");
+    const copies = ["x", "y"].map((name) =>
+      start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", name]),
+    );
+    expect(await status("--wait --copies 2")).to.include({ code: 0 });
+    await apply("POOL=0");
+    await (
+      await until(
+        "a copy fails",
+        () => copies.find((copy) => copy.output().includes("keeps the turn")) ?? null,
+      )
+    ).close();
+    await apply("POOL=20");
+    await apply("POOL=30");
+    expect(await status("--wait")).to.include({ code: 0 });
+  });
+
   it("watch leaves a file alone that has more than a new cluster", async () => {
     const { apply, start } = await world(1);
     writeFileSync(join(cwd(), "kept.json"), '{"A": 1}');

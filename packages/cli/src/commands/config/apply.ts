@@ -9,7 +9,7 @@ import { Release } from "../../config/release.js";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { dataInput } from "../../connect/login.js";
-import { suggested } from "../../connect/suggestion.js";
+import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import type { ExportEntry } from "../../export/export-reader.js";
 import { formatOfName } from "../../formats/formats.js";
 import { readEntries } from "../../formats/read-entries.js";
@@ -114,7 +114,7 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
     await withClient(context, argv, (client) => release.write(client));
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const undo = undoLine(context, argv, prefix, revisions);
+    const undo = undoLine(context, withEndpoints(context, argv), prefix, revisions);
     if (undo !== null)
       error.message += `; some steps were written: run the command again, or undo them with \`${undo}\``;
     else if (error.code === "OUTCOME_UNKNOWN")
@@ -123,7 +123,7 @@ async function apply(context: Context, argv: ApplyArguments): Promise<ExitCode> 
     throw error;
   }
   const { changes } = release;
-  const undo = undoLine(context, argv, prefix, revisions);
+  const undo = undoLine(context, withEndpoints(context, argv), prefix, revisions);
   if (argv.json) {
     const diff = changes.map((change) => diffJson(change, argv.hideValues));
     sayJson(context, { changes: diff, revision: revisions.at(-1) ?? null, undo });

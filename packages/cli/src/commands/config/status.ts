@@ -3,11 +3,12 @@ import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { awaitRollout, lastRevisionWith, lookAt, revisionOf } from "../../config/fleet/rollout.js";
+import { awaitRollout, lookAt, revisionOf, wayBack } from "../../config/fleet/rollout.js";
 import type { Rollout } from "../../config/fleet/rollout.js";
+import { warningOnce } from "../../config/follow.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { suggested } from "../../connect/suggestion.js";
+import { suggested, withEndpoints } from "../../connect/suggestion.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
@@ -20,24 +21,17 @@ interface StatusArguments extends ClusterOptions {
   readonly copies: string | undefined;
 }
 
-/** After several bad releases, only the settings of the copies that are still up lead back. */
 function undoOf(
   context: Context,
   argv: StatusArguments,
-  {
-    good,
-    prefix,
-    revision,
-  }: { readonly prefix: string; readonly revision: number; readonly good: number | null },
+  prefix: string,
+  good: number,
+  isUndo: boolean,
 ): string {
-  if (good === null || good === revision - 1) return suggested(context, argv, ["kv", "undo", `${revision}`]);
-  const show = suggested(
-    context,
-    argv,
-    ["config", "show", "--revision", `${good}`, "--format", "json"],
-    [prefix],
-  );
-  return `${show} | ${suggested(context, argv, ["config", "apply", "-", "--format", "json", `--into=${prefix}`, "--prune"])}`;
+  const line = suggested.bind(null, context, withEndpoints(context, argv));
+  if (isUndo) return line(["kv", "undo", `${good + 1}`]);
+  const show = line(["config", "show", "--revision", `${good}`, "--format", "json"], [prefix]);
+  return `${show} | ${line(["config", "apply", "-", "--format", "json", `--into=${prefix}`, "--prune"])}`;
 }
 
 async function status(context: Context, argv: StatusArguments): Promise<ExitCode> {
@@ -50,22 +44,23 @@ async function status(context: Context, argv: StatusArguments): Promise<ExitCode
     if (news !== null && news !== lastNews) context.err.write(`waiting: ${visible(news)}\n`);
     lastNews = news;
   };
-  const { failed, good, lack, revision, ...rollout } = await withClient(context, argv, async (client) => {
+  const { back, failed, lack, revision, ...rollout } = await withClient(context, argv, async (client) => {
     const look = await (argv.wait ? awaitRollout(client, watched, onLook) : lookAt(client, watched));
-    const outdated = look.copies.filter(({ isNewest, state }) => !isNewest && state === "up");
-    const digests = outdated.map(({ digest }) => digest);
-    const good =
-      look.failed === null || digests.length === 0 ? null : await lastRevisionWith(client, prefix, digests);
-    return { ...look, good, revision: await revisionOf(client, prefix, look.settings) };
+    const newest = await revisionOf(client, prefix, look.settings);
+    return { ...look, revision: newest, back: await wayBack(client, prefix, look, newest) };
   });
+  const warn = warningOnce(context);
+  for (const { name, overridden = [] } of rollout.copies)
+    for (const variable of overridden)
+      warn(`on ${name}, the variable ${variable} is set already, and wins over its setting`);
   const copies = rollout.copies.map((copy) => ({
     name: copy.name,
     revision: copy.isNewest ? (revision ?? rollout.settings.writtenAt) : copy.revision,
     state: copy.isNewest || copy.state !== "up" ? copy.state : "outdated",
   }));
-  const problem = failed === null ? lack : `the copy ${failed.name} has failed with it: ${failed.why}`;
-  const undo =
-    failed === null || revision === null ? null : undoOf(context, argv, { prefix, revision, good });
+  const fate = failed?.wasUp === true ? "was up with it, but" : "has failed with it:";
+  const problem = failed === null ? lack : `the copy ${failed.name} ${fate} ${failed.why}`;
+  const undo = back && undoOf(context, argv, prefix, back.good, back.isUndo);
   if (argv.json) {
     sayJson(context, { revision, copies, problem, undo });
   } else {

@@ -20,6 +20,7 @@ import { previewJson, previewRow } from "./revert-preview.js";
 import type { Preview } from "./revert-preview.js";
 import { writesAround } from "./revert-warnings.js";
 import { lineOnKeys } from "./undelete-line.js";
+import { withEndpoints } from "../../connect/suggestion.js";
 import { report } from "./undo-report.js";
 import { STEP_TIMEOUT, revertOptions, run, sayTimes, selectionOf } from "./undo.js";
 import type { UndeleteArguments } from "./undo.js";
@@ -183,7 +184,8 @@ class RevertRun {
     const toRevision = writtenRevisions.at(-1) ?? this.#startRevision;
     if (fromRevision !== undefined && fromRevision <= toRevision) {
       const flags = flagsOf({ fromRevision, toRevision }, UNDO_AUTHOR_PREFIX + this.#ownName);
-      printNote(this.#context, `to undo this: ${lineOnKeys(this.#context, this.#argv, "revert", flags)}`);
+      const argv = withEndpoints(this.#context, this.#argv);
+      printNote(this.#context, `to undo this: ${lineOnKeys(this.#context, argv, "revert", flags)}`);
     }
   }
 }

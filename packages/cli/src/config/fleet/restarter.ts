@@ -54,6 +54,9 @@ interface Run extends Pick<Report, "state" | "why"> {
 export class Restarter {
   readonly #options: RestartOptions;
   readonly #presence: Presence | null;
+  readonly #began: number;
+  /** The digests of the settings with which the program has stayed up, the latest last. */
+  readonly #proven: string[] = [];
   #wanted: Wanted;
   #run: Run;
   /** Once this is true, the program is not started again. */
@@ -67,6 +70,7 @@ export class Restarter {
     const { fleet, say } = (this.#options = options);
     this.#presence = fleet && new Presence(fleet.lock, fleet.name, say);
     this.#wanted = first;
+    this.#began = first.revision;
     this.#run = this.#start(first, { state: "starting" });
   }
 
@@ -102,7 +106,13 @@ export class Restarter {
     const { fleet, say } = this.#options;
     if (fleet === null) return this.#follow(() => this.#restart());
     const ended = new AbortController();
-    const turn = new Turn({ ...fleet, say, newest: () => this.#wanted, ended: ended.signal });
+    const turn = new Turn({
+      ...fleet,
+      say,
+      proven: this.#proven,
+      newest: () => this.#wanted,
+      ended: ended.signal,
+    });
     while (!(await this.#staysUp(fleet, turn, false)) && this.#run.code === null && !this.#isEnding) {
       // The check has never passed, but the program may serve all the same.
       if (!turn.isInherited && !(await this.#waitFor(turn))) continue;
@@ -114,6 +124,8 @@ export class Restarter {
     };
     const code = this.#run.code ?? (await this.#follow(inTurn));
     const crash = code === 0 || this.#isEnding ? null : `it has exited with ${code}`;
+    // A copy that is stopped just after an undo leaves no doubt behind.
+    if (this.#run.state === "starting" && this.#run.settings.digest === this.#proven.at(-1)) turn.pass(null);
     const leaving = Promise.all([turn.leave(), this.#presence?.leave(crash)]);
     await Promise.race([leaving, pause(LEAVE_MS, ended.signal)]);
     ended.abort();
@@ -226,9 +238,19 @@ export class Restarter {
   /** Changes the state of the run, and lets `config status` know. */
   #note(news: Partial<Pick<Report, "state" | "why">>): void {
     const { settings, state, why } = Object.assign(this.#run, news);
-    const { digest, writtenAt: revision } = settings;
+    const { digest, overridden, writtenAt: revision } = settings;
+    if (state === "up" && digest !== this.#proven.at(-1)) this.#proven.push(digest);
+    const past = { lastUp: this.#proven.at(-1), began: this.#began };
     const prefix = this.#options.fleet?.prefix ?? "";
-    this.#presence?.report(this.#wanted.client, { prefix, digest, revision, state, why });
+    this.#presence?.report(this.#wanted.client, {
+      prefix,
+      digest,
+      revision,
+      state,
+      why,
+      overridden,
+      ...past,
+    });
   }
 
   async #until(isOver: () => boolean, limitMs: number | null = null): Promise<void> {

@@ -17,6 +17,8 @@ const VANISHED_MAX = 3;
 export interface Copy extends Report {
   readonly name: string;
   readonly isNewest: boolean;
+  readonly began: number;
+  readonly reportedAt: number;
 }
 
 export interface Rollout {
@@ -39,6 +41,17 @@ export interface Watched {
 
 const living = (copies: readonly Copy[]): Copy[] => copies.filter(({ state }) => state !== "exited");
 
+/** An exit no longer counts once every copy has the release, and a new copy has begun for it and for each later exit. */
+function failedAmong(copies: readonly Copy[]): Copy | null {
+  const [live, newest] = [living(copies), copies.filter(({ isNewest }) => isNewest)];
+  const exited = newest.filter(({ state }) => state === "exited");
+  const isReplaced = ({ reportedAt }: Copy): boolean =>
+    live.every(({ isNewest }) => isNewest) &&
+    live.filter(({ began }) => began >= reportedAt).length >=
+      exited.filter((one) => one.reportedAt >= reportedAt).length;
+  return newest.find(({ state }) => state === "failed") ?? exited.find((one) => !isReplaced(one)) ?? null;
+}
+
 /** Reads the copies, the turn and the settings at one revision. */
 export async function lookAt(client: Client, { copies: least, lock, prefix }: Watched): Promise<Rollout> {
   const { entries, revision } = await client.getRange({ prefix: `${lock}/` });
@@ -48,7 +61,10 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
   const registered = entries.filter(({ key }) => key.startsWith(lock + COPIES));
   const copies = registered.flatMap((kv) => {
     const [report, name] = [reportIn(kv.text()), kv.key.slice((lock + COPIES).length)];
-    return report?.prefix === prefix ? [{ ...report, name, isNewest: digests.includes(report.digest) }] : [];
+    const seen = { name, began: report?.began ?? kv.createRevision, reportedAt: kv.modRevision };
+    return report?.prefix === prefix
+      ? [{ ...report, ...seen, isNewest: digests.includes(report.digest) }]
+      : [];
   });
   const live = living(copies);
   const mark = entries.find(({ key }) => key === markKey(lock));
@@ -74,10 +90,16 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
   return {
     settings,
     copies,
-    failed:
-      copies.find(({ isNewest, state }) => isNewest && (state === "failed" || state === "exited")) ?? null,
+    failed: failedAmong(copies),
     lack: lacks.find(([isSo]) => isSo)?.[1] ?? null,
-    standing: isAtWork ? null : JSON.stringify([digests[0], live, line[0]?.key, mark?.createRevision]),
+    standing: isAtWork
+      ? null
+      : JSON.stringify([
+          digests[0],
+          live.map(({ digest, name, state }) => name + digest + state),
+          line[0]?.key,
+          mark?.createRevision,
+        ]),
   };
 }
 
@@ -126,15 +148,34 @@ export async function revisionOf(client: Client, prefix: string, settings: Setti
   return find().catch(() => null);
 }
 
+/**
+ * Returns the revision to which a failed release should go back, which has settings with which a copy was up. `isUndo`
+ * tells whether undoing `revision` gets there. Returns null if none is known, or if the fleet has taken the release.
+ */
+export async function wayBack(client: Client, prefix: string, look: Rollout, revision: number | null) {
+  const { copies, failed, settings } = look;
+  const up = copies.filter(({ state, wasUp }) => state === "up" || wasUp === true);
+  const outdated = living(up).filter(({ isNewest }) => !isNewest);
+  if (failed === null || (outdated.length === 0 && up.some(({ isNewest }) => isNewest))) return null;
+  const digests =
+    outdated.length > 0 ? outdated.map(({ digest }) => digest) : [failed.lastUp ?? failed.digest];
+  const good = digests.includes(failed.digest) ? null : await lastRevisionWith(client, prefix, digests);
+  return good === null ? null : { good, isUndo: good + 1 === revision && settings.writtenAt <= revision };
+}
+
 /** Returns the last revision with the settings of one of these digests, or null if the recent history has none. */
 export async function lastRevisionWith(
   client: Client,
   prefix: string,
   digests: readonly string[],
+  after = 0,
 ): Promise<number | null> {
   const find = async (): Promise<number | null> => {
     for (const { revision } of (await client.history({ prefix }, { fold: true })).entries)
-      if (digests.includes((await readSettings(client, prefix, { revision: revision - 1 })).digest))
+      if (
+        revision > after &&
+        digests.includes((await readSettings(client, prefix, { revision: revision - 1 })).digest)
+      )
         return revision - 1;
     return null;
   };

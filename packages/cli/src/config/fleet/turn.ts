@@ -6,6 +6,7 @@ import type { Wanted } from "../environments.js";
 import { RETRY_MS, pause } from "../follow.js";
 import { COPIES, markKey } from "./keys.js";
 import { reportIn } from "./presence.js";
+import { lastRevisionWith } from "./rollout.js";
 
 /** The mark outlasts its copy by this long, which is twice the longest pause of Kubernetes between two restarts. */
 const MARK_TTL_SECONDS = 600;
@@ -16,7 +17,9 @@ const unless = (code: string) => (error: unknown) => {
 };
 
 export interface Taker {
+  readonly prefix: string;
   readonly lock: string;
+  readonly proven: readonly string[];
   /** The copy's name, which is the value of its mark. */
   readonly name: string;
   readonly newest: () => Wanted;
@@ -118,7 +121,21 @@ export class Turn {
     const { entries } = await client.getRange({ prefix: lock + COPIES }, { signal });
     const reports = entries.map((kv) => reportIn(kv.text()));
     const hasCrashed = reports.some((one) => one?.wasUp === true && one.digest === newest().digest);
-    return hasCrashed || (await client.get(this.#mark, { signal })) !== null;
+    const mark = await client.get(this.#mark, { signal });
+    if (mark !== null && (await this.#isUndone(mark))) await this.#delete(client, mark);
+    return hasCrashed || mark !== null;
+  }
+
+  /** Checks whether a mark's copy is gone, and its settings have since given way to some with which this copy was up. */
+  async #isUndone(mark: KeyValue<string>): Promise<boolean> {
+    const { lock, newest, prefix, proven } = this.#taker;
+    const { client, digest, revision } = newest();
+    if (revision <= mark.modRevision || (await client.get(lock + COPIES + mark.text())) !== null)
+      return false;
+    const doubted = await newest().at(mark.modRevision).catch(unless("COMPACTED"));
+    if (doubted === null || doubted.digest === digest) return false;
+    const good = proven.filter((one) => one !== doubted.digest);
+    return good.includes(digest) || (await lastRevisionWith(client, prefix, good, mark.modRevision)) !== null;
   }
 
   /** Sets the mark if it is still as `seen`. It has a lease, because that outlasts an outage and a time to live does not. */
@@ -161,8 +178,13 @@ export class Turn {
     const isOvertaken = async ({ digest, revision }: Wanted): Promise<boolean> =>
       mark.modRevision <= revision ||
       (await wanted.at(mark.modRevision).catch(unless("COMPACTED")))?.digest === digest;
-    if (mark.text() === this.#taker.name || (proven !== null && (await isOvertaken(proven))))
-      await client.txn().if(this.#isAs(mark)).then(del(this.#mark)).commit();
+    const isOver =
+      mark.text() === this.#taker.name || (await (proven ? isOvertaken(proven) : this.#isUndone(mark)));
+    if (isOver) await this.#delete(client, mark);
+  }
+
+  async #delete(client: Client, mark: KeyValue<string>): Promise<void> {
+    await client.txn().if(this.#isAs(mark)).then(del(this.#mark)).commit();
   }
 
   #isAs(seen: KeyValue<string> | null): Compare {

@@ -17,4 +17,5 @@ export const RELEASE_MUTANTS: readonly Mutant[] = [
     "CHECK_MS.one))) === null",
   ]),
   inRollout("C27", "status does not miss a copy that is cut off", ["live.length < (least ?? 0)", "false"]),
+  inRollout("C27", "a crash counts although its copy is replaced", ["!isReplaced(one)", "true"]),
 ];

@@ -23,6 +23,8 @@ export class Copy {
   readonly starts: { readonly atMs: number; readonly release: string }[] = [];
   /** The releases with which the program has failed here, or been made to. */
   readonly failures = new Set<string>();
+  /** The releases with which the program has passed its check here. */
+  readonly proven = new Set<string>();
   isServing = false;
   readonly #cluster: SimulatedCluster;
   /** A balancer leads to the members, even if all are replaced while this copy is cut off. */
@@ -87,7 +89,11 @@ export class Copy {
     };
     const done = new AbortController();
     const name = `${this.machine.name}:${(this.#launches += 1)}:0`;
-    const fleet = { ...FLEET, name, check: async () => this.isServing };
+    const check = async (): Promise<boolean> => {
+      if (this.isServing) this.proven.add(this.release);
+      return this.isServing;
+    };
+    const fleet = { ...FLEET, name, check };
     const options = { program: this.#program(say), graceMs: 1_000, fleet, say };
     const following = {
       ...FLEET,

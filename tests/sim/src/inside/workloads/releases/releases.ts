@@ -1,8 +1,11 @@
 // Five copies of a program get good and bad releases, while they and the cluster fail (C26, C27). A bad release must
 // take down only one of them, a good one must reach all after the faults, and `config status --wait` must not be wrong.
-import { awaitRollout, revisionOf } from "@raftkv/cli/internal";
+// Programs also crash with good releases, and every undo that the status advises is run.
+import { awaitRollout, revisionOf, wayBack } from "@raftkv/cli/internal";
 import type { Rollout } from "@raftkv/cli/internal";
+import { compare, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { willPass } from "@raftkv/client/internal";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { addBalancer, pause } from "@raftkv/kit/sim";
@@ -54,7 +57,8 @@ export const releases: Workload = {
     });
     // A wait may take longer than the load allows for an answer.
     const judge = async (): Promise<void> => {
-      for (; !load.isEnding; await pause(pipeline.below(3_000))) await verdict(stage, client, copies);
+      for (; !load.isEnding; await pause(pipeline.below(3_000)))
+        await undo(stage, client, copies, await verdict(stage, client, copies));
     };
     RUNS.set(ledger, { copies, judging: judge().catch((error: unknown) => cluster.world.fail(error)) });
     const nemesis = random.fork();
@@ -72,6 +76,15 @@ export const releases: Workload = {
         throw new Error(`status denies ${release}: ${failed?.why ?? lack}`);
     };
     await reachesAll("good at last");
+    const crashing = stage.random.pick(copies);
+    const starts = crashing.starts.length;
+    crashing.crashProgram();
+    await pause(500);
+    if (await undo(stage, client, copies, await verdict(stage, client, copies)))
+      throw new Error("status advises undoing a release that the fleet has taken");
+    await until("the copy is back", () => crashing.starts.length > starts && crashing.isServing, SOON);
+    await pause(FLEET.minUptimeMs);
+    await reachesAll("good at last");
     // An outage begins just as the first copy has restarted, so that it cannot pass the turn on.
     const outage = until(
       "a copy restarts",
@@ -80,12 +93,15 @@ export const releases: Workload = {
     );
     await Promise.all([outage.then(() => cut(stage, copies, false, FAULT_MS_MAX)), reachesAll("good again")]);
     const { revision } = await client.put(KEY, `${stage.random.pick(BAD_KINDS)} at last`);
-    const { failed, settings } = await verdict(stage, client, copies);
+    const look = await verdict(stage, client, copies);
+    const { failed, settings } = look;
     // A wrapper that dies with its program cannot say so, and the wait then ends in a standstill.
     if (failed === null && !settings.values.get("RELEASE")?.startsWith("kill"))
       throw new Error("status names no failed copy");
     if ((await revisionOf(client, FLEET.prefix, settings)) !== revision)
       throw new Error("status names a wrong undo");
+    if (failed !== null && (await wayBack(client, FLEET.prefix, look, revision)) === null)
+      throw new Error("status advises no undo");
     // The failing copy loses its lock.
     await cut(
       stage,
@@ -93,6 +109,7 @@ export const releases: Workload = {
       false,
       FAULT_MS_MAX,
     );
+    await undo(stage, client, copies, look);
     await reachesAll("good again");
     await judging;
     for (const copy of copies) copy.machine.process?.stall(Infinity);
@@ -129,6 +146,40 @@ async function verdict({ cluster }: Stage, client: Client, copies: readonly Copy
       );
   }
   return look;
+}
+
+/** Runs the undo that the status prints, and checks where it leads. Returns false if there is none. */
+async function undo(
+  { cluster }: Stage,
+  client: Client,
+  copies: readonly Copy[],
+  look: Rollout,
+): Promise<boolean> {
+  const back = await wayBack(
+    client,
+    FLEET.prefix,
+    look,
+    await revisionOf(client, FLEET.prefix, look.settings),
+  );
+  if (back === null) return false;
+  const releaseAt = async (revision: number) => (await client.get(KEY, { revision }))?.text() ?? "";
+  const check = (release: string): string => {
+    if (copies.some(({ proven }) => proven.has(release))) return release;
+    throw new Error(`the undo leads to "${release}", with which no copy was up`);
+  };
+  const { writtenAt } = look.settings;
+  try {
+    const release = check(await releaseAt(back.good));
+    cluster.world.tell("client", `goes back to ${release}`);
+    if (back.isUndo)
+      for (const revision of (await client.undo(back.good + 1)).revisions) check(await releaseAt(revision));
+    else await client.txn().if(compare(KEY).modRevision.equals(writtenAt)).then(put(KEY, release)).commit();
+  } catch (error) {
+    // Only a release that has come after the status may stand in the way.
+    const isOvertaken = (error as { code?: string }).code === "UNDO_CONFLICT" && writtenAt === back.good + 1;
+    if (!isOvertaken && !willPass(error, "stale")) throw error;
+  }
+  return true;
 }
 
 async function cut(
