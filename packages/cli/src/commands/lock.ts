@@ -8,7 +8,7 @@ import { parseDuration } from "../input/duration.js";
 import { untilSignalled } from "../base/ending-signals.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
-import { Reservation } from "../lock/at-least.js";
+import { Reservation, keepRemovingOverdue, removeOverdue } from "../lock/at-least.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { runHolding } from "../lock/run-holding.js";
 import { clusterOptions, flagOption, textOption, timeoutOption } from "../input/shared-options.js";
@@ -39,11 +39,14 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   return withClient(context, argv, async (client) => {
     // A signal aborts the wait instead of killing the process at once. The client can then leave the lock's queue,
     // where it would otherwise block later waiters.
-    const lock = await untilSignalled<Lock | null>((signal) =>
-      argv.noWait
+    const lock = await untilSignalled<Lock | null>(async (signal) => {
+      // An overdue reservation that cannot be removed still ends with its lease.
+      if (argv.noWait) await removeOverdue(client, name, signal).catch(() => undefined);
+      else void keepRemovingOverdue(client, name, signal);
+      return argv.noWait
         ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })
-        : client.lock(name, { ttlSeconds, marginPercent, ...wait, signal }),
-    );
+        : client.lock(name, { ttlSeconds, marginPercent, ...wait, signal });
+    });
     if (lock === null) {
       throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }

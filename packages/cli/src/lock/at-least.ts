@@ -1,13 +1,36 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { del, put } from "@raftkv/client";
 import type { Client, Lock } from "@raftkv/client";
+import { willPass } from "@raftkv/client/internal";
 
 /** The reservation is made just before the job starts, and must not end before the job's time does. */
 const START_MS = 500;
 const POLL_MS = 250;
+/** These keys lie between the lock's name and an entry's id. The first has the entry's lease, and the second expires. */
+const [RESERVED, DEADLINE] = ["/raftkv-reserved/", "/raftkv-deadline/"];
+
+/** Removes the reservations whose deadline has passed, and returns whether there were any reservations. */
+export async function removeOverdue(client: Client, name: string, signal: AbortSignal): Promise<boolean> {
+  const { entries } = await client.getRange({ prefix: name + RESERVED }, { signal });
+  for (const { key } of entries) {
+    const id = key.slice((name + RESERVED).length);
+    const removal = client.txn().then(del(`${name}/${id}`), del(key));
+    if (!(await client.timeToLive(name + DEADLINE + id, { signal }))?.remainingMs)
+      await removal.commit({ signal });
+  }
+  return entries.length > 0;
+}
+
+/** A waiter looks until no reservation is left or the client closes. Later ones are behind it in the line. */
+export async function keepRemovingOverdue(client: Client, name: string, signal: AbortSignal): Promise<void> {
+  while (await removeOverdue(client, name, signal).catch(willPass))
+    await sleep(4 * POLL_MS, null, { ref: false });
+}
 
 /**
  * Keeps a lock taken for a time, whatever becomes of this process. It is a second entry in the lock's line (C22), on a
- * lease that nobody renews, so the cluster's clock measures the time.
+ * lease that nobody renews, so every release respects it. A change of leader renews a lease (F5) but not a key's time
+ * to live (F9), so such a key keeps the deadline, and the next `raftkv lock` enforces it.
  */
 export class Reservation {
   readonly #client: Client;
@@ -25,11 +48,18 @@ export class Reservation {
   }
 
   static async make(client: Client, lock: Lock, durationMs: number): Promise<Reservation> {
-    const lease = await client.lease({ ttlSeconds: (durationMs + START_MS) / 1000 });
+    const ttlSeconds = (durationMs + START_MS) / 1000;
+    const lease = await client.lease({ ttlSeconds });
     lease.stop();
-    const key = lock.key.replace(/[^/]+$/, (own) => lease.id.toString(16).padStart(own.length, "0"));
+    const id = lease.id.toString(16).padStart(lock.key.length - lock.name.length - 1, "0");
+    const entry = put(`${lock.name}/${id}`, "", { lease });
+    const reserved = put(lock.name + RESERVED + id, "", { lease });
+    const txn = client.txn().then(entry, reserved, put(lock.name + DEADLINE + id, "", { ttlSeconds }));
+    // An old cluster or a tight quota refuses the deadline, and the lease alone then measures the time.
+    const plain = (error: Error) =>
+      willPass(error) ? Promise.reject(error) : client.txn().then(entry).commit();
     try {
-      const { revision } = await client.put(key, "", { lease: lease.id });
+      const { revision } = await txn.commit().catch(plain);
       lock.signal.throwIfAborted();
       return new Reservation(client, lock, {
         lease: lease.id,
