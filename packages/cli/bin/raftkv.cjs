@@ -2,7 +2,10 @@
 // This file is CommonJS so that it loads synchronously and can size libuv's thread pool before its first use. LevelDB
 // and the log's fsync share the pool, and the default of four threads is too few for both (J).
 "use strict";
-process.env.UV_THREADPOOL_SIZE ??= "8";
+// A program after the dashes would inherit the variable.
+if (process.argv[2] === "node" || !process.argv.includes("--")) process.env.UV_THREADPOOL_SIZE ??= "8";
+// Log rotation sends these signals. Without a listener, the first opens Node.js's debugger and the second kills.
+for (const signal of ["SIGUSR1", "SIGUSR2"]) process.on(signal, () => undefined);
 // A launcher that loads this file must not run a second time.
 if (require.main === module && process.argv[2] === "node" && process.argv[3] === "start")
   require("./node-process.cjs").restartTuned();

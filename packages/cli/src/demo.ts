@@ -125,6 +125,7 @@ async function cleanUp(): Promise<void> {
   rmSync(directory, { recursive: true, force: true });
 }
 
+for (const signal of ["SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => undefined);
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopping.abort());
 // Without this handler, a closed pipe (`npm run demo | head`) would crash the demo and leave the nodes running.
 process.stdout.on("error", () => stopping.abort());

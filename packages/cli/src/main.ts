@@ -1,11 +1,13 @@
 // The command's entry point. `bin/raftkv.cjs` runs first and configures Node.js.
 import { endLookupsWith } from "@raftkv/client/internal/names";
 import { runCommandLine } from "./command-line.js";
+import { inheritedDescriptors } from "./base/descriptors.js";
 import { HEEDED_SIGNALS, IGNORES_HANGUP, endAsFirstProcessBy, hasHandler } from "./base/ending-signals.js";
 import { EXIT } from "./base/exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 import { needsReader } from "./output/reader-gone.js";
 
+const descriptors = process.argv.includes("--") ? inheritedDescriptors() : [];
 const isNode = process.argv[2] === "node";
 // A node does not exit on SIGHUP as a container's PID 1, because tools send that signal to request a reload.
 endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : HEEDED_SIGNALS);
@@ -63,6 +65,7 @@ void runCommandLine(process.argv.slice(2), {
   env: process.env,
   cwd: workingDirectory(),
   commandName,
+  descriptors,
 }).then((code) => {
   finished.abort();
   return (process.exitCode = output.exit === null || output.exit === EXIT.done ? code : output.exit);

@@ -11,6 +11,8 @@ export interface Context extends Output {
   readonly input: Readable;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
+  /** A program that the command runs inherits these descriptors, beside the standard three. */
+  readonly descriptors?: readonly number[];
   /** How the user invokes raftkv, for printing example commands. Null suppresses the examples. */
   readonly commandName: string | null;
 }

@@ -19,6 +19,10 @@ import type { WorkPlan } from "./work.js";
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
+/** `timeout` and shells report a killed command with these exit codes. */
+const meansKilled = (code: number): boolean => code === 124 || (code > 128 && code < 160);
+/** The pause between two scans of running work grows with the time that a scan takes. */
+const SCAN_PAUSE = { leastMs: 500, factor: 500 };
 /** The polling interval for processes that are not our children, whose exit raises no event. */
 const POLL_MS = 50;
 /** How long to wait for processes that outlive the command before printing a message about them. */
@@ -29,6 +33,9 @@ const PROCESSES_NAMED_MAX = 20;
 /** The command's descendants inherit this variable, by which they can be recognized. */
 const RUN_ID_VARIABLE = "RAFTKV_LOCK_RUN";
 const FORWARDED_SIGNALS = [...ENDING_SIGNALS, ...USER_SIGNALS];
+
+/** Returns the `tags` of the raftkv command that runs this one. */
+export const outerTags = ({ env }: Context): string[] => env[RUN_ID_VARIABLE]?.split(",").slice(1) ?? [];
 
 /** `config run` starts many commands, and warns only at the first. */
 let mustWarnOfZombies = process.pid === 1;
@@ -46,6 +53,8 @@ export interface ChildOptions {
   readonly beforeStop?: (skipped: AbortSignal) => Promise<void>;
   /** These variables are added to the context's. */
   readonly env?: Readonly<Record<string, string>>;
+  /** A raftkv within the command learns from these words what runs it. */
+  readonly tags?: readonly string[];
   /** This advice ends the first message about processes that outlive the command. */
   readonly leftoversHint?: string;
   /** Is called when this process receives a signal, which is then forwarded to the command. */
@@ -159,10 +168,9 @@ export class Child {
   }
 
   async #spawnAndWait({ detached }: { readonly detached: boolean }): Promise<number> {
-    const runId = randomUUID();
+    const runId = [randomUUID(), ...(this.#options.tags ?? [])].join();
     // Node.js starts a command with every signal at its default, so `nohup` is needed again. `$_` tells a nested raftkv.
-    const command = [this.program, ...this.#args];
-    const [program = "", ...args] = IGNORES_HANGUP ? [nohupPath(), ...command] : command;
+    const command = [...(IGNORES_HANGUP ? [nohupPath()] : []), this.program, ...this.#args];
     const own = { [RUN_ID_VARIABLE]: runId, ...(IGNORES_HANGUP ? { _: "nohup" } : {}) };
     const env = { ...this.#context.env, ...this.#options.env, ...own };
     const plan = {
@@ -172,19 +180,23 @@ export class Child {
       isService: this.#options.isService === true,
     };
     this.#instructGuard(plan);
-    const child = spawn(program, args, {
-      stdio: "inherit",
-      cwd: this.#context.cwd,
-      env,
-      detached,
-    });
+    const [program = "", ...args] = [...this.#pidSetter(env), ...command];
+    const passed = [0, 1, 2, ...(this.#context.descriptors ?? [])];
+    const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
+      passed.includes(fd) ? fd : "ignore",
+    );
+    const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
     const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
-    if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
+    if (plan.isService) this.#service = new Service(work);
     this.#instructGuard();
     this.#process = child;
+    if (!plan.isCommandOnly && process.platform === "linux") void this.#keepScanning();
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
+    // Only a command that ends by itself leaves daemons behind, which a new scan forgets.
+    if (code === null || meansKilled(code)) work.hold();
+    else work.list();
     // The signal that has ended the command may have reached its other processes too.
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
@@ -196,6 +208,25 @@ export class Child {
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
 
+  /** systemd addresses its sockets and its watchdog to a pid. Only a shell can learn the command's before it starts. */
+  #pidSetter(env: Context["env"]): string[] {
+    const names = ["LISTEN_PID", "WATCHDOG_PID"].filter((name) => env[name] === String(process.pid));
+    if (names.length === 0) return [];
+    for (const name of Object.keys(env).filter((one) => !/^[a-z_]\w*$/i.test(one)))
+      this.#say(`warning: /bin/sh sets ${names.join(" and ")}, and may drop the variable ${visible(name)}`);
+    return ["/bin/sh", "-c", `export ${names.map((name) => `${name}=$$`).join(" ")}; exec "$@"`, "raftkv"];
+  }
+
+  /** A killed command leaves no trace of the sessions that it has begun, so they must be known beforehand. */
+  async #keepScanning(): Promise<void> {
+    for (let tookMs = 0; this.#work !== null;) {
+      await sleep(SCAN_PAUSE.leastMs + SCAN_PAUSE.factor * Math.min(tookMs, POLL_MS), null, { ref: false });
+      const beganMs = performance.now();
+      this.#work?.list();
+      tookMs = performance.now() - beganMs;
+    }
+  }
+
   /**
    * Forwards a signal to the command. Only SIGTERM starts the grace period before SIGKILL, because a program may handle
    * the other signals (to reload, for example) and keep running.
@@ -205,6 +236,7 @@ export class Child {
     const isReload = signal === "SIGHUP" && (IGNORES_HANGUP || this.#service !== null);
     this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
+    if (!isUserSignal && !isReload) this.#work?.hold();
     // A second SIGTERM cuts the preparation short, and takes the place of the first.
     const preparation = signal === "SIGTERM" && !this.#hasHadSigterm ? this.#prepareStop() : null;
     this.#hasHadSigterm ||= signal === "SIGTERM";
@@ -248,17 +280,20 @@ export class Child {
     void this.#prepareStop();
     this.#instructGuard();
     this.#killAfterGrace();
-    const continueStop = (): void => {
-      if (this.#service?.continueStop() === true) this.#killTimer?.refresh();
-    };
-    if (this.#service !== null) this.#stopTimer ??= setInterval(continueStop, 2 * POLL_MS);
+    if (this.#service !== null)
+      this.#stopTimer ??= setInterval(() => this.#service?.continueStop(), 2 * POLL_MS);
   }
 
   #killAfterGrace(): void {
     if (this.#work === null) return;
     this.#killTimer ??= setTimeout(() => {
-      this.#sentSigkill = true;
-      this.#work?.signal("SIGKILL");
+      this.#sentSigkill = this.#service?.continueStop(true) !== true;
+      if (this.#sentSigkill) this.#work?.signal("SIGKILL");
+      else this.#killTimer?.refresh();
+      const sent = this.#sentSigkill
+        ? `SIGKILL to ${processesText(this.#work?.pids ?? [])}`
+        : "SIGTERM to its children";
+      this.#say(`warning: ${this.program} has not stopped within --grace; sending ${sent}`);
     }, this.#options.graceMs);
   }
 

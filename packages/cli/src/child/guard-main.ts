@@ -65,10 +65,10 @@ async function killAfterGrace(
 ): Promise<void> {
   let graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
+    if (service?.continueStop(machineMs() >= graceEndMs) === true) graceEndMs = machineMs() + graceMs;
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
-    else if (service?.continueStop() === true) graceEndMs = machineMs() + graceMs;
     await pause(POLL_MS);
   }
 }
@@ -90,7 +90,7 @@ async function guard(): Promise<void> {
       await pause(POLL_STOPPED_MS);
       continue;
     }
-    const service = identity.isService === true ? new Service(work, order.graceMs) : null;
+    const service = identity.isService === true ? new Service(work) : null;
     if (order.untilMs !== null) work.hurry();
     if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);

@@ -1,11 +1,10 @@
 import { catchesSigterm, isShell } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
+import { idOf } from "./work.js";
 import type { Work } from "./work.js";
 
 /** Tells whether a process has a signal already, because the sender did not address raftkv alone. */
 export type HasSignal = (row: ProcessRow) => boolean;
-
-const idOf = ({ pid, started }: ProcessRow): string => `${pid} ${started}`;
 
 /**
  * Decides which processes of a service get a signal (C24). A service looks after its own workers, so a signal goes only
@@ -13,25 +12,23 @@ const idOf = ({ pid, started }: ProcessRow): string => `${pid} ${started}`;
  */
 export class Service {
   readonly #work: Work;
-  readonly #graceMs: number;
   /** The processes that have had SIGTERM. A second one makes many programs drop their requests. */
   readonly #terminated = new Set<string>();
   /** The processes at the beginning of the stop. A shell's later children are its cleanup, and are left alone. */
   #present: ReadonlySet<string> | null = null;
-  #halfTimeMs = Infinity;
   #mainIsShell = false;
   /** These processes of `#present` had a handler for SIGTERM. A living process without one has not had the signal. */
   #catching: ReadonlySet<string> = new Set();
-  /** These orphans may be handling a signal already, and so get no SIGTERM in the first half of the grace period. */
+  /** These orphans may be handling a signal already, and so get no SIGTERM within the grace period. */
   #spared: ReadonlySet<string> = new Set();
 
-  constructor(work: Work, graceMs: number) {
+  constructor(work: Work) {
     this.#work = work;
-    this.#graceMs = graceMs;
   }
 
   /** Passes a signal on. SIGTERM also begins the stop, which `continueStop` carries on. */
   signal(signal: NodeJS.Signals, hasSignal: HasSignal = () => false): void {
+    if (signal === "SIGTERM") this.#work.hold();
     const rows = this.#work.list();
     if (signal === "SIGTERM") {
       this.#beginStop(rows);
@@ -58,14 +55,13 @@ export class Service {
   }
 
   /**
-   * Sends SIGTERM to the processes that nobody else will stop: new orphans, and after half of the grace period the
-   * children of shells. A shell runs its trap only once its foreground command has ended. Returns true if such a child has had
-   * it only now, since its grace period must begin anew.
+   * Sends SIGTERM to new orphans, which nobody else will stop. Nothing tells whether a shell has passed the signal on or
+   * waits for its foreground command, so its children get it only when the grace period is over (`isLate`), in place of
+   * SIGKILL. Returns true if a process has had it that late, since the grace period must then begin anew.
    */
-  continueStop(): boolean {
+  continueStop(isLate = false): boolean {
     if (this.#present === null) return false;
     let wasHeldUp = false;
-    const isLate = performance.now() >= this.#halfTimeMs;
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
       isLate &&
@@ -76,8 +72,10 @@ export class Service {
       if (this.#terminated.has(idOf(row)) || (!isLate && this.#spared.has(idOf(row)))) continue;
       if (!this.#isHead(row, rows) && !isHeldUp(row)) continue;
       this.#terminated.add(idOf(row));
+      // A process that has given up its handler is stopping already, and would die of another signal.
+      if (this.#catching.has(idOf(row)) && !catchesSigterm(row.pid)) continue;
       this.#work.send(row.pid, "SIGTERM");
-      wasHeldUp ||= isHeldUp(row);
+      wasHeldUp ||= isLate && this.#present.has(idOf(row));
     }
     return wasHeldUp;
   }
@@ -86,7 +84,6 @@ export class Service {
     if (this.#present !== null) return;
     this.#present = new Set(rows.map(idOf));
     this.#catching = new Set(rows.filter(({ pid }) => catchesSigterm(pid)).map(idOf));
-    this.#halfTimeMs = performance.now() + this.#graceMs / 2;
     this.#mainIsShell = isShell(this.#work.identity.pid);
   }
 

@@ -27,6 +27,8 @@ export interface WorkIdentity extends WorkPlan {
   readonly started: string | null;
 }
 
+export const idOf = ({ pid, started }: Pick<WorkIdentity, "pid" | "started">): string => `${pid} ${started}`;
+
 /** Identifies a command that has just been spawned and has not been reaped yet. */
 export function identify(plan: WorkPlan, pid: number): WorkIdentity {
   return { ...plan, pid, started: processRow(pid)?.started ?? null };
@@ -50,11 +52,14 @@ function exists(target: number): boolean {
 }
 
 /**
- * The command and all of its descendants, except daemons that leave the session with setsid(2). There are two cases:
+ * The command and all of its descendants. There are two cases:
  * - The command has its own session and process group (`sharedSession` is null). The work is that session, and the
  *   group is signalled as a whole.
  * - The command shares the caller's session, which has unrelated processes too. The work is then found through parents
  *   and the mark, and each process is signalled individually.
+ *
+ * A descendant may begin another session, as under `su -c`. That session belongs to the work while one of its processes
+ * has a parent there. After that it is a daemon's, unless `hold` has kept it.
  *
  * A raftkv within the work may give its own command another session. Its guard lives as long as that command, and so
  * stands for it here.
@@ -67,6 +72,8 @@ export class Work {
   /** The processes found by the last scan. The next scan uses this list to recognize those whose parent has exited. */
   #processes: readonly ProcessRow[] = [];
   #innerGuards: readonly ProcessRow[] = [];
+  #otherSessions = new Set<number>();
+  #heldSessions: readonly number[] = [];
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
@@ -85,6 +92,14 @@ export class Work {
     return this.#processes;
   }
 
+  /** Keeps the present sessions, or the last known ones of a dead command, since killing a parent makes no daemon. */
+  hold(): void {
+    if (!this.#processes.some((row) => row.pid === this.identity.pid && isStillThere(row)))
+      this.#heldSessions = [...this.#otherSessions];
+    this.#scan();
+    this.#heldSessions = [...this.#otherSessions];
+  }
+
   /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
   hurry(): void {
     for (const { pid } of this.list())
@@ -92,8 +107,8 @@ export class Work {
   }
 
   isOver(): boolean {
-    // While one known process is alive, there is no need to scan the whole process table.
-    if (!this.#processes.some(isStillThere)) this.#scan();
+    // While the known processes are alive, there is no need to scan the whole process table.
+    if (this.#processes.length === 0 || !this.#processes.every(isStillThere)) this.#scan();
     return this.#isOver;
   }
 
@@ -105,7 +120,7 @@ export class Work {
 
   /** Sends the signal to each process once. @param skipGroup a process group that has already received the signal. */
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
-    this.#scan();
+    this.hold();
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
     if (signal === "SIGKILL") for (const guard of this.#innerGuards) this.send(guard.pid, HURRY);
@@ -137,18 +152,41 @@ export class Work {
   /** Updates `#processes` and `#isOver`. */
   #scan(): void {
     if (this.#isOver) return;
-    const table = processTable();
+    const [table, known] = [processTable(), new Set(this.#processes.map(idOf))];
     if (this.identity.sharedSession === null) this.#scanOwnSession(table);
     else this.#scanSharedSession(table);
-    this.#innerGuards = table.filter((row) => this.#isInnerGuard(row));
-    this.#isOver &&= this.#innerGuards.length === 0;
+    // Other systems do not show which process is a guard.
+    if (this.identity.isCommandOnly !== true && process.platform === "linux")
+      this.#scanOtherSessions(table, known);
+    this.#isOver &&= this.pids.length === 0;
   }
 
-  #isInnerGuard({ pid, session, state }: ProcessRow): boolean {
-    const { isCommandOnly, mark, sharedSession } = this.identity;
-    if (pid !== session || state === "ended" || isCommandOnly === true) return false;
-    if (!hasVariable(pid, `${GUARD_VARIABLE}=${sharedSession ?? this.identity.pid}`)) return false;
-    return sharedSession === null || hasVariable(pid, mark);
+  #scanOtherSessions(table: readonly ProcessRow[], known: ReadonlySet<string>): void {
+    const { mark, pid, sharedSession } = this.identity;
+    const alive = table.filter(({ state }) => state !== "ended");
+    const leaders = alive.filter((row) => row.pid === row.session);
+    const guardsOf = (session: number) =>
+      leaders.filter((row) => hasVariable(row.pid, `${GUARD_VARIABLE}=${session}`));
+    const guards = guardsOf(sharedSession ?? pid).filter(
+      (row) => sharedSession === null || hasVariable(row.pid, mark),
+    );
+    const [found, sessions] = [new Set(this.#processes), new Set<number>()];
+    const adopt = (session: number): void => {
+      if (session === (sharedSession ?? pid) || sessions.has(session)) return;
+      sessions.add(session);
+      guards.push(...guardsOf(session));
+      for (const row of alive) if (row.session === session) found.add(row);
+    };
+    // An unknown leader has reused the id of a session that has ended.
+    this.#heldSessions = this.#heldSessions.filter((id) =>
+      leaders.every((row) => row.pid !== id || known.has(idOf(row))),
+    );
+    this.#heldSessions.forEach(adopt);
+    // A zombie counts as a link, since `su` leaves its shell as one while the shell's children run on.
+    for (const parent of found)
+      if (!guards.some((guard) => guard.parent === parent.pid))
+        for (const row of table) if (row.parent === parent.pid) adopt(row.session);
+    [this.#processes, this.#innerGuards, this.#otherSessions] = [[...found], guards, sessions];
   }
 
   #scanSharedSession(table: readonly ProcessRow[]): void {
@@ -174,10 +212,8 @@ export class Work {
    */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");
-    const startTimesByPid = new Map(
-      [...this.#processes, this.identity].map(({ pid, started }) => [pid, started]),
-    );
-    const isKnown = ({ pid, started }: ProcessRow): boolean => startTimesByPid.get(pid) === started;
+    const known = new Set([...this.#processes, this.identity].map(idOf));
+    const isKnown = (row: ProcessRow): boolean => known.has(idOf(row));
     const inSession = alive.filter(({ session }) => session === this.identity.sharedSession);
     const descendants = new Set(alive.filter((row) => row.pid === this.identity.pid && isKnown(row)));
     if (this.identity.isCommandOnly === true) return [...descendants];
@@ -192,10 +228,5 @@ export class Work {
 
 function isStillThere({ pid, started, session }: ProcessRow): boolean {
   const currentRow = rowFromProc(pid);
-  return (
-    currentRow !== null &&
-    currentRow.started === started &&
-    currentRow.session === session &&
-    currentRow.state !== "ended"
-  );
+  return currentRow?.started === started && currentRow.session === session && currentRow.state !== "ended";
 }

@@ -1,19 +1,21 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, Registration } from "@raftkv/client";
+import { willPass } from "@raftkv/client/internal";
 import type { Argv } from "yargs";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { untilSignalled } from "../base/ending-signals.js";
 import { usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
-import { Child } from "../child/child.js";
+import { Child, outerTags } from "../child/child.js";
+import { RETRY_MS, pause, warningOnce } from "../config/follow.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
 import { clusterOptions, textOption, timeoutOption } from "../input/shared-options.js";
 import { wholeNumber } from "../input/numbers.js";
-import { namedCluster } from "../connect/endpoints.js";
+import { findEndpoints, namedCluster } from "../connect/endpoints.js";
 import { checkOf, tolerating } from "../connect/url-check.js";
 
 interface RegisterArguments extends ClusterOptions {
@@ -74,9 +76,27 @@ async function run(
   const health = healthOf(context, argv, ttlSeconds * 1000);
   // With --cluster-id, the key cannot follow a restore, which somebody has to learn.
   const isPinned = namedCluster(argv, context.env) !== null;
-  const keepRegistered: Parameters<typeof withClient<number>>[2] = async (client) => {
+  // A `config run` that has reached the same cluster would take an outage for a bad release.
+  const isPatient =
+    command.length > 0 &&
+    findEndpoints(argv.endpoints, context.env, context.cwd).some(({ address }) =>
+      outerTags(context).includes(address),
+    );
+  const leaving = new AbortController();
+  let withdraw = async (): Promise<void> => {};
+  // The program keeps its port open until the callers have heard that it is leaving.
+  const beforeStop = async (skipped: AbortSignal): Promise<void> => {
+    leaving.abort();
+    await withdraw();
+    await pause(drainMs, skipped);
+  };
+  const child = new Child(command, context, { graceMs, beforeStop, isService: true, tags: ["register"] });
+  let running: Promise<number> | null = null;
+  const runOnce = (): Promise<number> => (running ??= child.run().finally(() => leaving.abort()));
+  const keepRegistered = async (client: Client, leftMs: number): Promise<number> => {
     const begin = async (signal: AbortSignal) => {
-      const registration = await client.register(key, value, { ttlSeconds, health, signal });
+      const timeoutMs = isPatient && running === null ? leftMs : undefined;
+      const registration = await client.register(key, value, { ttlSeconds, health, signal, timeoutMs });
       const until = command.length === 0 ? "Ctrl-C" : `${command[0]} ends`;
       context.err.write(
         `keeping the key ${JSON.stringify(key)} with the value ${JSON.stringify(value)} until ${until}\n`,
@@ -93,28 +113,26 @@ async function run(
       });
       return EXIT.done;
     }
-    const registration = await untilSignalled(begin);
+    const registration = await (running === null ? untilSignalled(begin) : begin(leaving.signal));
     let withdrawal: Promise<void> | null = null;
-    const withdraw = (): Promise<void> => (withdrawal ??= registration.close(WITHDRAWING));
-    // The program keeps its port open until the callers have heard that it is leaving.
-    const beforeStop = async (skipped: AbortSignal): Promise<void> => {
-      await withdraw();
-      // The sleep fails only when it is skipped.
-      await sleep(drainMs, null, { signal: skipped }).catch(() => undefined);
-    };
-    const child = new Child(command, context, { graceMs, beforeStop, isService: true });
-    const ended = new AbortController();
-    const running = child.run().finally(() => ended.abort());
-    const replaced = isPinned ? replacement(client, registration, key, ended.signal) : null;
+    withdraw = () => (withdrawal ??= registration.close(WITHDRAWING));
+    const replaced = isPinned ? replacement(client, registration, key, leaving.signal) : null;
     const lost = "warning: the key cannot return until register is started with the new --cluster-id";
     void replaced?.then((error) => error && context.err.write(`${lost}: ${error.message}\n`));
-    try {
-      return await running;
-    } finally {
-      await withdraw();
-    }
+    return runOnce().finally(withdraw);
   };
-  return withClient(context, argv, keepRegistered, { followsRestore: true });
+  for (const warn = warningOnce(context); !leaving.signal.aborted; await pause(RETRY_MS, leaving.signal)) {
+    try {
+      return await withClient(context, argv, keepRegistered, { followsRestore: true });
+    } catch (error) {
+      const { cause, message } = error as Error;
+      if (running === null && !(isPatient && willPass(cause))) throw error;
+      if (!leaving.signal.aborted)
+        warn(`${command[0]} runs without its key, and raftkv keeps trying: ${message}`);
+      void runOnce();
+    }
+  }
+  return runOnce();
 }
 
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {

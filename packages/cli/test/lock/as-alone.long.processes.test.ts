@@ -2,10 +2,12 @@
 // differences allowed are those of the tables "Services" and "lock" in docs/reference/cli.md.
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { createServer, get } from "node:http";
 import type { ServerResponse } from "node:http";
-import { constants } from "node:os";
+import { constants, userInfo } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
 import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
@@ -37,6 +39,26 @@ const SETTLE_MS = 600;
 
 type Step = NodeJS.Signals | "systemd's stop" | "a crash";
 
+const USER = userInfo().username;
+/** Each of these runs a line of the shell. Root becomes itself, because another user may be unable to run this Node.js. */
+const LAUNCHERS: Record<string, (line: string) => Pick<Server, "command"> & Partial<Server>> = {
+  "su -c": (line) => ({ command: ["su", USER, "-s", "/bin/sh", "-c", `${line}; true`] }),
+  "runuser -c": (line) => ({ command: ["runuser", USER, "-s", "/bin/sh", "-c", `${line}; true`] }),
+  sudo: (line) => ({ command: ["sudo", "-n", "sh", "-c", `exec ${line}`] }),
+  // Without the flag, timeout sends each signal twice, and the two may or may not merge.
+  timeout: (line) => ({ command: ["timeout", "--foreground", "300", "sh", "-c", `exec ${line}`] }),
+  "npm start": (line) => ({
+    command: ["npm", "start", "--no-update-notifier"],
+    files: { "package.json": JSON.stringify({ scripts: { start: `exec ${line}` } }) },
+  }),
+  "a forwarding script": (line) => ({
+    command: ["sh", "-c", `trap 'kill $!; wait $!; exit $?' TERM; ${line} & wait`],
+  }),
+};
+
+const wrappersOf = (nesting: Nesting): string[] =>
+  nesting.flatMap((name) => [process.execPath, ...RAFTKV, ...WRAPPERS[name], PATIENTLY, "--"]);
+
 function treeOf(root: number): number[] {
   const [table, tree] = [processTable(), new Set([root])];
   for (const pid of tree) for (const row of table) if (row.parent === pid) tree.add(row.pid);
@@ -54,10 +76,18 @@ function succeeds(port: number, path: string): Promise<boolean> {
 
 describe("a service runs under raftkv as it does alone (C24)", () => {
   let nodes: LocalNodes;
+  let client: Client;
   before(async () => {
     nodes = await startCluster({ nodes: 1 });
-    await (await nodes.connect()).put("shop/POOL", "20");
+    client = await nodes.connect();
+    await client.put("shop/POOL", "20");
   });
+
+  function start(command: readonly string[], endpoint = nodes.endpoint("n1"), files = {}): LockRun {
+    const run = new LockRun(command, { below: nodes.dir, endpoint }, files);
+    closeWithTest(run);
+    return run;
+  }
 
   /** Takes the steps while a request is in progress. */
   async function observe(serverOn: (ports: Ports) => Server, nesting: Nesting, steps: readonly Step[]) {
@@ -66,14 +96,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     const backend = createServer(({ url }, reply) => void (url === "/held" ? held.push(reply) : reply.end()));
     await once(backend.listen(upstream, "127.0.0.1"), "listening");
     const server = serverOn({ port, upstream });
-    const wrappers = nesting.flatMap((name) => [
-      process.execPath,
-      ...RAFTKV,
-      ...WRAPPERS[name],
-      PATIENTLY,
-      "--",
-    ]);
-    const command = [...wrappers, "sh", "-c", 'echo main=$$; exec "$@"', "sh", ...server.command];
+    const command = [...wrappersOf(nesting), "sh", "-c", 'echo main=$$; exec "$@"', "sh", ...server.command];
     const run = new LockRun(command, { below: nodes.dir, endpoint: nodes.endpoint("n1") }, server.files);
     let processes: number[] = [];
     const close = async (): Promise<void> => {
@@ -87,12 +110,20 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     await until("it serves", () => succeeds(port, "/"));
     const answer = steps.includes("a crash") ? null : succeeds(port, "/held");
     await run.until("the request arrives", () => answer === null || held.length > 0);
+    const atRelease = nesting.includes("lock")
+      ? client.withLock("locks/a", () => processes.filter(isRunning))
+      : [];
     for (const step of steps) {
       const heard = server.signals(run.output).length;
       processes = treeOf(main);
       if (step === "a crash") process.kill(main, "SIGKILL");
       else if (step === "systemd's stop") for (const pid of treeOf(run.child.pid ?? main)) signalIfThere(pid);
       else run.child.kill(step);
+      // Alone, su leaves its shell's children running, and a service manager would then stop them.
+      if (nesting.length === 0 && /^(?:su|runuser)$/.test(server.command[0] ?? "")) {
+        await run.ended();
+        signalIfThere(processes.find(isRunning) ?? main);
+      }
       await run.until(
         `${step} arrives`,
         () => step === "a crash" || server.signals(run.output).length > heard,
@@ -102,6 +133,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     for (const reply of held) reply.end();
     const [isAnswered, end] = [await answer, await run.ended()];
     if (nesting.length > 0) expect(processes.filter(isRunning).map(programOf), "leftovers").to.deep.equal([]);
+    expect(await atRelease, "processes beside the next holder").to.deep.equal([]);
     const code = typeof end === "string" ? 128 + constants.signals[end as NodeJS.Signals] : end;
     const signals = server.signals(run.output);
     await close();
@@ -134,6 +166,96 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
       });
     });
   });
+
+  for (const [name, launch] of Object.entries(LAUNCHERS))
+    describe(`a server that is started through ${name}`, () => {
+      before(async function () {
+        const { command, files } = launch("true");
+        if ((await start(["sh", "-c", '"$@" </dev/null', "sh", ...command], "", files).ended()) === 0) return;
+        console.log(`      skipped: ${name} does not work for this user`);
+        this.skip();
+      });
+      const launched = (ports: Ports): Server => {
+        const server = ownServer(ports);
+        const { command, files } = launch(`'${server.command.join("' '")}'`);
+        return { ...server, command, files: { ...server.files, ...files } };
+      };
+      compare(launched, ["SIGTERM"], [["run"], ["lock", "run", "register"]]);
+
+      it("has ended before lock alone lets the next holder in", async () => {
+        expect((await observe(launched, ["lock"], ["SIGTERM"])).signals).to.include("worker got SIGTERM");
+      });
+    });
+
+  it("inherits the same environment and descriptors", async function () {
+    if (process.platform !== "linux") this.skip();
+    const inherited = async (nesting: Nesting) => {
+      const opening =
+        'unset UV_THREADPOOL_SIZE; cd /; export LISTEN_PID=$$; exec "$@" 3</ 4>&1 7< <(:) 9</dev/null 140</dev/zero';
+      const run = start([
+        "bash",
+        "-c",
+        opening,
+        "bash",
+        ...wrappersOf(nesting),
+        "sh",
+        "-c",
+        "echo main=$$; read line",
+      ]);
+      const pid = await run.pid("main");
+      const env = readFileSync(`/proc/${pid}/environ`, "utf8")
+        .replace(`LISTEN_PID=${pid}\0`, "LISTEN_PID=own\0")
+        .split("\0")
+        .filter((one) => /^(?!POOL=|RAFTKV_LOCK_|OLDPWD=|SHLVL=|_=)\w+=/.test(one));
+      const fds = readdirSync(`/proc/${pid}/fd`).map(
+        (fd) => `${fd} ${readlinkSync(`/proc/${pid}/fd/${fd}`).replace(/:.*/, "")}`,
+      );
+      run.child.stdin?.end();
+      await run.ended();
+      // The store of the test's own node leaves its changing files to every child.
+      return [...env, ...fds.filter((one) => !one.includes(nodes.dir))];
+    };
+    const alone = await inherited([]);
+    expect(alone.filter((one) => /^(?:LISTEN_PID=own|7 pipe)$/.test(one))).to.have.length(2);
+    for (const nesting of [...NESTINGS, ["lock"] as const]) {
+      const wrapped = await inherited(nesting);
+      const differences = [...alone, ...wrapped].filter(
+        (one) => alone.includes(one) !== wrapped.includes(one),
+      );
+      expect(differences, nesting.join(" -- ")).to.deep.equal([]);
+    }
+  });
+
+  for (const name of ["lock", "register", "run"] as const)
+    it(`${name} outlives SIGUSR1 and SIGUSR2 while it still waits, and the other signals end it`, async () => {
+      const [port = 0] = await freePorts(1);
+      let dials = 0;
+      const mute = createServer(() => undefined).on("connection", () => (dials += 1));
+      await once(mute.listen(port, "127.0.0.1"), "listening");
+      closeWithTest({ close: () => mute.close().closeAllConnections() });
+      const inLine = (): Promise<number> => client.count({ prefix: "locks/a/" });
+      await client.withLock("locks/a", async () => {
+        for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const) {
+          dials = 0;
+          const command = [
+            "sh",
+            "-c",
+            'ulimit -c 0; exec "$@"',
+            "sh",
+            ...wrappersOf([name]),
+            "echo",
+            "has begun",
+          ];
+          const run = start(command, name === "lock" ? undefined : `127.0.0.1:${port}`);
+          await until("it waits", async () => dials > 0 || (await inLine()) === 2);
+          for (const rotation of ["SIGUSR1", "SIGUSR2"] as const) run.child.kill(rotation);
+          if (signal === "SIGTERM") await sleep(SETTLE_MS);
+          run.child.kill(signal);
+          expect([await run.ended(), await inLine()]).to.deep.equal([signal, 1]);
+          expect(run.output).not.to.match(/debugger|inspector|has begun/i);
+        }
+      });
+    });
 
   for (const real of [gunicorn, nginx])
     describe(real.name, () => {

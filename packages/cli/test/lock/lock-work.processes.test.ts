@@ -151,7 +151,7 @@ describe("raftkv lock and what its command starts", () => {
     async function () {
       skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
       const run = lock(
-        `setsid ${WORK.replace("work", "daemon")} & timeout 300 ${WORK}; true`,
+        `(setsid ${WORK.replace("work", "daemon")} &); timeout 300 ${WORK}; true`,
         "--grace",
         "1h",
       );
@@ -160,6 +160,33 @@ describe("raftkv lock and what its command starts", () => {
       expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
     },
   );
+
+  describe("a child in another session", () => {
+    before(function () {
+      skipUnless(this, works("setsid", "true"), "there is no setsid");
+    });
+
+    it("is killed before the lock is released, though its parent has died of the signal", async () => {
+      const run = lock(`setsid ${STUBBORN}; true`, "--grace", "100ms");
+      const work = await run.pid("work");
+      run.child.kill("SIGTERM");
+      expect([await run.ended(), isRunning(work)]).to.deep.equal([143, false]);
+      await run.printed(new RegExp(`sending SIGKILL to .*${work}`));
+    });
+
+    itLong("is stopped by the guard", async () => {
+      const run = lock(`setsid ${STUBBORN}; true`, "--grace", "100ms");
+      const work = await run.pid("work");
+      run.child.kill("SIGKILL");
+      await run.until("the work ends", () => !isRunning(work));
+    });
+
+    itLong("becomes a daemon when the script ends by itself", async () => {
+      const run = lock(`setsid ${WORK} & sleep 1; exit 1`);
+      const daemon = await run.pid("work");
+      expect([await run.ended(), isRunning(daemon), await isHeld()]).to.deep.equal([1, true, false]);
+    });
+  });
 
   it("kill -9 of raftkv's process group: the work ends while the lock is still held", async () => {
     const run = lock(`${WORK}; true`, "--ttl", "1h", "--grace", "1h");

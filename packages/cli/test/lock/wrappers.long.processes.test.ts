@@ -55,12 +55,60 @@ describe("the commands that run a program", () => {
       "has left": `${NODE} server.cjs &`,
     }))
       it(`gives a server one SIGTERM if its shell ${shell}`, async () => {
-        const run = register(script, "--grace", "6s");
+        const run = register(script, "--grace", "3s");
         await run.pid("server");
         run.child.kill("SIGTERM");
         await run.ended();
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
       });
+
+    it("leaves a server whose script has passed SIGTERM on alone for all of the grace", async () => {
+      const run = register(`trap 'kill $!; wait' TERM; ${NODE} server.cjs stubborn & wait`, "--grace", "1s");
+      await run.pid("server");
+      const beforeMs = performance.now();
+      run.child.kill("SIGTERM");
+      await run.printed(/got SIGTERM[^]*got SIGTERM/);
+      expect(performance.now() - beforeMs).to.be.at.least(1_000);
+      await run.printed(/sending SIGKILL/);
+    });
+
+    it("starts its program in an outage only under a config run of the same cluster", async () => {
+      const cluster = await startCluster({ nodes: 1 });
+      const endpoint = cluster.endpoint("n1");
+      const inner = [
+        process.execPath,
+        ...RAFTKV,
+        "register",
+        key,
+        "here",
+        "--timeout=1s",
+        `--endpoints=${endpoint}`,
+        "--",
+        process.execPath,
+        "server.cjs",
+      ];
+      const outer = wrapper("config", "run", "shop/");
+      const run = start(
+        [...outer, "sh", "-c", `echo began; ${UNTIL_GO}; exec "$@"`, "sh", ...inner],
+        endpoint,
+      );
+      await run.printed(/began/);
+      await cluster.stop("n1");
+      writeFileSync(join(run.dir, "go"), "");
+      expect(await Promise.all([start(inner).ended(), start([...outer, ...inner]).ended()])).to.deep.equal([
+        3, 3,
+      ]);
+      await run.pid("server");
+      await cluster.start("n1");
+      await run.printed(/runs without its key[^]*keeping the key/);
+      run.child.kill("SIGTERM");
+      expect([await run.ended(), await (await cluster.connect()).get(key)]).to.deep.equal([0, null]);
+    });
+
+    it("makes a config run inside it warn", async () => {
+      const run = start([...wrapper("register", key, "here"), ...wrapper("config", "run", "shop/"), "true"]);
+      await run.printed(/warning: inside `register`/);
+    });
 
     it("does not wait for a process that a trap has left behind, if it cannot be draining", async () => {
       const run = register(
@@ -190,10 +238,18 @@ describe("the commands that run a program", () => {
         expect(await Promise.all(skewsMs.map(machine))).to.have.members([0, 5, 5]);
         // The day passes.
         const { entries } = await client.getRange({ prefix: "locks/nightly/" });
-        expect(entries).to.have.length(1);
-        await client.revokeLease(entries[0]?.lease ?? 0);
+        expect(entries).to.have.length(3);
+        await client.delete({ prefix: "locks/nightly/raftkv-deadline/" });
       }
       expect(readFileSync(runs, "utf8")).to.equal("0\n1\n2\n3\n");
+    });
+
+    it("lets a waiter in at the deadline, although the lease lives on as after a change of leader", async () => {
+      expect(await start([...wrapper("lock", key, "--at-least", "1h"), "true"]).ended()).to.equal(0);
+      const waiter = start([...wrapper("lock", key), "true"]);
+      await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);
+      await client.delete({ prefix: `${key}/raftkv-deadline/` });
+      expect(await waiter.ended()).to.equal(0);
     });
 
     it("frees the lock by itself, and no earlier for a client that was already waiting", async () => {
@@ -236,13 +292,13 @@ describe("the commands that run a program", () => {
         expect(await run.ended()).to.equal(6);
       });
 
-    it("a node outlives SIGHUP", async () => {
+    it("a node outlives SIGHUP and the signals of log rotation", async () => {
       const { endpoint, start: args } = await oneNodeArguments();
       const run = start(["nohup", process.execPath, ...RAFTKV, ...args]);
       await until("it serves", async () => (await probeReady(endpoint, PATIENCE_MS)).ok);
-      run.child.kill("SIGHUP");
-      run.child.kill("SIGTERM");
+      for (const signal of ["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGTERM"] as const) run.child.kill(signal);
       expect(await run.ended()).to.equal(0);
+      expect(run.output).not.to.match(/debugger|inspector/i);
     });
   });
 

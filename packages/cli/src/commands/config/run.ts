@@ -2,12 +2,13 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
-import { HEEDED_SIGNALS, USER_SIGNALS } from "../../base/ending-signals.js";
+import { HEEDED_SIGNALS } from "../../base/ending-signals.js";
 import { usageError } from "../../base/errors.js";
-import { Child } from "../../child/child.js";
+import { Child, outerTags } from "../../child/child.js";
 import { environmentsOf } from "../../config/environments.js";
 import { Restarter } from "../../config/fleet/restarter.js";
 import type { Fleet, Program } from "../../config/fleet/restarter.js";
+import { findEndpoints } from "../../connect/endpoints.js";
 import { checkOf } from "../../connect/url-check.js";
 import { textArgument } from "../../input/byte-text.js";
 import { parseDuration } from "../../input/duration.js";
@@ -44,7 +45,7 @@ function fleetOf(context: Context, { check, lock, minUptime }: RunArguments, pre
   };
 }
 
-function programOf(context: Context, command: readonly string[], graceMs: number): Program {
+function programOf(context: Context, command: readonly string[], graceMs: number, tags: string[]): Program {
   const [name = ""] = command;
   const onFailure = (error: unknown): number => {
     context.err.write(`error: ${name} cannot be run: ${(error as Error).message}\n`);
@@ -53,7 +54,13 @@ function programOf(context: Context, command: readonly string[], graceMs: number
   return {
     name,
     start(env) {
-      const child = new Child(command, context, { graceMs, env, endsWithCommand: true, isService: true });
+      const child = new Child(command, context, {
+        graceMs,
+        env,
+        tags,
+        endsWithCommand: true,
+        isService: true,
+      });
       return { ended: child.run().catch(onFailure), stop: () => child.terminate() };
     },
   };
@@ -62,14 +69,11 @@ function programOf(context: Context, command: readonly string[], graceMs: number
 /** `Child` forwards the signals. Between two runs, one that is meant for the program must not end this process. */
 async function withSignals(restarter: Restarter): Promise<number> {
   const onSignal = (signal: NodeJS.Signals): void => restarter.signalled(signal);
-  const ignore = (): void => undefined;
   for (const signal of HEEDED_SIGNALS) process.on(signal, onSignal);
-  for (const signal of USER_SIGNALS) process.on(signal, ignore);
   try {
     return await restarter.ended();
   } finally {
     for (const signal of HEEDED_SIGNALS) process.off(signal, onSignal);
-    for (const signal of USER_SIGNALS) process.off(signal, ignore);
   }
 }
 
@@ -77,8 +81,13 @@ async function run(context: Context, argv: RunArguments, command: readonly strin
   const prefix = prefixArgument("PREFIX", argv.prefix);
   const fleet = fleetOf(context, argv, prefix);
   const graceMs = parseDuration("--grace", argv.grace);
-  const program = programOf(context, command, graceMs);
+  const addresses = findEndpoints(argv.endpoints, context.env, context.cwd).map(({ address }) => address);
+  const program = programOf(context, command, graceMs, addresses);
   const say = (line: string): void => void context.err.write(`${line}\n`);
+  if (outerTags(context).includes("register"))
+    say(
+      "warning: inside `register`, a release restarts the program without a drain; put `config run` outside",
+    );
   const done = new AbortController();
   let restarter: Restarter | null = null;
   let ended: Promise<number> | null = null;
