@@ -119,7 +119,11 @@ async function run(
     const replaced = isPinned ? replacement(client, registration, key, leaving.signal) : null;
     const lost = "warning: the key cannot return until register is started with the new --cluster-id";
     void replaced?.then((error) => error && context.err.write(`${lost}: ${error.message}\n`));
-    return runOnce().finally(withdraw);
+    try {
+      return await runOnce();
+    } finally {
+      await withdraw();
+    }
   };
   for (const warn = warningOnce(context); !leaving.signal.aborted; await pause(RETRY_MS, leaving.signal)) {
     try {

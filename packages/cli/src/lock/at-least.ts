@@ -55,11 +55,12 @@ export class Reservation {
     const entry = put(`${lock.name}/${id}`, "", { lease });
     const reserved = put(lock.name + RESERVED + id, "", { lease });
     const txn = client.txn().then(entry, reserved, put(lock.name + DEADLINE + id, "", { ttlSeconds }));
-    // An old cluster or a tight quota refuses the deadline, and the lease alone then measures the time.
-    const plain = (error: Error) =>
-      willPass(error) ? Promise.reject(error) : client.txn().then(entry).commit();
     try {
-      const { revision } = await txn.commit().catch(plain);
+      const { revision } = await txn.commit().catch((error: unknown) => {
+        if (willPass(error)) throw error;
+        // An old cluster or a tight quota refuses the deadline, and the lease alone then measures the time.
+        return client.txn().then(entry).commit();
+      });
       lock.signal.throwIfAborted();
       return new Reservation(client, lock, {
         lease: lease.id,
