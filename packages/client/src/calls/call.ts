@@ -20,7 +20,7 @@ export interface Call {
    * Whether this is a write larger than `SMALL_BYTES`. If the send window is nearly full, small writes go first (C5).
    */
   readonly isBulk?: boolean;
-  /** True for a transaction that only compares, as a lock's holder sends with each renewal (C23). */
+  /** True for a transaction that only compares a key's lease, as a lock's holder sends with each renewal (C23). */
   readonly isCheck?: boolean;
   /** Whether the call needs protocol version 3 or later. */
   readonly isOfVersion3?: boolean;

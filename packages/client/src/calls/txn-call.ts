@@ -38,9 +38,8 @@ export class TxnCall extends WriteCall implements Call {
   }
 
   get isCheck(): boolean {
-    return (
-      !this.isWrite && !this.isBulk && this.#transaction.then.length + this.#transaction.else.length === 0
-    );
+    const { compares, then, else: otherwise } = this.#transaction.txn;
+    return !this.isWrite && then.length + otherwise.length === 0 && compares.at(-1)?.target === "lease";
   }
 
   /** Returns the error for a transaction that exceeds the cluster's limits, or null. */
