@@ -31,6 +31,7 @@ function leader() {
     leader: null,
     time,
     history: { status: { keep: 1 }, measureBriefly() {} },
+    overdue: { names: [] },
     checkpoint: () => 7,
     readByMajority: (read: { granted(): void; refused(): void }) => read.granted(),
   };

@@ -29,7 +29,14 @@ interface Differences {
 
 function node(differences: Differences = {}): StatusSource {
   const { failure, formation, healing, isServing = true, store = STORE } = differences;
-  const group = { status: { role: "follower" }, leader: { name: "n2" }, time: {}, history: {}, healing };
+  const group = {
+    status: { role: "follower" },
+    leader: { name: "n2" },
+    time: {},
+    history: {},
+    overdue: { names: [] },
+    healing,
+  };
   const data = { hashChecks: {}, logFormat: 8 };
   return standIn({
     options: {},
