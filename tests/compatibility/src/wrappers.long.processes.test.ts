@@ -64,6 +64,9 @@ describe(`the commands of ${RELEASE.version} and of this build`, function () {
       } finally {
         spared.child.kill("SIGCONT");
       }
+      // A long pause costs the copy its registration.
+      const ofCopies = { prefix: "locks/shop/raftkv-copies/" };
+      await until("both copies are registered", async () => (await client.count(ofCopies)) === 2);
       const [undo = ""] = /kv undo .*/.exec(await statuses(1)) ?? [];
       expect(await start(released, undo).ended).to.equal(0);
       await statuses(0);

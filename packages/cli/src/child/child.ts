@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { openSync } from "node:fs";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { visible } from "@raftkv/node/visible-text";
@@ -9,7 +10,7 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
-import { processRow, programOf } from "./process-table.js";
+import { BACKGROUND_INPUT, inputOf, isShell, processRow, programOf } from "./process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
@@ -19,10 +20,10 @@ import type { WorkPlan } from "./work.js";
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
-/** `timeout` and shells report a killed command with these exit codes. */
-const meansKilled = (code: number): boolean => code === 124 || (code > 128 && code < 160);
-/** The pause between two scans of running work grows with the time that a scan takes. */
-const SCAN_PAUSE = { leastMs: 500, factor: 500 };
+/** `timeout` and `su` report a killed command with these exit codes. 141 tells only of a closed pipe. */
+const meansKilled = (code: number): boolean => code === 124 || (code > 128 && code < 160 && code !== 141);
+/** The pause between two scans of running work grows with the processor time that a scan takes. */
+const SCAN_PAUSE = { leastMs: 500, factor: 200 };
 /** The polling interval for processes that are not our children, whose exit raises no event. */
 const POLL_MS = 50;
 /** How long to wait for processes that outlive the command before printing a message about them. */
@@ -39,6 +40,8 @@ export const outerTags = ({ env }: Context): string[] => env[RUN_ID_VARIABLE]?.s
 
 /** `config run` starts many commands, and warns only at the first. */
 let mustWarnOfZombies = process.pid === 1;
+/** Commands get this descriptor as their input. A /dev/null is opened anew, so that `isForeground` can tell it apart. */
+let input: number | undefined;
 
 export interface ChildOptions {
   /** The time between SIGTERM and SIGKILL. */
@@ -90,6 +93,7 @@ export class Child {
   #process: ChildProcess | null = null;
   #service: Service | null = null;
   #guardDeadlineMs: number | null = null;
+  #isShell = false;
   #mayBeEnding = false;
   #hasHadSigterm = false;
   #hungUpMs = -Infinity;
@@ -168,7 +172,7 @@ export class Child {
   }
 
   async #spawnAndWait({ detached }: { readonly detached: boolean }): Promise<number> {
-    const runId = [randomUUID(), ...(this.#options.tags ?? [])].join();
+    const runId = [randomUUID(), ...(this.#options.tags ?? outerTags(this.#context))].join();
     // Node.js starts a command with every signal at its default, so `nohup` is needed again. `$_` tells a nested raftkv.
     const command = [...(IGNORES_HANGUP ? [nohupPath()] : []), this.program, ...this.#args];
     const own = { [RUN_ID_VARIABLE]: runId, ...(IGNORES_HANGUP ? { _: "nohup" } : {}) };
@@ -185,18 +189,26 @@ export class Child {
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
       passed.includes(fd) ? fd : "ignore",
     );
+    stdio[0] = input ??= inputOf(process.pid) === BACKGROUND_INPUT ? openSync("/dev/null", "r+") : 0;
+    if (
+      this.#context.env["LISTEN_PID"] === String(process.pid) &&
+      !passed.includes(2 + Number(this.#context.env["LISTEN_FDS"] ?? 0))
+    )
+      this.#say(`warning: the descriptors that LISTEN_FDS names cannot be passed on to ${this.program}`);
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
     const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
-    if (plan.isService) this.#service = new Service(work);
+    if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
     this.#instructGuard();
     this.#process = child;
     if (!plan.isCommandOnly && process.platform === "linux") void this.#keepScanning();
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    // Only a command that ends by itself leaves daemons behind, which a new scan forgets.
-    if (code === null || meansKilled(code)) work.hold();
+    // Only a command that ends by itself leaves daemons behind, which a new scan forgets. A shell's code is that
+    // of its last line, and says nothing of its own end.
+    if (code === null || (meansKilled(code) && !this.#isShell)) work.hold();
     else work.list();
+    this.#instructGuard();
     // The signal that has ended the command may have reached its other processes too.
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
@@ -221,9 +233,12 @@ export class Child {
   async #keepScanning(): Promise<void> {
     for (let tookMs = 0; this.#work !== null;) {
       await sleep(SCAN_PAUSE.leastMs + SCAN_PAUSE.factor * Math.min(tookMs, POLL_MS), null, { ref: false });
-      const beganMs = performance.now();
+      const before = process.cpuUsage();
+      this.#isShell = isShell(this.#process?.pid ?? 0);
       this.#work?.list();
-      tookMs = performance.now() - beganMs;
+      this.#instructGuard();
+      const { system, user } = process.cpuUsage(before);
+      tookMs = (system + user) / 1000;
     }
   }
 
@@ -237,6 +252,7 @@ export class Child {
     this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
     if (!isUserSignal && !isReload) this.#work?.hold();
+    this.#instructGuard();
     // A second SIGTERM cuts the preparation short, and takes the place of the first.
     const preparation = signal === "SIGTERM" && !this.#hasHadSigterm ? this.#prepareStop() : null;
     this.#hasHadSigterm ||= signal === "SIGTERM";
@@ -281,7 +297,10 @@ export class Child {
     this.#instructGuard();
     this.#killAfterGrace();
     if (this.#service !== null)
-      this.#stopTimer ??= setInterval(() => this.#service?.continueStop(), 2 * POLL_MS);
+      this.#stopTimer ??= setInterval(
+        () => this.#service?.continueStop() && this.#killTimer?.refresh(),
+        2 * POLL_MS,
+      );
   }
 
   #killAfterGrace(): void {
@@ -320,8 +339,14 @@ export class Child {
 
   #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
     if (work === undefined) return;
-    const { graceMs } = this.#options;
-    this.#guard?.send({ work, untilMs: this.#guardDeadlineMs, graceMs, sentSigterm: this.#sentSigterm });
+    const [{ graceMs }, held] = [this.#options, this.#work?.held ?? []];
+    this.#guard?.send({
+      work,
+      held,
+      untilMs: this.#guardDeadlineMs,
+      graceMs,
+      sentSigterm: this.#sentSigterm,
+    });
   }
 
   async #reportSpawnFailure(child: ChildProcess): Promise<number> {

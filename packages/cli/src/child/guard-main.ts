@@ -80,6 +80,7 @@ async function guard(): Promise<void> {
     const identity = "pid" in order.work ? order.work : findByMark(order.work);
     if (identity === null) return;
     work ??= new Work(identity, (pid, { message }) => warnOnce(pid, message));
+    work.held = order.held;
     if (work.isOver()) return;
     // Ctrl-Z pauses both raftkv and the work. Paused work is harmless, so the guard waits. When the work resumes, the
     // guard waits once more, to give raftkv time to notice the lost lock and stop the work itself.
@@ -90,7 +91,7 @@ async function guard(): Promise<void> {
       await pause(POLL_STOPPED_MS);
       continue;
     }
-    const service = identity.isService === true ? new Service(work) : null;
+    const service = identity.isService === true ? new Service(work, order.graceMs) : null;
     if (order.untilMs !== null) work.hurry();
     if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { processRow } from "./process-table.js";
+import type { ProcessRow } from "./process-table.js";
 import { GUARD_VARIABLE } from "./work.js";
 import type { WorkIdentity, WorkPlan } from "./work.js";
 
@@ -12,6 +13,7 @@ export interface GuardOrder {
    * That order carries a `WorkPlan`, which has no pid.
    */
   readonly work: WorkPlan | WorkIdentity;
+  readonly held: readonly ProcessRow[];
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */
   readonly untilMs: number | null;
   readonly graceMs: number;

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync, readdirSync, readlinkSync } from "node:fs";
+import { lstatSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
 
 export interface ProcessRow {
   readonly pid: number;
@@ -125,11 +125,34 @@ export function catchesSigterm(pid: number): boolean {
   }
 }
 
-/** Checks whether a process was started with `NAME=value` in its environment. Returns false if that is unreadable. */
-export function hasVariable(pid: number, assignment: string): boolean {
+function procText(pid: number, file: string): string {
   try {
-    return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0").includes(assignment);
+    return readFileSync(`/proc/${pid}/${file}`, "latin1");
   } catch {
-    return false;
+    return "";
   }
+}
+
+/** Returns the `NAME=value` pairs with which a process was started, as far as they are readable. */
+export const variablesOf = (pid: number): string[] => procText(pid, "environ").split("\0");
+export const hasVariable = (pid: number, pair: string): boolean => variablesOf(pid).includes(pair);
+
+/** Returns the stack pointer of a blocked process, which tells one of its waits from another. */
+export const waitOf = (pid: number): string => procText(pid, "syscall").split(" ").at(-2) ?? "";
+
+/** A shell gives its background commands this input, which is /dev/null opened only for reading. */
+export const BACKGROUND_INPUT = "/dev/null 120500";
+
+export function inputOf(pid: number): string | null {
+  try {
+    return `${readlinkSync(`/proc/${pid}/fd/0`)} ${lstatSync(`/proc/${pid}/fd/0`).mode.toString(8)}`;
+  } catch {
+    return null;
+  }
+}
+
+/** Checks whether a process is a shell's foreground command, which has the shell's group and its `input`. */
+export function isForeground({ group, parent, pid }: ProcessRow, input = inputOf(parent)): boolean {
+  const hasInput = input !== null && input !== BACKGROUND_INPUT && input === inputOf(pid);
+  return hasInput && isShell(parent) && rowFromProc(parent)?.group === group;
 }

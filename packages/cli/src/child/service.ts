@@ -1,4 +1,4 @@
-import { catchesSigterm, isShell } from "./process-table.js";
+import { catchesSigterm, isForeground, isShell, waitOf } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 import { idOf } from "./work.js";
 import type { Work } from "./work.js";
@@ -12,6 +12,7 @@ export type HasSignal = (row: ProcessRow) => boolean;
  */
 export class Service {
   readonly #work: Work;
+  readonly #graceMs: number;
   /** The processes that have had SIGTERM. A second one makes many programs drop their requests. */
   readonly #terminated = new Set<string>();
   /** The processes at the beginning of the stop. A shell's later children are its cleanup, and are left alone. */
@@ -21,8 +22,12 @@ export class Service {
   #catching: ReadonlySet<string> = new Set();
   /** These orphans may be handling a signal already, and so get no SIGTERM within the grace period. */
   #spared: ReadonlySet<string> = new Set();
+  /** The foreground commands of `#present`, each with the wait of its shell. */
+  #foreground: ReadonlyMap<string, string> = new Map();
+  #halfTimeMs = Infinity;
 
-  constructor(work: Work) {
+  constructor(work: Work, graceMs: number) {
+    this.#graceMs = graceMs;
     this.#work = work;
   }
 
@@ -55,16 +60,17 @@ export class Service {
   }
 
   /**
-   * Sends SIGTERM to new orphans, which nobody else will stop. Nothing tells whether a shell has passed the signal on or
-   * waits for its foreground command, so its children get it only when the grace period is over (`isLate`), in place of
-   * SIGKILL. Returns true if a process has had it that late, since the grace period must then begin anew.
+   * Sends SIGTERM to new orphans, which nobody else will stop. A shell runs no trap while it waits for a foreground
+   * command, so that gets the signal after half of the grace period. Its other children may have had it from the trap,
+   * and get it only in place of SIGKILL (`isLate`). Returns true in both cases, since the grace must then begin anew.
    */
   continueStop(isLate = false): boolean {
     if (this.#present === null) return false;
     let wasHeldUp = false;
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
-      isLate &&
+      (isLate ||
+        (performance.now() >= this.#halfTimeMs && this.#foreground.get(idOf(row)) === waitOf(row.parent))) &&
       this.#present?.has(idOf(row)) === true &&
       rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
       isShell(row.parent);
@@ -75,7 +81,7 @@ export class Service {
       // A process that has given up its handler is stopping already, and would die of another signal.
       if (this.#catching.has(idOf(row)) && !catchesSigterm(row.pid)) continue;
       this.#work.send(row.pid, "SIGTERM");
-      wasHeldUp ||= isLate && this.#present.has(idOf(row));
+      wasHeldUp ||= (isLate || !this.#isHead(row, rows)) && this.#present.has(idOf(row));
     }
     return wasHeldUp;
   }
@@ -84,6 +90,10 @@ export class Service {
     if (this.#present !== null) return;
     this.#present = new Set(rows.map(idOf));
     this.#catching = new Set(rows.filter(({ pid }) => catchesSigterm(pid)).map(idOf));
+    this.#foreground = new Map(
+      rows.filter((row) => isForeground(row)).map((row) => [idOf(row), waitOf(row.parent)]),
+    );
+    this.#halfTimeMs = performance.now() + this.#graceMs / 2;
     this.#mainIsShell = isShell(this.#work.identity.pid);
   }
 

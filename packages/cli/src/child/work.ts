@@ -1,4 +1,13 @@
-import { hasVariable, processRow, processTable, rowFromProc } from "./process-table.js";
+import {
+  hasVariable,
+  inputOf,
+  isForeground,
+  processRow,
+  processTable,
+  programOf,
+  rowFromProc,
+  variablesOf,
+} from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 
 /** A guard has the session of its raftkv in this variable, by which a raftkv further out recognizes it. */
@@ -59,7 +68,7 @@ function exists(target: number): boolean {
  *   and the mark, and each process is signalled individually.
  *
  * A descendant may begin another session, as under `su -c`. That session belongs to the work while one of its processes
- * has a parent there. After that it is a daemon's, unless `hold` has kept it.
+ * has a parent there. After that it is a daemon's, unless `hold` has kept it or the command of `su` still runs.
  *
  * A raftkv within the work may give its own command another session. Its guard lives as long as that command, and so
  * stands for it here.
@@ -74,6 +83,9 @@ export class Work {
   #innerGuards: readonly ProcessRow[] = [];
   #otherSessions = new Set<number>();
   #heldSessions: readonly number[] = [];
+  /** `su` waits for these processes, so they outlive it only if it was killed. */
+  #awaited = new Set<string>();
+  #hasOwnSessionEnded = false;
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
@@ -85,6 +97,20 @@ export class Work {
 
   get pids(): number[] {
     return [...this.#processes, ...this.#innerGuards].map(({ pid }) => pid);
+  }
+
+  /** These processes belong to the work even without a parent, which the guard cannot find out by itself. */
+  get held(): ProcessRow[] {
+    return this.#processes.filter(
+      (row) => this.#heldSessions.includes(row.session) || this.#awaited.has(idOf(row)),
+    );
+  }
+
+  set held(rows: readonly ProcessRow[]) {
+    [this.#processes, this.#heldSessions] = [
+      [...this.#processes, ...rows],
+      rows.map(({ session }) => session),
+    ];
   }
 
   list(): readonly ProcessRow[] {
@@ -107,8 +133,9 @@ export class Work {
   }
 
   isOver(): boolean {
-    // While the known processes are alive, there is no need to scan the whole process table.
-    if (this.#processes.length === 0 || !this.#processes.every(isStillThere)) this.#scan();
+    // While a process that cannot become a daemon is alive, there is no need to scan the whole process table.
+    const own = this.#processes.filter(({ session }) => !this.#otherSessions.has(session));
+    if (![...own, ...this.held].some(isStillThere)) this.#scan();
     return this.#isOver;
   }
 
@@ -125,7 +152,7 @@ export class Work {
     const { pid, sharedSession } = this.identity;
     if (signal === "SIGKILL") for (const guard of this.#innerGuards) this.send(guard.pid, HURRY);
     if (sharedSession === null) {
-      this.send(-pid, signal);
+      if (!this.#hasOwnSessionEnded) this.send(-pid, signal);
       this.#sendOutside(pid, signal);
     } else if (this.#processes.length > 0) {
       this.#sendOutside(skipGroup, signal);
@@ -165,8 +192,9 @@ export class Work {
     const { mark, pid, sharedSession } = this.identity;
     const alive = table.filter(({ state }) => state !== "ended");
     const leaders = alive.filter((row) => row.pid === row.session);
+    const marks = leaders.map((row) => variablesOf(row.pid).find((one) => one.startsWith(GUARD_VARIABLE)));
     const guardsOf = (session: number) =>
-      leaders.filter((row) => hasVariable(row.pid, `${GUARD_VARIABLE}=${session}`));
+      leaders.filter((_, index) => marks[index] === `${GUARD_VARIABLE}=${session}`);
     const guards = guardsOf(sharedSession ?? pid).filter(
       (row) => sharedSession === null || hasVariable(row.pid, mark),
     );
@@ -177,15 +205,26 @@ export class Work {
       guards.push(...guardsOf(session));
       for (const row of alive) if (row.session === session) found.add(row);
     };
-    // An unknown leader has reused the id of a session that has ended.
-    this.#heldSessions = this.#heldSessions.filter((id) =>
-      leaders.every((row) => row.pid !== id || known.has(idOf(row))),
+    // The id of an empty session is free for a stranger, and an unknown leader is one.
+    this.#heldSessions = this.#heldSessions.filter(
+      (id) =>
+        alive.some((row) => row.session === id) &&
+        leaders.every((row) => row.pid !== id || known.has(idOf(row))),
     );
     this.#heldSessions.forEach(adopt);
+    const awaited = alive.filter((row) => this.#awaited.has(idOf(row)));
+    for (const { session } of awaited) adopt(session);
     // A zombie counts as a link, since `su` leaves its shell as one while the shell's children run on.
     for (const parent of found)
       if (!guards.some((guard) => guard.parent === parent.pid))
         for (const row of table) if (row.parent === parent.pid) adopt(row.session);
+    for (const leader of leaders)
+      if (sessions.has(leader.pid) && /^(?:su|runuser)$/.test(programOf(leader.parent) ?? ""))
+        awaited.push(
+          leader,
+          ...alive.filter((row) => row.parent === leader.pid && isForeground(row, inputOf(leader.parent))),
+        );
+    this.#awaited = new Set(awaited.map(idOf));
     [this.#processes, this.#innerGuards, this.#otherSessions] = [[...found], guards, sessions];
   }
 
@@ -198,12 +237,13 @@ export class Work {
     const { pid, started } = this.identity;
     // The command leads its own session, whose id is the command's pid. The kernel does not reuse that pid while the
     // session has any process. So if another process now has the pid, the session has ended.
-    const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
-    const inSession = isReused ? [] : table.filter(({ session }) => session === pid);
+    this.#hasOwnSessionEnded ||=
+      started !== null && table.some((row) => row.pid === pid && row.started !== started);
+    const inSession = this.#hasOwnSessionEnded ? [] : table.filter(({ session }) => session === pid);
     this.#processes = inSession.filter(({ state }) => state !== "ended");
     // Other users' processes may be hidden (hidepid in proc(5)), but the kernel still reports that their group exists.
-    const isHidden = !isReused && inSession.length === 0 && exists(-pid);
-    this.#isOver = this.#processes.length === 0 && !isHidden;
+    const isHidden = !this.#hasOwnSessionEnded && inSession.length === 0 && exists(-pid);
+    this.#isOver = this.#hasOwnSessionEnded = this.#processes.length === 0 && !isHidden;
   }
 
   /**

@@ -37,16 +37,17 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   if (argv.noWait && argv.wait !== undefined)
     throw usageError("--wait and --no-wait cannot be used together");
   return withClient(context, argv, async (client) => {
+    const waited = new AbortController();
     // A signal aborts the wait instead of killing the process at once. The client can then leave the lock's queue,
     // where it would otherwise block later waiters.
     const lock = await untilSignalled<Lock | null>(async (signal) => {
       // An overdue reservation that cannot be removed still ends with its lease.
       if (argv.noWait) await removeOverdue(client, name, signal).catch(() => undefined);
-      else void keepRemovingOverdue(client, name, signal);
+      else void keepRemovingOverdue(client, name, waited.signal);
       return argv.noWait
         ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })
         : client.lock(name, { ttlSeconds, marginPercent, ...wait, signal });
-    });
+    }).finally(() => waited.abort());
     if (lock === null) {
       throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }

@@ -30,6 +30,8 @@ interface RegisterArguments extends ClusterOptions {
 
 /** The timeout for withdrawing. It is short because Ctrl-C cannot interrupt the wait, and the key expires anyway. */
 const WITHDRAWING = { timeoutMs: 2_000 };
+/** Under `config run`, the program waits only this long for its key, since the wait counts as its uptime. */
+const PATIENT_START_MS = 1_000;
 const REPLACED_POLL_MS = 1_000;
 /** The client gives a check a third of the TTL, and at most an hour. A counted failure must come before that. */
 const CHECK_LIMIT = { ofTtl: 0.3, mostMs: 3_000_000 };
@@ -93,10 +95,9 @@ async function run(
   const child = new Child(command, context, { graceMs, beforeStop, isService: true, tags: ["register"] });
   let running: Promise<number> | null = null;
   const runOnce = (): Promise<number> => (running ??= child.run().finally(() => leaving.abort()));
-  const keepRegistered = async (client: Client, leftMs: number): Promise<number> => {
+  const keepRegistered = async (client: Client): Promise<number> => {
     const begin = async (signal: AbortSignal) => {
-      const timeoutMs = isPatient && running === null ? leftMs : undefined;
-      const registration = await client.register(key, value, { ttlSeconds, health, signal, timeoutMs });
+      const registration = await client.register(key, value, { ttlSeconds, health, signal });
       const until = command.length === 0 ? "Ctrl-C" : `${command[0]} ends`;
       context.err.write(
         `keeping the key ${JSON.stringify(key)} with the value ${JSON.stringify(value)} until ${until}\n`,
@@ -113,7 +114,7 @@ async function run(
       });
       return EXIT.done;
     }
-    const registration = await (running === null ? untilSignalled(begin) : begin(leaving.signal));
+    const registration = await (isPatient ? begin(leaving.signal) : untilSignalled(begin));
     let withdrawal: Promise<void> | null = null;
     withdraw = () => (withdrawal ??= registration.close(WITHDRAWING));
     const replaced = isPinned ? replacement(client, registration, key, leaving.signal) : null;
@@ -125,15 +126,30 @@ async function run(
       await withdraw();
     }
   };
-  for (const warn = warningOnce(context); !leaving.signal.aborted; await pause(RETRY_MS, leaving.signal)) {
+  const warn = warningOnce(context);
+  const runWithoutKey = (why: string): void => {
+    if (leaving.signal.aborted) return;
+    warn(`${command[0]} runs without its key, and raftkv keeps trying: ${why}`);
+    void runOnce();
+  };
+  if (isPatient)
+    setTimeout(() => running ?? runWithoutKey("there is no answer yet"), PATIENT_START_MS).unref();
+  for (let tries = 0; !leaving.signal.aborted; tries += 1, await pause(RETRY_MS, leaving.signal)) {
     try {
-      return await withClient(context, argv, keepRegistered, { followsRestore: true });
+      return await withClient(context, argv, keepRegistered, {
+        followsRestore: true,
+        signal: leaving.signal,
+      });
     } catch (error) {
       const { cause, message } = error as Error;
-      if (running === null && !(isPatient && willPass(cause))) throw error;
-      if (!leaving.signal.aborted)
-        warn(`${command[0]} runs without its key, and raftkv keeps trying: ${message}`);
-      void runOnce();
+      // A refusal of the first try ends the command, however slowly it comes.
+      if (tries === 0 && !leaving.signal.aborted && !(isPatient && willPass(cause))) {
+        leaving.abort();
+        child.terminate();
+        await Promise.resolve(running);
+        throw error;
+      }
+      runWithoutKey(message);
     }
   }
   return runOnce();

@@ -22,7 +22,7 @@ export interface ClusterOptions extends TlsArguments, ClusterIdArgument, LoginAr
   readonly json: boolean;
 }
 
-interface Session extends Pick<ConnectOptions, "sessionTtlMs" | "clientName"> {
+interface Session extends Pick<ConnectOptions, "sessionTtlMs" | "clientName" | "signal"> {
   /** Whether a registration may move on to the local cluster's new id after a restore. */
   readonly followsRestore?: boolean;
 }

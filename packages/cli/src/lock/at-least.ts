@@ -21,10 +21,15 @@ export async function removeOverdue(client: Client, name: string, signal: AbortS
   return entries.length > 0;
 }
 
-/** A waiter looks until no reservation is left or the client closes. Later ones are behind it in the line. */
+/** A waiter looks until `signal` aborts, and slowly while it sees no reservation, since one may yet get ahead of it. */
 export async function keepRemovingOverdue(client: Client, name: string, signal: AbortSignal): Promise<void> {
-  while (await removeOverdue(client, name, signal).catch(willPass))
-    await sleep(4 * POLL_MS, null, { ref: false });
+  while (!signal.aborted) {
+    const isReserved = await removeOverdue(client, name, signal).catch(
+      (error: unknown) => willPass(error) || null,
+    );
+    if (isReserved === null) return;
+    await sleep((isReserved ? 4 : 20) * POLL_MS, null, { ref: false });
+  }
 }
 
 /**

@@ -258,6 +258,19 @@ describe("raftkv config watch and run", () => {
     expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20, SET: 1 });
   });
 
+  it("status takes no copy that overrides the bad setting for proof", async () => {
+    const { apply, must, start, status } = await world(1);
+    await apply("POOL=20");
+    for (const env of [{}, { POOL: "5" }])
+      start("run shop --lock shop/lock --min-uptime 1s", ["sh", "-c", PROGRAM, "sh", "any"], env);
+    expect(await status("--wait --copies 2")).to.include({ code: 0 });
+    await apply("POOL=0");
+    expect((await status("--wait")).out).to.include("kv undo");
+    await apply("POOL=0\nOTHER=1");
+    const [show = ""] = /config show .*(?= \|)/.exec((await status("--wait")).out) ?? [];
+    expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20 });
+  });
+
   it("an undone release blocks no other, although its failed copy was stopped", async () => {
     const { apply, start, status } = await world(1);
     await apply("POOL=20");

@@ -13,7 +13,7 @@ import { PATIENCE_MS, itLong, standIn } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
-import { findByMark } from "../../dist/child/work.js";
+import { Work, findByMark, identify } from "../../dist/child/work.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 
@@ -181,11 +181,41 @@ describe("raftkv lock and what its command starts", () => {
       await run.until("the work ends", () => !isRunning(work));
     });
 
-    itLong("becomes a daemon when the script ends by itself", async () => {
-      const run = lock(`setsid ${WORK} & sleep 1; exit 1`);
-      const daemon = await run.pid("work");
-      expect([await run.ended(), isRunning(daemon), await isHeld()]).to.deep.equal([1, true, false]);
+    itLong("is stopped by the guard after its parent has died of SIGTERM", async () => {
+      const run = lock(`setsid ${STUBBORN}; true`, "--grace", "1h", "--ttl", "5s");
+      const work = await run.pid("work");
+      run.child.kill("SIGTERM");
+      await run.printed(/waiting for the processes/);
+      run.child.kill("SIGKILL");
+      await run.until("the work ends", () => !isRunning(work));
     });
+
+    for (const code of [1, 124, 141])
+      itLong(`becomes a daemon when the script ends by itself with ${code}`, async () => {
+        const run = lock(`setsid ${WORK} & sleep 1; exit ${code}`);
+        const daemon = await run.pid("work");
+        expect([await run.ended(), isRunning(daemon), await isHeld()]).to.deep.equal([code, true, false]);
+      });
+
+    for (const [what, script, isOver] of [
+      ["stays in the work when the script kills su", `${WORK}; true`, false],
+      ["becomes a daemon if su has run it in the background", `nohup ${WORK} | cat & wait`, true],
+    ] as const)
+      itLong(what, async function () {
+        skipUnless(this, works("su", "root", "-c", "true"), "su needs a password");
+        const run = start(["sh", "-c", `echo su=$$; exec su root -c '. ./job.sh'`], { "job.sh": script });
+        const [su, job] = [await run.pid("su"), await run.pid("work")];
+        const work = new Work(identify({ mark: "NO=mark", sharedSession: null }, su), () => undefined);
+        expect(work.list().map(({ pid }) => pid)).to.include(job);
+        process.kill(su, "SIGTERM");
+        await run.until("su ends", () => !isRunning(su));
+        expect([work.isOver(), isRunning(job)]).to.deep.equal([isOver, true]);
+        // The id of the first session is free for a stranger now.
+        const targets: number[] = [];
+        work.send = (target) => void targets.push(target);
+        work.signal("SIGTERM");
+        expect(targets).to.deep.equal(isOver ? [] : [job]);
+      });
   });
 
   it("kill -9 of raftkv's process group: the work ends while the lock is still held", async () => {

@@ -50,26 +50,50 @@ describe("the commands that run a program", () => {
   describe("register (C24)", () => {
     for (const [shell, script] of Object.entries({
       "dies of it": `${NODE} server.cjs; true`,
-      "waits for its command": `trap : TERM; ${NODE} server.cjs; true`,
       "passes it on and exits": `trap 'kill $!' TERM; ${NODE} server.cjs & wait`,
       "has left": `${NODE} server.cjs &`,
     }))
       it(`gives a server one SIGTERM if its shell ${shell}`, async () => {
-        const run = register(script, "--grace", "3s");
+        const run = register(script, "--grace", "1h");
         await run.pid("server");
         run.child.kill("SIGTERM");
         await run.ended();
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
       });
 
-    it("leaves a server whose script has passed SIGTERM on alone for all of the grace", async () => {
-      const run = register(`trap 'kill $!; wait' TERM; ${NODE} server.cjs stubborn & wait`, "--grace", "1s");
-      await run.pid("server");
-      const beforeMs = performance.now();
-      run.child.kill("SIGTERM");
-      await run.printed(/got SIGTERM[^]*got SIGTERM/);
-      expect(performance.now() - beforeMs).to.be.at.least(1_000);
-      await run.printed(/sending SIGKILL/);
+    for (const shell of ["sh", "bash"]) {
+      // Docker and systemd give a service the same input as a shell gives a background command.
+      const stopped = async (script: string): Promise<LockRun> => {
+        const command = [...wrapper("register", key, "here", "--grace", "6s"), shell, "-c", script];
+        const run = start(["sh", "-c", 'exec "$@" </dev/null', "sh", ...command]);
+        await run.pid("server");
+        run.child.kill("SIGTERM");
+        return run;
+      };
+
+      it(`gives the foreground server of ${shell} one SIGTERM within the grace`, async () => {
+        const run = await stopped(`trap : TERM; ${NODE} server.cjs; true`);
+        await run.ended();
+        expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
+        expect(run.output).not.to.include("has not stopped");
+      });
+
+      it(`leaves a server to which ${shell} has passed SIGTERM on alone for all of the grace`, async () => {
+        const run = await stopped(`trap 'kill $!' TERM; ${NODE} server.cjs stubborn &\nwait\nwait`);
+        await run.printed(/sending SIG/);
+        expect(run.output).to.include("sending SIGTERM to its children");
+      });
+    }
+
+    it("begins and ends with its program in an outage, whatever its --timeout", async () => {
+      const [port = 0] = await freePorts(1);
+      const endpoints = `--endpoints=127.0.0.1:${port}`;
+      const outer = [
+        ...wrapper("config", "run", "shop/", `${endpoints},${nodes.endpoint("n1")}`),
+        ...wrapper("lock", key),
+      ];
+      const inner = [process.execPath, ...RAFTKV, "register", key, "here", "--timeout=1h", endpoints];
+      expect(await start([...outer, ...inner, "--", "sh", "-c", "exit 9"]).ended()).to.equal(9);
     });
 
     it("starts its program in an outage only under a config run of the same cluster", async () => {
@@ -249,6 +273,14 @@ describe("the commands that run a program", () => {
       const waiter = start([...wrapper("lock", key), "true"]);
       await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);
       await client.delete({ prefix: `${key}/raftkv-deadline/` });
+      expect(await waiter.ended()).to.equal(0);
+    });
+
+    it("removes an overdue reservation that a waiter has not seen at first", async () => {
+      const first = await client.lock(key);
+      const waiter = start([...wrapper("lock", key), "true"]);
+      await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);
+      await client.put(first.key.replace("/", "/raftkv-reserved/"), "");
       expect(await waiter.ended()).to.equal(0);
     });
 

@@ -13,6 +13,7 @@ const PAUSE_MS = { first: 1_000, last: 30_000 };
 const CHECK_MS = { one: 3_000, all: 60_000 };
 /** An outage delays the end of a copy by at most this long. */
 const LEAVE_MS = 3_000;
+const PROVEN_MAX = 100;
 /** A shell reports these exit codes for a program that SIGHUP or SIGQUIT has killed. */
 const SIGNALLED = new Set([129, 131]);
 
@@ -240,6 +241,7 @@ export class Restarter {
     const { settings, state, why } = Object.assign(this.#run, news);
     const { digest, overridden, writtenAt: revision } = settings;
     if (state === "up" && digest !== this.#proven.at(-1)) this.#proven.push(digest);
+    if (this.#proven.length > PROVEN_MAX) this.#proven.shift();
     const past = { lastUp: this.#proven.at(-1), began: this.#began };
     const prefix = this.#options.fleet?.prefix ?? "";
     this.#presence?.report(this.#wanted.client, {

@@ -154,7 +154,11 @@ export async function revisionOf(client: Client, prefix: string, settings: Setti
  */
 export async function wayBack(client: Client, prefix: string, look: Rollout, revision: number | null) {
   const { copies, failed, settings } = look;
-  const up = copies.filter(({ state, wasUp }) => state === "up" || wasUp === true);
+  // A copy proves nothing about a setting that it overrides, unless the failed copy overrides it too.
+  const alike = copies.filter(({ overridden = [] }) =>
+    overridden.every((name) => failed?.overridden?.includes(name)),
+  );
+  const up = alike.filter(({ state, wasUp }) => state === "up" || wasUp === true);
   const outdated = living(up).filter(({ isNewest }) => !isNewest);
   if (failed === null || (outdated.length === 0 && up.some(({ isNewest }) => isNewest))) return null;
   const digests =
