@@ -325,7 +325,8 @@ export class Child {
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#sentSigkill) work.signal("SIGKILL");
       if (performance.now() >= nextNoticeMs && reportedPids !== work.pids.join()) {
-        const hint = reportedPids === null ? (this.#options.leftoversHint ?? "") : "";
+        const wasSignalled = this.#sentSigterm || this.#mayBeEnding || work.held.length > 0;
+        const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
         const processes = processesText(work.pids);
         this.#say(
           `${this.program} has ended; waiting for the processes that it started: ${processes}${hint}`,

@@ -133,7 +133,7 @@ async function run(
     void runOnce();
   };
   if (isPatient)
-    setTimeout(() => running ?? runWithoutKey("there is no answer yet"), PATIENT_START_MS).unref();
+    setTimeout(() => running === null && runWithoutKey("there is no answer yet"), PATIENT_START_MS).unref();
   for (let tries = 0; !leaving.signal.aborted; tries += 1, await pause(RETRY_MS, leaving.signal)) {
     try {
       return await withClient(context, argv, keepRegistered, {

@@ -186,6 +186,7 @@ describe("raftkv lock and what its command starts", () => {
       const work = await run.pid("work");
       run.child.kill("SIGTERM");
       await run.printed(/waiting for the processes/);
+      expect(run.output).not.to.include("--command-only");
       run.child.kill("SIGKILL");
       await run.until("the work ends", () => !isRunning(work));
     });
@@ -202,8 +203,8 @@ describe("raftkv lock and what its command starts", () => {
       ["becomes a daemon if su has run it in the background", `nohup ${WORK} | cat & wait`, true],
     ] as const)
       itLong(what, async function () {
-        skipUnless(this, works("su", "root", "-c", "true"), "su needs a password");
-        const run = start(["sh", "-c", `echo su=$$; exec su root -c '. ./job.sh'`], { "job.sh": script });
+        skipUnless(this, works("su", "nobody", "-s", "/bin/sh", "-c", "true"), "su needs a password");
+        const run = start(["sh", "-c", 'echo su=$$; exec su nobody -s /bin/sh -c "$0"', script], {});
         const [su, job] = [await run.pid("su"), await run.pid("work")];
         const work = new Work(identify({ mark: "NO=mark", sharedSession: null }, su), () => undefined);
         expect(work.list().map(({ pid }) => pid)).to.include(job);

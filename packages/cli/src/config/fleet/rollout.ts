@@ -79,7 +79,7 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
     [live.length < (least ?? 0), `only ${live.length} of ${least} copies can be seen`],
     [
       mark !== undefined && marker === null,
-      `the turn is with ${mark?.text()}, a copy that was killed, is cut off or runs 0.6.0, and may have failed`,
+      `the turn is with ${mark?.text()}, a copy that was stopped or killed, is cut off or runs 0.6.0, and may have failed; undo the release, or start that copy again`,
     ],
     [marker?.state === "failed", `the turn is with ${mark?.text()}, which has failed with ${marker?.prefix}`],
     [behind > 0, `${live.length - behind} of ${live.length} copies are up with it`],
