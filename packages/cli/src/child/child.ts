@@ -205,8 +205,8 @@ export class Child {
     if (!plan.isCommandOnly && process.platform === "linux") void this.#keepScanning();
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
     // Only a command that ends by itself leaves daemons behind, which a new scan forgets. A shell's code is that
-    // of its last line, and says nothing of its own end.
-    if (code === null || (meansKilled(code) && !this.#isShell)) work.hold();
+    // of its last line, and counts only if that line may have been a `su`.
+    if (code === null || (meansKilled(code) && (!this.#isShell || work.hasSu))) work.hold();
     else work.list();
     this.#instructGuard();
     // The signal that has ended the command may have reached its other processes too.

@@ -153,6 +153,8 @@ export function inputOf(pid: number): string | null {
 
 /** Checks whether a process is a shell's foreground command, which has the shell's group and its `input`. */
 export function isForeground({ group, parent, pid }: ProcessRow, input = inputOf(parent)): boolean {
+  // Without a terminal, zsh's background commands keep its input too.
+  if (/\/zsh[^/\n]*$/m.test(procText(parent, "maps"))) return false;
   const hasInput = input !== null && input !== BACKGROUND_INPUT && input === inputOf(pid);
   return hasInput && isShell(parent) && rowFromProc(parent)?.group === group;
 }

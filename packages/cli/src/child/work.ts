@@ -86,6 +86,8 @@ export class Work {
   /** `su` waits for these processes, so they outlive it only if it was killed. */
   #awaited = new Set<string>();
   #hasOwnSessionEnded = false;
+  /** Whether the last scan found a `su` that waits for its command. */
+  hasSu = false;
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
@@ -218,12 +220,17 @@ export class Work {
     for (const parent of found)
       if (!guards.some((guard) => guard.parent === parent.pid))
         for (const row of table) if (row.parent === parent.pid) adopt(row.session);
-    for (const leader of leaders)
-      if (sessions.has(leader.pid) && /^(?:su|runuser)$/.test(programOf(leader.parent) ?? ""))
-        awaited.push(
-          leader,
-          ...alive.filter((row) => row.parent === leader.pid && isForeground(row, inputOf(leader.parent))),
-        );
+    // A `su` in a session of its own may be a daemon itself.
+    const isOwnSu = (id: number): boolean =>
+      [...this.#processes, ...awaited].some((row) => row.pid === id) &&
+      /^(?:su|runuser)$/.test(programOf(id) ?? "");
+    const underSu = table.filter((row) => sessions.has(row.pid) && isOwnSu(row.parent));
+    this.hasSu = underSu.length > 0;
+    for (const leader of underSu)
+      awaited.push(
+        leader,
+        ...alive.filter((row) => row.parent === leader.pid && isForeground(row, inputOf(leader.parent))),
+      );
     this.#awaited = new Set(awaited.map(idOf));
     [this.#processes, this.#innerGuards, this.#otherSessions] = [[...found], guards, sessions];
   }

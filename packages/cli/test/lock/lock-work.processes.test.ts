@@ -198,6 +198,13 @@ describe("raftkv lock and what its command starts", () => {
         expect([await run.ended(), isRunning(daemon), await isHeld()]).to.deep.equal([code, true, false]);
       });
 
+    itLong("becomes a daemon together with a detached su", async function () {
+      skipUnless(this, works("su", "nobody", "-s", "/bin/sh", "-c", "true"), "su needs a password");
+      const run = lock(`setsid su nobody -s /bin/sh -c 'echo work=$$; exec sleep 600' & sleep 1`);
+      const daemon = await run.pid("work");
+      expect([await run.ended(), isRunning(daemon)]).to.deep.equal([0, true]);
+    });
+
     for (const [what, script, isOver] of [
       ["stays in the work when the script kills su", `${WORK}; true`, false],
       ["becomes a daemon if su has run it in the background", `nohup ${WORK} | cat & wait`, true],
