@@ -72,7 +72,8 @@ export const PROGRAMS = {
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
-    returning: [13, "a member dies and returns under a steady load, and then another dies, beside etcd", bench("returning/main")],
+    sustained: [10, "a minute each of small puts, gets and large puts, while history is compacted, beside etcd", bench("sustained")],
+    returning: [12, "a member dies and returns under a steady load, and then another dies, beside etcd", bench("returning/main")],
     streams: [30, "appends beside puts; long streams, many streams, trimming", bench("by-turns/streams")],
     counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
     queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers", bench("queue/main")],
@@ -81,7 +82,7 @@ export const PROGRAMS = {
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     checker: [1, "the history checkers", bench("checker")],
-    report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (25 min)", bench("report")],
+    report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (50 min)", bench("report")],
   },
 };
 

@@ -1,4 +1,4 @@
-// `npm run bench report`: runs the benchmarks behind docs/performance.md, and writes the page's tables, its chart and the README's figures.
+// `npm run bench report`: runs the benchmarks behind docs/performance.md, and writes the page's tables and the README's table and chart.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,24 +12,31 @@ import { flawsOf } from "./report/flaws.js";
 import { CHART, SECTIONS, withSection } from "./report/page.js";
 import type { PageResults } from "./report/page.js";
 import { readmeSection } from "./report/readme.js";
-import { sizesChart } from "./report/sizes-chart.js";
+import { timelineChart } from "./report/timeline-chart.js";
 
 const SIDES = "--peers etcd,grpc --keys 20000 --warmup-fresh 8 --warmup 3";
 const OTHER_LOADS = "put-1,put-256,get-1,get-64,get-4k,get-16k,get-256k,range-100,range-16k,watch";
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`, and `minutes` is its time on two cores. */
 const RUNS = {
+  sustained: { name: "sustained", script: "sustained.js", minutes: 10, args: "--seconds 60" },
+  returning: {
+    name: "returning",
+    script: "returning/main.js",
+    minutes: 12,
+    args: "--only small,large,flood",
+  },
   sizes: {
     name: "compare",
     script: "bench.js",
-    minutes: 11,
-    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 1,4,16 --rounds 5 --seconds 2`,
+    minutes: 6,
+    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 4,16 --rounds 3 --seconds 2`,
   },
   heavy: {
     name: "compare",
     script: "bench.js",
-    minutes: 6,
-    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 5 --seconds 1`,
+    minutes: 5,
+    args: `${SIDES} --workloads ${OTHER_LOADS} --connections 4 --rounds 3 --seconds 1`,
   },
   design: {
     name: "design",
@@ -72,6 +79,8 @@ const CLEAN_UP_LIMIT_MS = 60_000;
 
 /** The file of each result, without `.json`. */
 const FILES: Readonly<Record<keyof PageResults, string>> = {
+  sustained: "sustained",
+  returning: "returning",
   sizes: "sizes/results",
   heavy: "results",
   sync: "design-sync",
@@ -100,14 +109,14 @@ const OPTIONS = {
   ),
 };
 
-const ABOUT = `Writes the tables and the chart of docs/performance.md, and the README's figures, from saved results. It writes nothing
+const ABOUT = `Writes the tables of docs/performance.md, and the README's table and chart, from saved results. It writes nothing
 unless all results are there, come from the same source of the product, and have no failed or unsynced requests.
 A run that fails does not stop the others, and --measure can repeat it alone.
 
 The runs use the etcd, kube-apiserver and redis-server on the PATH:
 ${Object.entries(RUNS)
   .map(
-    ([run, { name, minutes, args }]) => `  ${run.padEnd(10)}${minutes} min  npm run bench ${name} -- ${args}`,
+    ([run, { name, minutes, args }]) => `  ${run.padEnd(11)}${minutes} min  npm run bench ${name} -- ${args}`,
   )
   .join("\n")}`;
 
@@ -160,9 +169,9 @@ function writePages(results: PageResults, { doc, readme }: Values<typeof OPTIONS
   let page = readFileSync(doc, "utf8");
   for (const [name, section] of Object.entries(SECTIONS))
     page = withSection(page, name, section(results) ?? "");
-  const speed = readmeSection(results, relative(dirname(summary), chart)) ?? "";
+  const speed = readmeSection(results, relative(dirname(summary), chart));
   const front = withSection(readFileSync(summary, "utf8"), "speed", speed);
-  if (results.sizes !== null) writeFileSync(chart, sizesChart(results.sizes));
+  writeFileSync(chart, timelineChart(results.returning?.runs ?? []));
   writeFileSync(doc, page);
   writeFileSync(summary, front);
   process.stdout.write(`${doc}, ${chart} and ${summary} have the new figures.\n`);

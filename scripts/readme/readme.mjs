@@ -11,6 +11,7 @@ const PAGES = ["README.md", "docs/getting-started.md"];
 const BLOCKS = {
   raftkv: ["firstScreen", "tests"],
   "The library": ["hello", "runHello"],
+  Design: ["synced"],
   "Kill a node": ["start", "kill", "restart", "etcdctl", "demo"],
   "Install raftkv in your project": ["pack", "fromTarball", "fromGit"],
   "Write a program": ["program", "inProject"],
@@ -40,10 +41,10 @@ export function useInProject(blocks, shell) {
   return runWithCluster(blocks.inProject, shell);
 }
 
-/** Runs commands that start a cluster in the background, print the value twice, and stop the cluster. */
-async function runWithCluster(commands, shell) {
+/** Runs commands that start a cluster in the background, print what is expected, and stop the cluster. */
+async function runWithCluster(commands, shell, expected = /^hello\s*hello$/m) {
   try {
-    await runBlock(commands, { ...shell, expected: /^hello\s*hello$/m });
+    await runBlock(commands, { ...shell, expected });
   } catch (error) {
     await step(["npx", "raftkv", "cluster", "stop"], { ...shell, isCleanUp: true }).catch(() => undefined);
     throw error;
@@ -78,6 +79,7 @@ export async function followReadme(blocks, { shell, folder, check, withChaos = t
     writeFileSync(join(clone, "hello.mjs"), blocks.hello);
     return runWithCluster(blocks.firstScreen + blocks.runHello, shell);
   });
+  await check("FSM_SYNC_MODE and raftkv bench", () => runWithCluster(blocks.synced, shell, /PASSED/));
   if (withChaos) await check("the chaos tests", () => runBlock(blocks.chaos, shell));
   // The demo must ignore the cluster that its user has chosen.
   await check("the demo", () => runBlock(`export RAFTKV_CLIENT_DIR=/nowhere\n${blocks.demo}`, shell));

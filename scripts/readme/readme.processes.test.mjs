@@ -15,6 +15,7 @@ const PROGRAM = `#!/bin/sh
 case "$*" in
   *--broken*) exit 1 ;;
   start) echo "starting …"; echo "The cluster is up"; exec sleep 600 ;;
+  *bench*) echo PASSED ;;
   --version) echo 11.0.0 ;;
   *get\\ greeting | hello.mjs | app.mjs) echo hello ;;
 esac

@@ -83,7 +83,7 @@ const expiry: Part = {
         millis(Math.max(0, ...windows.map((window) => latencyOf(window, 99)))),
       ]);
       const title = `Puts of 64 clients while ${rate(count)} keys expire; ${left} were left after the minute`;
-      show({ title, head: ["when", "a second", "p99 ms, median window", "worst window"], rows });
+      show({ title, head: ["when", "puts a second", "p99 ms, median window", "worst window"], rows });
     }),
 };
 

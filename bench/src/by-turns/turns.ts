@@ -93,13 +93,13 @@ export class Turns {
     const rows = figures.map(({ cells, rates }) => [...cells, ratioCell(ratioOf(rates, base))]);
     const head = [
       "load",
-      "a second",
-      "rounds",
+      "operations a second",
+      "range of the rounds",
       "p50 ms",
       "p99 ms",
       "CPU µs, servers",
       "failed",
-      "of the first",
+      "rate : first row",
     ];
     return { title, head, rows };
   }

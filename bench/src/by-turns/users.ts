@@ -89,7 +89,7 @@ const failover: Part = {
       const [without = 1, loggedIn = 1] = sides.map(({ outages }) => median(lastWrites(outages)));
       show({
         title: "Until the first and the last of 256 clients write again, as medians",
-        head: ["authentication", "first write ms", "last write ms", "kills", "of the first"],
+        head: ["authentication", "first write ms", "last write ms", "kills", "time : first row"],
         rows: sides.map(({ outages, title }) => [
           title,
           millis(median(outages.map(({ gapMicros }) => gapMicros))),
@@ -127,7 +127,7 @@ const strangers: Part = {
       const perSecond = all.sent / all.seconds;
       show({
         title: `Puts beside ${rate(perSecond)} wrong passwords a second; ${all.answered} were answered, ${all.failed} puts failed`,
-        head: ["load", "p99 ms", "rounds", "of the first"],
+        head: ["load", "p99 ms", "rounds", "p99 : first row"],
         rows: Object.entries({ alone, beside }).map(([title, rounds]) => [
           title,
           millis(median(rounds)),

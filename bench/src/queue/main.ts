@@ -134,7 +134,13 @@ async function compare(
       ...writes.map((each) => (each === 0 ? "-" : each.toFixed(3))),
     ];
   });
-  const rates = ["added a second", "worked a second", "of the first", "added and worked", "of the first"];
+  const rates = [
+    "jobs added a second",
+    "jobs worked a second",
+    "rate : first row",
+    "jobs added and worked a second",
+    "rate : first row",
+  ];
   return {
     title: `${title}, ${rate(jobs)} jobs a round`,
     head: ["queue", ...rates, "first job ms", "transactions an add", "transactions a worked job"],

@@ -28,6 +28,8 @@ const TITLES: Readonly<Record<Harm, string>> = {
   end: "clean stop of the leader",
 };
 
+export const PAUSE_COLUMN = "longest pause of all writes";
+
 export function failoverTable({ sides, trials }: FailoverResults): Table {
   const rows = (["kill", "stop", "end"] as const).flatMap((harm) =>
     sides.flatMap(({ name, title }) => {
@@ -56,7 +58,7 @@ export function failoverTable({ sides, trials }: FailoverResults): Table {
       "side",
       "trials",
       "to the first acknowledged write",
-      "longest pause of all writes",
+      PAUSE_COLUMN,
       "longest wait of any client",
     ],
     rows,

@@ -1,13 +1,14 @@
 // Decides whether saved results may be published.
 import type { PageResults } from "./page.js";
-import type { Results } from "./results.js";
+import type { Measurement, Results } from "./results.js";
 import { cellOf } from "./summary.js";
 
 const ROUNDS_MIN = 3;
+const SUSTAINED_SECONDS_MIN = 60;
 
 /** Returns the reasons why the results are not a complete and sound measurement of one build. */
 export function flawsOf(results: PageResults): string[] {
-  const { distance, failover, heavy, large, light, sizes } = results;
+  const { distance, failover, heavy, large, light, sizes, sustained } = results;
   const names = Object.keys(results) as (keyof PageResults)[];
   const flaws = names.flatMap((name) => (results[name] === null ? [`${name} has no results`] : []));
   const builds = new Map<string, string[]>();
@@ -24,6 +25,7 @@ export function flawsOf(results: PageResults): string[] {
     flaws.push(`the results come from different builds: ${list.join("; ")}`);
   }
   const needs = {
+    "sustained is shorter than a minute": sustained && sustained.seconds >= SUSTAINED_SECONDS_MIN,
     "light lacks etcd": light?.contestants.some(({ name }) => name === "etcd"),
     "light lacks Kubernetes": light?.kubernetes !== null,
     "failover lacks etcd": failover?.trials.some(({ side }) => side === "etcd"),
@@ -34,7 +36,14 @@ export function flawsOf(results: PageResults): string[] {
     "distance lacks etcd": distance?.samples.some(({ side }) => side === "etcd"),
   };
   flaws.push(...Object.entries(needs).flatMap(([flaw, isMet]) => (isMet === false ? [flaw] : [])));
+  flaws.push(...(sustained?.measurements.flatMap(flawsOfMeasurement) ?? []));
   return [...flaws, ...flawsOfLoads("sizes", sizes), ...flawsOfLoads("heavy", heavy)];
+}
+
+export function flawsOfMeasurement({ errors, side, synced, workload }: Measurement): string[] {
+  const flaws = Object.entries(errors).map(([code, count]) => `${count} failed requests (${code})`);
+  if (synced === false) flaws.push("too few syncs");
+  return flaws.map((flaw) => `the load "${workload}" of ${side} has ${flaw}`);
 }
 
 function flawsOfLoads(part: string, results: Results | null): string[] {

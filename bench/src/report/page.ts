@@ -1,22 +1,26 @@
-// The generated sections of docs/performance.md.
+// The generated sections of docs/performance.md. They leave out the figures that the README shows.
 import { readFileSync } from "node:fs";
 import { UsageError } from "@raftkv/kit";
 import { distanceTable } from "./distance-table.js";
 import type { DistanceResults } from "./distance-table.js";
-import { failoverTable } from "./failover-table.js";
+import { PAUSE_COLUMN, failoverTable } from "./failover-table.js";
 import type { FailoverResults } from "./failover-table.js";
 import { millis } from "./format.js";
 import { largeTable } from "./large-table.js";
 import type { LargeResults } from "./large-table.js";
-import { lightTable } from "./light-table.js";
+import { TITLES, lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
-import { CHART_TITLE } from "./sizes-chart.js";
+import { returningTable } from "./returning-table.js";
+import type { ReturningResults } from "./returning-table.js";
 import { ratioTo, rowsOf } from "./summary.js";
 import type { Cell, Row } from "./summary.js";
+import { RATE_COLUMN, sustainedTable } from "./sustained-table.js";
+import type { SustainedResults } from "./sustained-table.js";
 import { ratioCell, speedOf } from "./tables.js";
 import type { Table } from "./tables.js";
+import { CHARTED_SCENE } from "./timeline-chart.js";
 
 /** The tables of one part of a benchmark, as in `queue-bullmq.json`. */
 export interface PartResults extends Origin {
@@ -26,6 +30,8 @@ export interface PartResults extends Origin {
 
 /** The results behind the page. Null stands for a run that has not been made. */
 export interface PageResults {
+  readonly sustained: SustainedResults | null;
+  readonly returning: ReturningResults | null;
   readonly sizes: Results | null;
   readonly heavy: Results | null;
   readonly sync: PartResults | null;
@@ -44,6 +50,11 @@ export const CHART = "speed.svg";
 /** Each section's text, or null if it has no results. */
 export const SECTIONS: Readonly<Record<string, (results: PageResults) => string | null>> = {
   machine: ({ sizes }) => sizes && machineSection(sizes),
+  sustained: ({ sustained }) =>
+    sustained && markdownTable(without(RATE_COLUMN, sustainedTable(sustained))).trimEnd(),
+  returning: ({ returning }) =>
+    returning &&
+    markdownTable(returningTable(returning.runs.filter(({ scene }) => scene !== CHARTED_SCENE))).trimEnd(),
   sizes: ({ sizes }) => sizes && sizesSection(sizes),
   heavy: ({ heavy }) => heavy && heavySection(heavy),
   sync: ({ sync }) => sync && partSection(sync),
@@ -59,6 +70,12 @@ export const SECTIONS: Readonly<Record<string, (results: PageResults) => string 
     distance && `${markdownTable(distanceTable(distance))}\n${roundsSentence(distance.rounds)}`,
   queue: ({ queue }) => queue && partSection(queue),
 };
+
+/** Removes the row or the column that has the title. */
+function without(title: string, { head, rows }: Table): Omit<Table, "title"> {
+  const kept = (cells: readonly string[]): string[] => cells.filter((_, at) => head[at] !== title);
+  return { head: kept(head), rows: rows.filter(([first]) => first !== title).map(kept) };
+}
 
 function machineSection({ at, machine, sides }: Results): string {
   const manifest = readFileSync(new URL("../../package.json", import.meta.url), "utf8");
@@ -80,7 +97,7 @@ function lightSection(results: LightResults): string {
   const fifth =
     warmRounds === 0 || rounds === 1 ? "" : ` The fifth run was measured in ${warmRounds} of them.`;
   const note = `${roundsSentence(rounds)}${fifth}${kubernetes === null ? "" : ` ${kubernetes}.`}`;
-  return `${markdownTable(lightTable(results))}\n${note}`;
+  return `${markdownTable(without(TITLES.idleMemory, lightTable(results)))}\n${note}`;
 }
 
 /** Returns one figure of etcd, of raftkv through its client, and of raftkv through etcd's API. */
@@ -122,11 +139,11 @@ function sizesSection(results: Results): string {
       ),
     ]),
   });
-  return `![${CHART_TITLE}](${CHART})\n\n${heavySection(results)}\n\n${costs.trimEnd()}`;
+  return `${heavySection(results)}\n\n${costs.trimEnd()}`;
 }
 
 function failoverSection(results: FailoverResults): string {
-  return `${markdownTable(failoverTable(results))}\nMilliseconds: median (range).`;
+  return `${markdownTable(without(PAUSE_COLUMN, failoverTable(results)))}\nMilliseconds: median (range).`;
 }
 
 function partSection({ rounds, tables }: PartResults): string {

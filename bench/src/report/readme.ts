@@ -1,168 +1,89 @@
 // The generated section of README.md.
+import { UsageError } from "@raftkv/kit";
 import type { SideName } from "../sides/side.js";
 import type { PageResults } from "./page.js";
-import type { Results } from "./results.js";
-import { CHART_TITLE, CONNECTIONS, chartedRows, sizeOf } from "./sizes-chart.js";
-import { median, ratioTo, rowsOf } from "./summary.js";
-import type { Ratio, Row } from "./summary.js";
+import { markdownTable } from "./plain.js";
+import type { Measurement } from "./results.js";
+import { median, percentile } from "./summary.js";
+import type { Load } from "./sustained-table.js";
+import { CHARTED_SCENE, CHART_TITLE } from "./timeline-chart.js";
 
-const EITHER = new Intl.ListFormat("en-GB", { type: "disjunction" });
-const WORDS = new Intl.ListFormat("en-GB");
-/** The README's words for the workloads that are not named by their size. */
-const LOADS: Readonly<Record<string, string>> = {
-  "put-1": "lone puts",
-  "put-256": "puts of 256 clients",
-  "get-1": "lone gets",
-  "get-64": "small gets",
-  "get-4k": "gets of 4 KiB",
-  "get-16k": "gets of 16 KiB",
-  "get-256k": "gets of 256 KiB",
-  "range-100": "short ranges",
-  "range-16k": "large ranges",
-  watch: "1,000 watches",
-};
+type IsSide = (side: SideName | undefined) => boolean;
 
-/** Returns null unless the sizes and the other heavy loads have results. */
-export function readmeSection(results: PageResults, chart: string): string | null {
-  const { heavy, sizes } = results;
-  if (sizes === null || heavy === null) return null;
-  const slower = lostLoads([sizes, heavy], "raftkv");
-  const throughApi = lostLoads([sizes, heavy], "grpc").filter((load) => !slower.includes(load));
-  const sentences = [
-    putsSentence(sizes),
-    sentence("etcd is faster at", [...slower, ...lostTimes(results)]),
-    sentence("Against raftkv's etcd API, it also wins at", throughApi),
-    sentence("etcd needs less", lostCosts(results)),
-  ];
-  return `![${CHART_TITLE}](${chart})\n\n${sentences.join("").trimEnd()}`;
+/** A row of the table. `values` returns one store's samples, whose median is shown. */
+export interface Headline {
+  readonly title: string;
+  readonly unit: string;
+  readonly better: "higher" | "lower";
+  readonly values: (isSide: IsSide) => readonly number[] | undefined;
 }
 
-function sentence(start: string, items: readonly string[]): string {
-  return items.length === 0 ? "" : `${start} ${WORDS.format(items)}. `;
-}
-
-function canReverse({ highest, lowest }: Ratio): boolean {
-  return lowest <= 1 && highest >= 1;
-}
-
-/** A ratio is named only if all its rounds lie on one side of 1. */
-function putsSentence(sizes: Results): string {
-  const clear: string[] = [];
-  const even: string[] = [];
-  for (const row of chartedRows(sizes)) {
-    const ratio = ratioTo(sizes, row.workload.name, "etcd");
-    if (ratio === null) continue;
-    if (canReverse(ratio)) even.push(sizeOf(row));
-    else
-      clear.push(
-        `${ratio.ofMedians.toFixed(ratio.ofMedians < 1.1 ? 2 : 1)} times${clear.length === 0 ? " etcd's puts" : ""} at ${sizeOf(row)}`,
-      );
-  }
-  const setting = `In bursts of ${sizes.settings["seconds"]} s, with three nodes on ${sizes.machine.cores} cores, ${CONNECTIONS} connections and random values`;
-  return `${sentence(`${setting}, raftkv's client reaches`, clear)}${sentence("Either can be ahead at", even)}`;
-}
-
-/** Names the loads in which etcd's median is higher than the side's, except those that `putsSentence` calls even. */
-function lostLoads(runs: readonly Results[], side: SideName): string[] {
-  const wordsOf = (row: Row): string =>
-    LOADS[row.workload.name] ??
-    (row.workload.name.includes("@") ? `puts of ${sizeOf(row)}` : row.workload.title);
-  const connectionsOf = ({ workload }: Row): string => workload.name.split("@")[1] ?? "";
-  const lost = runs.flatMap((results) => {
-    const rows = rowsOf(results);
-    const isLost = (row: Row): boolean => {
-      const ratio = ratioTo(results, row.workload.name, "etcd", side);
-      const isHeadline = side === "raftkv" && connectionsOf(row) === String(CONNECTIONS);
-      return ratio !== null && ratio.ofMedians < 1 && !(isHeadline && canReverse(ratio));
-    };
-    return rows.filter(isLost).map((row) => {
-      const alike = rows.filter((other) => wordsOf(other) === wordsOf(row));
-      if (alike.every(isLost)) return wordsOf(row);
-      if (side !== "raftkv") return `some ${wordsOf(row)}`;
-      const counts = EITHER.format(alike.filter(isLost).map(connectionsOf));
-      return `${wordsOf(row)} on ${counts} connection${counts === "1" ? "" : "s"}`;
-    });
+function headlines({ failover, light, returning, sustained }: PageResults): Headline[] {
+  const under = (load: Load, isSide: IsSide): Measurement[] =>
+    sustained?.measurements.filter(({ side, workload }) => workload === load && isSide(side)) ?? [];
+  const rateOf = (title: string, load: Load): Headline => ({
+    title,
+    unit: "/s",
+    better: "higher",
+    values: (isSide) => under(load, isSide).map(({ perSecond }) => perSecond),
   });
-  return [...new Set(lost)];
-}
-
-interface Sample<F extends string> {
-  readonly figures: Readonly<Partial<Record<F, number | null>>>;
-}
-
-/** Names the figures whose median is lower for etcd. */
-function lowerForEtcd<F extends string, S extends Sample<F>>(
-  samples: readonly S[],
-  isEtcd: (sample: S) => boolean,
-  words: Readonly<Record<F, string>>,
-): string[] {
-  const medianOf = (figure: F, ofEtcd: boolean): number =>
-    median(samples.flatMap((sample) => (isEtcd(sample) === ofEtcd ? (sample.figures[figure] ?? []) : [])));
-  const isLower = (figure: F): boolean =>
-    medianOf(figure, true) > 0 && medianOf(figure, true) < medianOf(figure, false);
-  return (Object.keys(words) as F[]).filter(isLower).map((figure) => words[figure]);
-}
-
-/** Each round trip is compared by itself. */
-function lostAtDistance({ distance }: PageResults, words: Readonly<Record<string, string>>): string[] {
-  const far = distance?.samples ?? [];
-  return [...new Set(far.map(({ roundTripMs }) => roundTripMs))].flatMap((ms) =>
-    lowerForEtcd(
-      far.filter(({ roundTripMs }) => roundTripMs === ms),
-      ({ side }) => side === "etcd",
-      words,
+  const cost = (title: string, unit: string, values: Headline["values"]): Headline => ({
+    title,
+    unit,
+    better: "lower",
+    values,
+  });
+  return [
+    rateOf("puts of 256 bytes", "small"),
+    rateOf("puts of 16 KiB", "large"),
+    rateOf("linearizable gets", "gets"),
+    cost("a lone put", " ms", (isSide) => under("lone", isSide).map((one) => percentile(one, 50) / 1_000)),
+    cost("pause after a killed leader", " ms", (isSide) =>
+      failover?.trials.flatMap(({ harm, outage, side }) =>
+        harm === "kill" && isSide(side) ? outage.gapMicros / 1_000 : [],
+      ),
     ),
-  );
-}
-
-function lostWhenLarge({ large }: PageResults, words: Readonly<Record<string, string>>): string[] {
-  return lowerForEtcd(large?.samples ?? [], ({ title }) => title.startsWith("etcd"), words);
-}
-
-function lostWhenLight({ light }: PageResults, words: Readonly<Record<string, string>>): string[] {
-  return lowerForEtcd(
-    light?.samples ?? [],
-    ({ contestant }) => light?.contestants[contestant]?.name === "etcd",
-    words,
-  );
-}
-
-function lostTimes(results: PageResults): string[] {
-  const trials = (results.failover?.trials ?? []).map(({ harm, outage, side }) => ({
-    side,
-    figures: { [harm]: outage.gapMicros },
-  }));
-  const harms = lowerForEtcd(trials, ({ side }) => side === "etcd", {
-    kill: "kill",
-    stop: "freeze",
-    end: "clean stop",
-  });
-  const far = "some distant requests";
-  const lost = [
-    ...(harms.length === 0 ? [] : [`failover after a ${EITHER.format(harms)}`]),
-    ...lostAtDistance(results, { put: far, get: far, followerGet: far, catchUp: "catching up" }),
-    ...lostWhenLarge(results, {
-      replace: "replacing a member",
-      save: "saving a snapshot",
-      restart: "restarting",
-    }),
-    ...lostWhenLight(results, { kubernetesCreate: "serving Kubernetes", start: "starting" }),
+    cost("a returned member catches up", " s", (isSide) =>
+      returning?.runs.flatMap((run) =>
+        run.scene === CHARTED_SCENE && isSide(run.side) ? (run.caughtUpSeconds ?? []) : [],
+      ),
+    ),
+    cost("an idle node's memory", " MiB", (isSide) =>
+      light?.samples.flatMap(({ contestant, figures }) =>
+        isSide(light.contestants[contestant]?.name) ? (figures.idleMemory ?? []) : [],
+      ),
+    ),
   ];
-  return [...new Set(lost)];
 }
 
-function lostCosts(results: PageResults): string[] {
-  const costs = {
-    memory: [
-      ...lostWhenLight(results, { idleMemory: "idle", kubernetesMemory: "Kubernetes" }),
-      ...lostWhenLarge(results, { memory: "large data", peak: "large data" }),
-    ],
-    "CPU time": [
-      ...lostWhenLight(results, { idleCpu: "idle", kubernetesCpu: "Kubernetes" }),
-      ...lostAtDistance(results, { catchUpCpu: "catching up" }),
-    ],
+/** Two clusters of one build can differ by this factor, so a smaller lead names no winner. */
+const NOISE = 1.1;
+
+/** @throws {UsageError} a store has no figure. */
+export function headlineRow({ better, title, unit, values }: Headline): string[] {
+  const figureOf = (store: "raftkv" | "etcd"): number => {
+    const found =
+      values((side) => (store === "etcd" ? side === "etcd" : side === "raftkv" || side === "grpc")) ?? [];
+    if (found.length === 0) throw new UsageError(`the results lack "${title}" of ${store}`);
+    return median(found);
   };
-  return Object.entries(costs).flatMap(([cost, where]) =>
-    where.length === 0 ? [] : [`${cost} (${[...new Set(where)].join(", ")})`],
-  );
+  const [ours, theirs] = [figureOf("raftkv"), figureOf("etcd")];
+  const lead = Math.max(ours, theirs) / Math.min(ours, theirs);
+  const winner = ours > theirs === (better === "higher") ? "raftkv" : "etcd";
+  const shown = (figure: number): string =>
+    figure.toLocaleString("en-US", { maximumSignificantDigits: figure < 100 ? 2 : 3 });
+  return [
+    title,
+    shown(ours) + unit,
+    shown(theirs) + unit,
+    lead < NOISE ? "even" : `${winner}, ${shown(lead)}×`,
+  ];
+}
+
+export function readmeSection(results: PageResults, chart: string): string {
+  const table = markdownTable({
+    head: ["", "raftkv", "etcd", "better"],
+    rows: headlines(results).map(headlineRow),
+  });
+  return `${table}\n![${CHART_TITLE}](${chart})`;
 }

@@ -5,10 +5,11 @@ import { describeThisRun } from "../machine.js";
 import { Progress } from "../progress.js";
 import { saveResults } from "../report/files.js";
 import { plainTable } from "../report/plain.js";
+import { returningTable } from "../report/returning-table.js";
+import type { Run } from "../report/returning-table.js";
 import { installedSides, withSide } from "../running.js";
 import { SIDES } from "../sides/index.js";
 import { SCENES, playScene } from "./scene.js";
-import type { Figures } from "./scene.js";
 
 const OPTIONS = {
   only: someOf("the scenes", Object.keys(SCENES) as (keyof typeof SCENES)[]),
@@ -17,16 +18,11 @@ const OPTIONS = {
   outDirectory: OUT,
 };
 
-interface Run extends Figures {
-  readonly scene: string;
-  readonly side: string;
-}
-
 async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
   const { directory, only, outDirectory, peers } = options;
   const sides = await installedSides([SIDES.grpc, ...peers.map((name) => SIDES[name])]);
   const origin = describeThisRun();
-  const scenes = only.map((name) => SCENES[name]);
+  const scenes = only.map((name) => ({ name, ...SCENES[name] }));
   const progress = new Progress(sides.length * scenes.reduce((seconds, { at }) => seconds + at.end, 0));
   const runs: Run[] = [];
   const onSecond = (second: number): void => {
@@ -47,23 +43,14 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
         const figures = await withSide(side, start, (running) =>
           playScene(running, scene, { signal, onSecond }),
         );
-        runs.push({ scene: scene.title, side: side.title, ...figures });
+        runs.push({ scene: scene.name, side: side.name, ...figures });
       }
   } finally {
     progress.stop();
   }
   const versions = sides.map((side) => ({ title: side.title, version: side.version() }));
   const path = await saveResults(outDirectory, "returning", { ...origin, sides: versions, runs });
-  const head = ["load", "store", "caught up, s", "pause, ms", "p99, ms", "puts a second", "failed"];
-  const rows = runs.map((run) => [
-    run.scene,
-    run.side,
-    String(run.caughtUpSeconds ?? "never"),
-    ...[run.pauseMs, run.p99Ms, run.putsPerSecond, run.failed].map((figure) => figure.toFixed(0)),
-  ]);
-  process.stdout.write(
-    `${plainTable({ title: "A member returns", head, rows })}\n${path} has each second.\n`,
-  );
+  process.stdout.write(`${plainTable(returningTable(runs))}\n${path} has the puts over time.\n`);
   return runs.length > 0 && runs.every(({ caughtUpSeconds }) => caughtUpSeconds !== null) ? 0 : EXIT_FAILED;
 }
 

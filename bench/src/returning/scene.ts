@@ -10,7 +10,7 @@ const STATUS_TIMEOUT_MS = 800;
 
 export interface Scene {
   readonly title: string;
-  readonly load: Pick<Job, "clients" | "keys" | "ratePerSecond" | "valueBytes">;
+  readonly load: Pick<Job, "clients" | "keys" | "ratePerSecond" | "valueBytes"> & Partial<Job>;
   readonly historySeconds: number;
   /** The seconds at which a follower dies and returns, a second member dies, and the run ends. */
   readonly at: Readonly<Record<"kill" | "start" | "secondKill" | "end", number>>;
@@ -34,10 +34,11 @@ export const SCENES = {
   },
   flood: {
     title: "a flood of 256-byte puts, away for 10 s",
-    load: { clients: 256, keys: 100_000, ratePerSecond: 0, valueBytes: 256 },
-    historySeconds: 3_600,
-    at: { kill: 10, start: 20, secondKill: 70, end: 90 },
-    second: "follower",
+    // etcd loses the puts that it has forwarded to a dead leader, so a longer timeout would lengthen its pause.
+    load: { clients: 256, keys: 100_000, ratePerSecond: 0, valueBytes: 256, timeoutMs: 1_000 },
+    historySeconds: 20,
+    at: { kill: 15, start: 25, secondKill: 60, end: 70 },
+    second: "leader",
   },
 } as const satisfies Record<string, Scene>;
 
@@ -49,8 +50,8 @@ export interface Figures {
   readonly p99Ms: number;
   readonly putsPerSecond: number;
   readonly failed: number;
-  /** The puts that had been acknowledged by the end of each second. */
-  readonly totals: readonly number[];
+  /** The puts that had been acknowledged at each report of the loader. */
+  readonly totals: readonly { readonly second: number; readonly puts: number }[];
 }
 
 export async function playScene(
@@ -63,16 +64,16 @@ export async function playScene(
   const [survivor, doomed] = second === "leader" ? [other, leader] : [leader, other];
   return withLoaders(running.loaderOf([survivor]), { count: 1, signal }, async (loaders) => {
     const times = { warmupSeconds: 0, seconds: at.end, afterMarkSeconds: at.end };
-    let total = 0;
-    const hooks = { onMeasuring() {}, onRecovered() {}, onProgress: (puts: number) => void (total = puts) };
-    const totals: number[] = [];
+    const beganMs = performance.now();
+    const totals = [{ second: 0, puts: 0 }];
+    const onProgress = (puts: number): void =>
+      void totals.push({ second: (performance.now() - beganMs) / 1_000, puts });
+    const hooks = { onMeasuring() {}, onRecovered() {}, onProgress };
     const direct = async (): Promise<number | null> => {
-      const beganMs = performance.now();
       let caughtUpSeconds: number | null = null;
       let earlier = Infinity;
       for (let now = 1; now <= at.end; now += 1) {
         await delay(Math.max(0, beganMs + 1_000 * now - performance.now()), null, { signal });
-        totals.push(total);
         onSecond(now);
         if (now === at.kill) running.signal(away, "SIGKILL");
         if (now === at.start) await running.restart(away);

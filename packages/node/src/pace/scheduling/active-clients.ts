@@ -6,7 +6,7 @@ export const LIGHT_COST = 16 * 1024;
 export const ACTIVE_MS_MIN = 100;
 const ACTIVE_MS_MAX = 2_000;
 
-/** What is remembered of a client that is not heavy. Only `ActiveClients` changes it. */
+/** The scheduler keeps this record of a client that is not heavy. Only `ActiveClients` changes it. */
 export class Activity {
   demand = 0;
   activeUntilMs = -Infinity;

@@ -1,6 +1,6 @@
 import { invariant } from "raft-ts";
 
-/** What one client has in progress. The client holds it as `Readonly`, so that only `Counters` changes it. */
+/** These count one client's work in progress. The client holds them as `Readonly`, so only `Counters` changes them. */
 export class Account {
   requests = 0;
   bytes = 0;

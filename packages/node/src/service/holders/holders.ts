@@ -33,7 +33,7 @@ export interface HoldersOptions {
   readonly store: () => Store | null;
 }
 
-/** Counts this node's connections and watches by holder, and applies the users' quotas to them and to requests (F18). */
+/** Counts this node's connections and watches by holder (F18, F21), and applies the users' quotas and rates (F22). */
 export class Holders {
   readonly address: ClientAddress;
   readonly connections = new Holdings();

@@ -20,7 +20,7 @@ async function leak(cluster: SimulatedCluster, options: Partial<ConnectOptions>)
   return clients;
 }
 
-describe("the reserve of connections (F18)", () => {
+describe("the reserve of connections (F18, F21)", () => {
   it("lets in root and a user who holds little, for good, but not the one who has leaked", () =>
     simulate(SMALL, async (cluster) => {
       await (await addTeams(cluster)).close();

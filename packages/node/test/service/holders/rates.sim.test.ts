@@ -15,7 +15,7 @@ async function limited(cluster: SimulatedCluster, limits: object) {
 const times = <T>(count: number, act: (at: number) => T): T[] =>
   Array.from({ length: count }, (_, at) => act(at));
 
-describe("a user's rate (F18)", () => {
+describe("a user's rate (F22)", () => {
   it("delays requests in their order, and refuses those that would wait too long, without effect", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { keyCount, reports } = await limited(cluster, { requestsPerSecond: 10 });

@@ -1,0 +1,44 @@
+import { mebibytes, millis, rate } from "./format.js";
+import type { Measurement, Origin } from "./results.js";
+import { percentile } from "./summary.js";
+import type { Table } from "./tables.js";
+
+export const LOAD_TITLES = {
+  small: "puts of 256 bytes, 256 clients",
+  large: "puts of 16 KiB, 64 clients",
+  gets: "linearizable gets, 256 clients",
+  lone: "a lone put",
+} as const;
+export type Load = keyof typeof LOAD_TITLES;
+
+/** Both stores are loaded through etcd's API. Each pair has the name of a side and that of its store. */
+export const STORES = [
+  ["grpc", "raftkv"],
+  ["etcd", "etcd"],
+] as const;
+export const RATE_COLUMN = "requests a second";
+
+/** The contents of `sustained.json`. */
+export interface SustainedResults extends Origin {
+  readonly seconds: number;
+  readonly measurements: readonly Measurement[];
+}
+
+export function sustainedTable({ measurements }: SustainedResults): Table {
+  const rows = Object.entries(LOAD_TITLES).flatMap(([load, title]) =>
+    STORES.flatMap(([name, store]) =>
+      measurements
+        .filter(({ side, workload }) => side === name && workload === load)
+        .map((one) => [
+          title,
+          store,
+          rate(one.perSecond),
+          millis(percentile(one, 99)),
+          rate((one.servers.cpuSeconds * 1e6) / one.operations),
+          mebibytes(one.servers.peakResidentBytes),
+        ]),
+    ),
+  );
+  const head = ["load", "store", RATE_COLUMN, "p99, ms", "servers' CPU for a request, µs", "largest node"];
+  return { title: "Sustained loads", head, rows };
+}

@@ -1,0 +1,87 @@
+// `npm run bench sustained`: measures the rates that a cluster keeps up while it compacts its history.
+import { option } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
+import { DIRECTORY, EXIT_FAILED, OUT, runCommand, someOf } from "./command.js";
+import { JOB_DEFAULTS } from "./loader/protocol.js";
+import type { Job } from "./loader/protocol.js";
+import { describeThisRun } from "./machine.js";
+import { measureJob, toMeasurement } from "./measure.js";
+import { untilCalm } from "./meters/processes.js";
+import { Progress } from "./progress.js";
+import { saveResults } from "./report/files.js";
+import { flawsOfMeasurement } from "./report/flaws.js";
+import { plainTable } from "./report/plain.js";
+import type { Measurement } from "./report/results.js";
+import { LOAD_TITLES, sustainedTable } from "./report/sustained-table.js";
+import type { Load, SustainedResults } from "./report/sustained-table.js";
+import { inTurns, installedSides, withLoaders, withSide } from "./running.js";
+import { SIDES } from "./sides/index.js";
+import type { Side } from "./sides/side.js";
+
+const HISTORY_SECONDS = 20;
+/** A flood is measured only once its first puts are old enough to be compacted. */
+const FLOOD = { warmupSeconds: HISTORY_SECONDS };
+/** The loads of one entry follow each other on one fresh cluster, which is filled first. */
+const CLUSTERS: readonly { data: Partial<Job>; loads: readonly (readonly [Load, Partial<Job>])[] }[] = [
+  {
+    data: { clients: 256, keys: 100_000, valueBytes: 256 },
+    loads: [
+      ["small", FLOOD],
+      ["gets", { operation: "get" }],
+      ["lone", { clients: 1, connections: 1, seconds: 10 }],
+    ],
+  },
+  { data: { clients: 64, keys: 20_000, valueBytes: 16_384 }, loads: [["large", FLOOD]] },
+];
+
+const OPTIONS = {
+  seconds: option.integer("how long each rate is measured", 60, 1, 3_600),
+  peers: someOf("the other side", ["etcd"]),
+  directory: DIRECTORY,
+  outDirectory: OUT,
+};
+
+async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
+  const { directory, outDirectory, peers, seconds } = options;
+  const sides = await installedSides([SIDES.grpc, ...peers.map((name) => SIDES[name])]);
+  const origin = describeThisRun();
+  const progress = new Progress(sides.length * CLUSTERS.flatMap(({ loads }) => loads).length);
+  const start = { directory, nodes: 3, signal, historySeconds: HISTORY_SECONDS, profileDirectory: null };
+  const measurements: Measurement[] = [];
+  const measure = (side: Side, { data, loads }: (typeof CLUSTERS)[number]): Promise<void> =>
+    withSide(side, start, (running) =>
+      withLoaders(running.loader, { count: 1, signal }, async (loaders) => {
+        const base = { ...JOB_DEFAULTS, connections: 4, seconds, ...data };
+        progress.begin(`${side.title}: putting every key`);
+        await measureJob(running, loaders, { ...base, mode: "fill", warmupSeconds: 0 }, progress);
+        for (const [workload, shape] of loads) {
+          progress.begin(`${side.title}: ${LOAD_TITLES[workload]}`);
+          await untilCalm([...running.pids().values()]);
+          const job = { ...base, ...shape };
+          const measured = await measureJob(running, loaders, job, progress);
+          measurements.push(toMeasurement(measured, job, { round: 0, side: side.name, workload }));
+          progress.done();
+        }
+      }),
+    );
+  try {
+    for (const [turn, cluster] of CLUSTERS.entries())
+      for (const side of inTurns(sides, turn)) await measure(side, cluster);
+  } finally {
+    progress.stop();
+  }
+  const results: SustainedResults = { ...origin, seconds, measurements };
+  await saveResults(outDirectory, "sustained", results);
+  process.stdout.write(plainTable(sustainedTable(results)));
+  const flaws = measurements.flatMap(flawsOfMeasurement);
+  for (const flaw of flaws) process.stderr.write(`error: ${flaw}\n`);
+  return measurements.length > 0 && flaws.length === 0 ? 0 : EXIT_FAILED;
+}
+
+await runCommand({
+  name: "bench sustained",
+  about: `Floods a cluster through etcd's API with small puts, gets and large puts, while history older than ${HISTORY_SECONDS} s is compacted.
+Also times a lone put.`,
+  options: OPTIONS,
+  run: main,
+});
