@@ -53,8 +53,8 @@ const RUNS = {
   failover: {
     name: "failover",
     script: "failover.js",
-    minutes: 1,
-    args: "--harms kill,stop --times 3 --after 3.5",
+    minutes: 2,
+    args: "--harms kill,stop --times 5 --after 3.5",
   },
   large: { name: "large", script: "large/main.js", minutes: 4, args: "--rounds 3 --keys 1000000" },
   distance: {
@@ -110,7 +110,7 @@ const OPTIONS = {
 };
 
 const ABOUT = `Writes the tables of docs/performance.md, and the README's table and chart, from saved results. It writes nothing
-unless all results are there, come from the same source of the product, and have no failed or unsynced requests.
+unless all results are there, come from the same source of the product, and have no unsynced requests, nor failed ones in a healthy cluster.
 A run that fails does not stop the others, and --measure can repeat it alone.
 
 The runs use the etcd, kube-apiserver and redis-server on the PATH:

@@ -28,7 +28,7 @@ const CLUSTERS: readonly { data: Partial<Job>; loads: readonly (readonly [Load, 
     loads: [
       ["small", FLOOD],
       ["gets", { operation: "get" }],
-      ["lone", { clients: 1, connections: 1, seconds: 10 }],
+      ["lone", { clients: 1, connections: 1, warmupSeconds: 3, seconds: 10 }],
     ],
   },
   { data: { clients: 64, keys: 20_000, valueBytes: 16_384 }, loads: [["large", FLOOD]] },
@@ -51,7 +51,7 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
   const measure = (side: Side, { data, loads }: (typeof CLUSTERS)[number]): Promise<void> =>
     withSide(side, start, (running) =>
       withLoaders(running.loader, { count: 1, signal }, async (loaders) => {
-        const base = { ...JOB_DEFAULTS, connections: 4, seconds, ...data };
+        const base = { ...JOB_DEFAULTS, connections: 4, seconds, timeoutMs: 30_000, ...data };
         progress.begin(`${side.title}: putting every key`);
         await measureJob(running, loaders, { ...base, mode: "fill", warmupSeconds: 0 }, progress);
         for (const [workload, shape] of loads) {

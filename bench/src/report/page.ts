@@ -12,7 +12,7 @@ import { TITLES, lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
-import { returningTable } from "./returning-table.js";
+import { CAUGHT_UP_COLUMN, returningTable } from "./returning-table.js";
 import type { ReturningResults } from "./returning-table.js";
 import { ratioTo, rowsOf } from "./summary.js";
 import type { Cell, Row } from "./summary.js";
@@ -52,9 +52,7 @@ export const SECTIONS: Readonly<Record<string, (results: PageResults) => string 
   machine: ({ sizes }) => sizes && machineSection(sizes),
   sustained: ({ sustained }) =>
     sustained && markdownTable(without(RATE_COLUMN, sustainedTable(sustained))).trimEnd(),
-  returning: ({ returning }) =>
-    returning &&
-    markdownTable(returningTable(returning.runs.filter(({ scene }) => scene !== CHARTED_SCENE))).trimEnd(),
+  returning: ({ returning }) => returning && returningSection(returning),
   sizes: ({ sizes }) => sizes && sizesSection(sizes),
   heavy: ({ heavy }) => heavy && heavySection(heavy),
   sync: ({ sync }) => sync && partSection(sync),
@@ -140,6 +138,16 @@ function sizesSection(results: Results): string {
     ]),
   });
   return `${heavySection(results)}\n\n${costs.trimEnd()}`;
+}
+
+function returningSection({ runs }: ReturningResults): string {
+  const { head, rows } = returningTable(runs);
+  const shown = rows.map((row, at) =>
+    runs[at]?.scene === CHARTED_SCENE
+      ? row.with(head.indexOf(CAUGHT_UP_COLUMN), "[README](../README.md#speed)")
+      : row,
+  );
+  return markdownTable({ head, rows: shown }).trimEnd();
 }
 
 function failoverSection(results: FailoverResults): string {

@@ -14,13 +14,15 @@ export interface ReturningResults extends Origin {
   readonly runs: readonly Run[];
 }
 
+export const CAUGHT_UP_COLUMN = "caught up after, s";
+
 export function returningTable(runs: readonly Run[]): Table {
   return {
     title: "A member returns",
     head: [
       "load",
       "store",
-      "caught up after, s",
+      CAUGHT_UP_COLUMN,
       "pause at the second kill, ms",
       "p99, ms",
       "puts a second",

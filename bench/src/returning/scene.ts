@@ -4,9 +4,11 @@ import { epochMicros } from "../loader/outage.js";
 import { JOB_DEFAULTS } from "../loader/protocol.js";
 import type { Job } from "../loader/protocol.js";
 import { withLoaders } from "../running.js";
+import { SideError } from "../sides/side.js";
 import type { RunningSide } from "../sides/side.js";
 
 const STATUS_TIMEOUT_MS = 800;
+const POLL_EVERY_MS = 200;
 
 export interface Scene {
   readonly title: string;
@@ -70,24 +72,23 @@ export async function playScene(
       void totals.push({ second: (performance.now() - beganMs) / 1_000, puts });
     const hooks = { onMeasuring() {}, onRecovered() {}, onProgress };
     const direct = async (): Promise<number | null> => {
-      let caughtUpSeconds: number | null = null;
-      let earlier = Infinity;
+      let caughtUp = Promise.resolve<number | null>(null);
       for (let now = 1; now <= at.end; now += 1) {
         await delay(Math.max(0, beganMs + 1_000 * now - performance.now()), null, { signal });
         onSecond(now);
         if (now === at.kill) running.signal(away, "SIGKILL");
-        if (now === at.start) await running.restart(away);
+        if (now === at.start) {
+          caughtUp = secondsToCatchUp(running, { away, survivor, signal, limitSeconds: at.end - now });
+          await running.restart(away);
+        }
         if (now === at.secondKill) {
+          if ((await running.leader()) !== leader)
+            throw new SideError("the leader changed before the second kill");
           running.signal(doomed, "SIGKILL");
           loaders.control({ mark: Math.round(epochMicros()) });
         }
-        if (now < at.start || caughtUpSeconds !== null) continue;
-        const askedSeconds = (performance.now() - beganMs) / 1_000;
-        const [own, latest] = await Promise.all([revisionAt(running, away), revisionAt(running, survivor)]);
-        if (own >= earlier) caughtUpSeconds = Math.round(askedSeconds) - at.start;
-        earlier = latest;
       }
-      return caughtUpSeconds;
+      return caughtUp;
     };
     const [result, caughtUpSeconds] = await Promise.all([
       loaders.run({ ...JOB_DEFAULTS, ...load, ...times, mode: "steady", connections: 4 }, hooks),
@@ -104,6 +105,31 @@ export async function playScene(
       totals,
     };
   });
+}
+
+interface Return {
+  readonly away: string;
+  readonly survivor: string;
+  readonly limitSeconds: number;
+  readonly signal: AbortSignal;
+}
+
+/** Waits until `away` has what `survivor` had a second earlier. Returns null if it never does. */
+async function secondsToCatchUp(
+  running: RunningSide,
+  { away, limitSeconds, signal, survivor }: Return,
+): Promise<number | null> {
+  const beganMs = performance.now();
+  const elapsed = (): number => (performance.now() - beganMs) / 1_000;
+  const seen: { second: number; revision: number }[] = [];
+  while (elapsed() < limitSeconds && !signal.aborted) {
+    const [own, latest] = await Promise.all([revisionAt(running, away), revisionAt(running, survivor)]);
+    const now = elapsed();
+    seen.push({ second: now, revision: latest });
+    if (seen.some(({ revision, second }) => second >= now - 1 && own >= revision)) return now;
+    await delay(POLL_EVERY_MS);
+  }
+  return null;
 }
 
 /** Returns NaN if the member does not answer in time. */
