@@ -274,7 +274,13 @@ async function failingTest(folder, tests) {
 function run(args, cwd) {
   // A copy of the command has no bundle.
   const env = basename(cwd) === "cli" ? { ...process.env, RAFTKV_TEST_UNBUNDLED: "1" } : process.env;
-  const options = { cwd, env, maxBuffer: 2 ** 28, timeout: MINUTES_MAX * 60_000 };
+  // A fixed seed gives each mutant the same verdict in every run.
+  const options = {
+    cwd,
+    env: { RAFTKV_SEED: "1", ...env },
+    maxBuffer: 2 ** 28,
+    timeout: MINUTES_MAX * 60_000,
+  };
   return new Promise((resolve) => {
     execFile(process.execPath, args, options, (error, stdout) => {
       resolve({ code: error === null ? 0 : (error.code ?? error.signal ?? "an error"), output: stdout });

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
+import { replayLine } from "./replay.mjs";
 
 export const MOCHA = join("node_modules", "mocha", "bin", "mocha.js");
 const LOOK_EVERY_MS = 250;
@@ -12,7 +13,7 @@ const LOOK_EVERY_MS = 250;
 const GRACE_MS = 5_000;
 
 /**
- * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. One failure is added
+ * Resolves with `{ passed, skipped, failed: [{ title, error, again }], seconds: { file: n }, output }`. One failure is added
  * if the process fails although no test did, if no test starts or finishes for `silenceMs`, or if `signal` aborts it.
  */
 export async function runBatch(
@@ -34,7 +35,12 @@ export async function runBatch(
     });
     closeSync(output);
     const trouble = await watch(child, eventsPath, { silenceMs, signal });
-    return { ...resultOf(eventsPath, files, trouble), output: readFileSync(outputPath, "utf8") };
+    const printed = readFileSync(outputPath, "utf8");
+    const result = resultOf(eventsPath, files, trouble);
+    // The seed is taken from the output, because a process that hangs or dies reports nothing more.
+    const seed = /^RAFTKV_SEED=(\d+)$/m.exec(printed)?.[1];
+    for (const failure of result.failed) failure.again ??= replayLine(files, seed, env);
+    return { ...result, output: printed };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -82,11 +88,11 @@ function resultOf(eventsPath, files, trouble) {
   let isComplete = false;
   // The last line is empty, or was cut off.
   for (const line of readFileSync(eventsPath, "utf8").split("\n").slice(0, -1)) {
-    const { kind, title, error, file, ms } = JSON.parse(line);
+    const { kind, title, error, again, file, ms } = JSON.parse(line);
     if (kind === "begin") running = title;
     else if (kind === "pass") result.passed += 1;
     else if (kind === "skip") result.skipped.push(title);
-    else if (kind === "fail") result.failed.push({ title, error });
+    else if (kind === "fail") result.failed.push({ title, error, again });
     else if (kind === "end") isComplete = true;
     else if (kind === "suite") {
       const name = relative(".", file);

@@ -21,6 +21,14 @@ export function compiledPath(source) {
     .replace(/\.ts$/, ".js");
 }
 
+/** Returns the source file for a compiled test. */
+export function sourcePath(compiled) {
+  return compiled.replace(
+    /\/dist(-test)?(\/.*)\.js$/,
+    (_, isTest, name) => `/${isTest ? "test" : "src"}${name}.ts`,
+  );
+}
+
 /** Returns the compiled paths of all test files. */
 export function testFiles() {
   // The examples' test is written for node:test, as a user's test would be.

@@ -10,7 +10,7 @@ const IDLE_SHARE = 0.2;
 const IDLE_MS = 2_000;
 
 /**
- * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n } }`. A passing batch prints one
+ * Resolves with `{ passed, skipped, failed: [{ title, error, again }], seconds: { file: n } }`. A passing batch prints one
  * line and its reasons for skipping; a failing batch prints its whole output. `processWorkers` of the workers take the
  * batches that start processes first, and the others take those last. `spareWorkers` more work only while the
  * processors are idle, as when all running tests wait for timers.
@@ -68,7 +68,7 @@ function takeBatch(waiting, prefersProcesses) {
 
 function describe(files, { passed, skipped, failed, output }) {
   const which = files.length === 1 ? files[0] : `${files[0]} and ${files.length - 1} more`;
-  if (failed.length > 0) return `FAILED ${which}\n${output}\nagain: npm test -- ${files.join(" ")}\n`;
+  if (failed.length > 0) return `FAILED ${which}\n${output}`;
   const notes = output
     .split("\n")
     .filter((line) => /^\s*skipped\b|\bseeds?[ =:]+\d|RAFTKV_SEED=/i.test(line));

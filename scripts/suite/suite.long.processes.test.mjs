@@ -1,9 +1,10 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "../../tests/kit/dist/index.js";
+import { MOCHA, runBatch } from "./batch.mjs";
 import { batchesOf, compiledPath, everydayFiles, longFiles, testFiles } from "./plan.mjs";
 import { runPool } from "./pool.mjs";
 
@@ -79,8 +80,30 @@ describe("a test run", () => {
       "e: mocha ended with 0 before its last test",
       "g: mocha ended with SIGKILL",
     ]);
-    expect(said.join("\n")).to.contain("skipped: no moon").and.to.contain("again: npm test -- ");
+    expect(said.join("\n")).to.contain("skipped: no moon");
   });
+
+  for (const [how, ending] of Object.entries({ fails: "throw new Error()", dies: "process.reallyExit(1)" })) {
+    it(`gives a line that repeats the seed and the size of a test that ${how}`, async () => {
+      const path = join(folder, "a store's $test.test.mjs");
+      const kit = JSON.stringify(new URL("../../tests/kit/dist/index.js", import.meta.url));
+      writeFileSync(
+        path,
+        `import { byTier, seeds } from ${kit};
+        it("a", () => { console.log("drew", ...seeds(byTier(2, 3))); ${ending}; });`,
+      );
+      const env = { PATH: process.env.PATH };
+      const { failed, output } = await runBatch([path], {
+        env: { ...env, RAFTKV_SEED: "fresh", RAFTKV_TEST_TIER: "quick" },
+        silenceMs: 600_000,
+      });
+      // `npm test` would wait for a build before it started mocha.
+      const line = failed[0].again.replace(/^again: (.*)npm test --/, `$1node ${MOCHA}`);
+      const { status, stdout } = spawnSync("sh", ["-c", line], { env, encoding: "utf8" });
+      expect(stdout).to.contain(/drew \d+ \d+\n/.exec(output)[0]);
+      expect(status).to.equal(1);
+    });
+  }
 
   it("ends a test that blocks the event loop, with the process that it waits for, and names it", async () => {
     const pidFile = join(folder, "pid");

@@ -2,6 +2,8 @@
 // scripts/suite/batch.mjs counts by them, and learns which test it was when a process hangs or dies.
 import fs from "node:fs";
 import Mocha from "mocha";
+import { replayLine } from "../../scripts/suite/replay.mjs";
+import { usedSeed } from "../kit/dist/seed.js";
 
 // Some tests make functions of `fs` fail, and their stubs are still in place when their result is reported.
 const { openSync, writeSync } = fs;
@@ -9,6 +11,13 @@ const { openSync, writeSync } = fs;
 export default class SpecWithEvents extends Mocha.reporters.Spec {
   constructor(runner, options) {
     super(runner, options);
+    const env = { ...process.env };
+    const allFiles = new Set([...runner.suite.suites, ...runner.suite.tests].map(({ file }) => file));
+    // A root hook belongs to no file.
+    const again = ({ file }) => replayLine(file ? [file] : [...allFiles], usedSeed(), env);
+    runner.once("end", () => {
+      for (const line of new Set(this.failures.map(again))) console.log(line);
+    });
     const path = process.env.RAFTKV_TEST_EVENTS;
     if (path === undefined) return;
     // Tests that start mocha themselves must not be counted by what that one runs.
@@ -29,7 +38,12 @@ export default class SpecWithEvents extends Mocha.reporters.Spec {
     runner.on("pass", () => tell({ kind: "pass" }));
     runner.on("pending", (test) => tell({ kind: "skip", title: test.fullTitle() }));
     runner.on("fail", (test, error) => {
-      tell({ kind: "fail", title: test.fullTitle(), error: error.stack ?? String(error) });
+      tell({
+        kind: "fail",
+        title: test.fullTitle(),
+        error: error.stack ?? String(error),
+        again: again(test),
+      });
     });
     runner.once("end", () => tell({ kind: "end" }));
   }

@@ -5,7 +5,6 @@ import { Random, seed as firstSeed } from "@raftkv/kit";
 import { isLinearizableKv, isLinearizableRegister, isLinearizableString } from "./support/brute-force.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference, Shape } from "./support/generate.js";
-import { replayLine } from "./support/random.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
 const FIRST_SEED = firstSeed();
@@ -59,12 +58,12 @@ function itAgrees(name: string, kind: Kind, newReference: () => (key: string) =>
       const correct = generate(random, drawSmallShape(random), newReference());
       const history = kind.distort(random, correct);
       const isGood = kind.bruteForceAccepts(history);
-      const message = `${formatHistory(history)}${replayLine(seed, name)}`;
+      const message = `${formatHistory(history)}seed ${seed}`;
       assert.equal(kind.checkerVerdict(history), isGood ? "linearizable" : "not linearizable", message);
       counts[isGood ? "good" : "bad"] += 1;
     }
-    assert.isAbove(counts.good, HISTORIES / 10, `too few good histories; ${replayLine(FIRST_SEED, name)}`);
-    assert.isAbove(counts.bad, HISTORIES / 10, `too few bad histories; ${replayLine(FIRST_SEED, name)}`);
+    assert.isAbove(counts.good, HISTORIES / 10, "too few good histories");
+    assert.isAbove(counts.bad, HISTORIES / 10, "too few bad histories");
   });
 }
 

@@ -9,7 +9,6 @@ import {
 import type { KvOperation, LinearizabilityResult, Operation, RegisterOperation } from "@raftkv/checker";
 import { Random, itLong, seed as firstSeed } from "@raftkv/kit";
 import { generate, kvReference, registerReference } from "./support/generate.js";
-import { replayLine } from "./support/random.js";
 
 const shape = { operations: 100_000, processes: 10, keys: 100, unknown: 0.05, fail: 0.02 };
 /** The most search steps allowed per operation. It bounds work and not time, so it holds on any machine. */
@@ -25,7 +24,7 @@ describe("checkLinearizability on 100,000 operations over 100 keys, with 5 % unk
   itLong(`accepts a register's history in few steps (seed ${seed})`, () => {
     const history = generate(new Random(seed), shape, registerReference(5)) as RegisterOperation[];
     const result = checkLinearizability(history, registerModel);
-    assert.isTrue(result.ok, `${message(result)}\n${replayLine(seed, "register's")}`);
+    assert.isTrue(result.ok, `${message(result)}\nseed ${seed}`);
     assert.isBelow(result.steps, STEPS_EACH * history.length);
     assert.equal(result.operations, 100_000);
     assert.equal(result.keys, 100);
@@ -34,7 +33,7 @@ describe("checkLinearizability on 100,000 operations over 100 keys, with 5 % unk
   itLong(`accepts a store's history with revisions in few steps (seed ${seed})`, () => {
     const history = generate(new Random(seed), shape, kvReference(null, true)) as KvOperation[];
     const result = checkLinearizability(history, kvModel);
-    assert.isTrue(result.ok, `${message(result)}\n${replayLine(seed, "store's")}`);
+    assert.isTrue(result.ok, `${message(result)}\nseed ${seed}`);
     assert.isBelow(result.steps, STEPS_EACH * history.length);
     assert.isTrue(checkRevisions(history).ok);
   });
@@ -90,11 +89,10 @@ function itRefuses(name: string, inject: Inject): void {
         operation === injection.victim ? injection.wrong : operation,
       );
       const result = checkLinearizability(wrong, kvModel);
-      if (result.verdict !== "not linearizable")
-        throw new Error(`${result.verdict}: ${replayLine(seed, name)}`);
-      assert.isTrue(result.violation.isMinimal, replayLine(seed, name));
+      if (result.verdict !== "not linearizable") throw new Error(`${result.verdict}: seed ${seed}`);
+      assert.isTrue(result.violation.isMinimal, `seed ${seed}`);
       windowSizes.push(result.violation.window.length);
-      assert.isTrue(checkLinearizability(history, kvModel).ok, replayLine(seed, name));
+      assert.isTrue(checkLinearizability(history, kvModel).ok, `seed ${seed}`);
     }
     // Only the median size of the reported windows is bounded. A wrong version is refuted by counting puts, which can
     // take many responses (1 window in 1,000 has five).

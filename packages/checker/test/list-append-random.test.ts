@@ -3,7 +3,6 @@
 import { assert } from "chai";
 import { checkListAppend, formatHistory } from "@raftkv/checker";
 import { Random, byTier, seed as firstSeed } from "@raftkv/kit";
-import { replayLine } from "./support/random.js";
 import { generateTransactions, isStrictSerializable, tamperWithRead } from "./support/transactions.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
@@ -33,11 +32,11 @@ describe("checkListAppend, compared with a brute-force search of every order", (
         const expected = isStrictSerializable(history);
         const { ok, findings } = checkListAppend(history);
         const reasons = findings.map(({ anomaly, reason }) => `${anomaly}: ${reason}\n`).join("");
-        assert.equal(ok, expected, `${formatHistory(history)}${reasons}${replayLine(seed, name)}`);
+        assert.equal(ok, expected, `${formatHistory(history)}${reasons}seed ${seed}`);
         verdicts[expected ? "good" : "bad"] += 1;
       }
-      assert.isAbove(verdicts.good, HISTORIES / 20, `too few good histories; ${replayLine(begin, name)}`);
-      assert.isAbove(verdicts.bad, HISTORIES / 20, `too few bad histories; ${replayLine(begin, name)}`);
+      assert.isAbove(verdicts.good, HISTORIES / 20, "too few good histories");
+      assert.isAbove(verdicts.bad, HISTORIES / 20, "too few bad histories");
     });
   }
 });
@@ -56,16 +55,16 @@ describe("checkListAppend on large histories", () => {
 
   it(`accepts a correct history (seed ${seed})`, () => {
     const { findings, ok, reads } = checkListAppend(generateTransactions(new Random(seed), shape));
-    const message = `${findings[0]?.anomaly}: ${findings[0]?.reason}\n${replayLine(seed, "large histories")}`;
+    const message = `${findings[0]?.anomaly}: ${findings[0]?.reason}\nseed ${seed}`;
     assert.isTrue(ok, message);
     assert.isAbove(reads, shape.transactions / 2);
   });
 
-  it(`refuses torn transactions, with a finding of at most four of them (seed ${seed})`, () => {
-    const history = generateTransactions(new Random(seed), { ...shape, torn: 0.5 });
+  it(`refuses torn transactions, with many findings of at most four of them (seed ${seed})`, () => {
+    // A tear shows only if another transaction meets it twice. With 200 keys, some histories stay serializable.
+    const history = generateTransactions(new Random(seed), { ...shape, keys: 50, torn: 0.5 });
     const { findings, ok } = checkListAppend(history);
-    assert.isFalse(ok, replayLine(seed, "large histories"));
-    const lengths = findings.map(({ transactions }) => transactions.length);
-    assert.isAtMost(Math.min(...lengths), 4, replayLine(seed, "large histories"));
+    assert.isFalse(ok);
+    assert.isAtLeast(findings.filter(({ transactions }) => transactions.length <= 4).length, 10);
   });
 });

@@ -9,7 +9,6 @@ import { searchPart, windows } from "../dist/decide.js";
 import { cutAt, cutBefore } from "../dist/weaken.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference } from "./support/generate.js";
-import { replayLine } from "./support/random.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? byTier(100, 500));
 const FIRST_SEED = firstSeed();
@@ -41,7 +40,7 @@ function itAcceptsAllSlices<O extends Operation, State>(
         const { verdict } = searchPart({ operations, isFromStart: false }, model, LIMIT);
         if (verdict !== "not linearizable") continue;
         const slice = operations.map(describeOperation).join("\n");
-        assert.fail(`a part of a possible history is refused:\n${slice}\n${replayLine(seed, name)}`);
+        assert.fail(`a part of a possible history is refused:\n${slice}\nseed ${seed}`);
       }
     }
   });

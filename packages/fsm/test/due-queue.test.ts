@@ -1,5 +1,6 @@
 import { array, assert, constantFrom, nat, property, record } from "fast-check";
 import { expect } from "chai";
+import { seed } from "@raftkv/kit";
 import { DueQueue } from "../dist/state/due-queue.js";
 
 interface Item {
@@ -83,6 +84,7 @@ describe("DueQueue", () => {
         expect(ids(queue.due(nowMs, 5))).to.deep.equal(ids(due.slice(0, 5)));
         expect(ids(queue.due(nowMs, 1_000))).to.deep.equal(ids(due));
       }),
+      { seed: seed() },
     );
   });
 });

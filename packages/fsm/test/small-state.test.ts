@@ -2,6 +2,7 @@
 // encoded in slices so that entries can be applied in between.
 
 import { expect } from "chai";
+import { seed } from "@raftkv/kit";
 import type { CommandResult } from "@raftkv/fsm";
 import { LOG_FORMAT, NewerFormatError, SmallStateFormatError } from "@raftkv/fsm";
 import { array, assert, boolean, constantFrom, nat, property, record } from "fast-check";
@@ -133,6 +134,7 @@ describe("KeptResults", () => {
         expectSameAsModel(kept, model);
         expectSameAsModel(roundTripped(kept), model);
       }),
+      { seed: seed() },
     );
   });
 });
@@ -321,6 +323,7 @@ describe("MachineState.encode while the state changes", () => {
         // The finished encodings leave nothing behind, so the changed state round-trips too.
         expect(piecesOf(stateFrom(piecesOf(state)))).to.deep.equal(piecesOf(state));
       }),
+      { seed: seed() },
     );
   });
 });

@@ -13,7 +13,7 @@ export { ProgramError, UsageError, among, numberIn, option, readOptions } from "
 export type { Option, Options, Values } from "./options.js";
 export { commandOf, log, runProgram, skipped } from "./program.js";
 export { Random } from "./random.js";
-export { givenSeed, seed, seeds } from "./seed.js";
+export { seed, seeds } from "./seed.js";
 export { runSeedPool } from "./seed-pool.js";
 export type { SeedPoolOptions } from "./seed-pool.js";
 export { stopClock, stoppedClock } from "./stopped-clock.js";

@@ -8,7 +8,7 @@ const FRESH = "fresh";
 let drawn: number | null = null;
 
 /** Returns the value of `RAFTKV_SEED`, or null. @throws {Error} the variable is not a whole number. */
-export function givenSeed(): number | null {
+function givenSeed(): number | null {
   const text = process.env["RAFTKV_SEED"]?.trim() ?? "";
   if (text === "" || text === FRESH) return null;
   if (!/^\d{1,15}$/.test(text)) throw new Error(`RAFTKV_SEED is "${text}", but must be a whole number`);
@@ -27,10 +27,12 @@ export function seed(): number {
   return drawn;
 }
 
-/**
- * Returns `count` consecutive seeds, or only `RAFTKV_SEED` if it is set. A failing test should print its current seed.
- */
-export function seeds(count: number, first = seed()): number[] {
-  const given = givenSeed();
-  return given === null ? Array.from({ length: count }, (_, at) => first + at) : [given];
+/** Returns this process's seed, or null if no test has asked for it. */
+export function usedSeed(): number | null {
+  return drawn;
+}
+
+/** Returns `count` consecutive seeds, from this process's seed on. */
+export function seeds(count: number): number[] {
+  return Array.from({ length: count }, (_, at) => seed() + at);
 }

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { hasReleasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
-import { byTier, givenSeed, itLong } from "@raftkv/kit";
+import { byTier, itLong, seed } from "@raftkv/kit";
 import { expect } from "chai";
 
-/** The long tier runs for about a minute. The seeds are fixed, so a failure comes from a change of the code. */
+/** The long tier runs for about a minute. */
 const SEEDS = byTier(2, 25);
 const REPEATED = byTier(1, 4);
 
@@ -31,7 +31,8 @@ const runSeeds = (from: number, count: number): Promise<Run> =>
 const tracesOf = ({ output }: Run): string[] => output.match(/(?<=^seed \d+ trace )\w+$/gm) ?? [];
 
 describe("The simulator of whole nodes", () => {
-  const from = givenSeed() ?? 1;
+  // CI's seeds are fixed, so a failure there comes from a change of the code.
+  const from = byTier(seed(), seed(), 1);
   let first: Run;
 
   before(async () => {

@@ -294,7 +294,7 @@ class RandomLeader {
 
 describe("permits come back on every path (C2)", () => {
   it("no random schedule of replies, deadlines, disconnects and leader changes leaks a permit", () => {
-    for (const seed of seeds(byTier(40, 200), 1)) {
+    for (const seed of seeds(byTier(40, 200))) {
       try {
         const leader = new RandomLeader(seed);
         for (let step = 0; step < 300; step += 1) {
@@ -304,9 +304,7 @@ describe("permits come back on every path (C2)", () => {
         leader.stop();
         leader.checkNothingIsLeft();
       } catch (error) {
-        throw new Error(`seed ${seed}: RAFTKV_SEED=${seed} npx mocha -g "permits come back"`, {
-          cause: error,
-        });
+        throw new Error(`seed ${seed} failed`, { cause: error });
       }
     }
   });

@@ -7,7 +7,7 @@ import { Cluster, ELECTION_TICKS, configurationOf } from "./support/cluster.js";
 import type { Server } from "./support/server.js";
 import { TICK_MICROS } from "./support/server.js";
 
-const SEEDS = seeds(Number(process.env["RAFT_RANDOM_RUNS"] ?? 30), 1);
+const SEEDS = seeds(Number(process.env["RAFT_RANDOM_RUNS"] ?? 30));
 const STEPS = Number(process.env["RAFT_RANDOM_STEPS"] ?? 1500);
 const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
 const NAMES = ["a", "b", "c", "d", "e"];
@@ -257,8 +257,7 @@ describe("Raft under random events", () => {
       try {
         new Run(seed).play();
       } catch (error) {
-        const replay = `RAFT_RANDOM_STEPS=${STEPS} RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/core/random.test.js`;
-        throw new Error(`seed ${seed}: ${(error as Error).message}\nreplay: ${replay}`, { cause: error });
+        throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
       }
     }
     expect(SEEDS.length).to.be.above(0);

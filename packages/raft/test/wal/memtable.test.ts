@@ -9,7 +9,7 @@ import { MemtableBlocks } from "../../dist/wal/memtable-blocks.js";
 import type { Block } from "../../dist/wal/memtable-blocks.js";
 import { random } from "./support.js";
 
-const SEEDS = seeds(byTier(40, 200), 1);
+const SEEDS = seeds(byTier(40, 200));
 const BYTES_MAX = 2_000;
 const FIRST_INDEX = 10;
 
@@ -125,8 +125,7 @@ describe("GroupMemtable", () => {
         for (; step <= 60; step += 1) run.step(step);
         run.expectReturnedFramesUnchanged();
       } catch (error) {
-        const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/memtable.test.js`;
-        throw new Error(`seed ${seed} failed at step ${step}; again: ${replay}`, { cause: error });
+        throw new Error(`seed ${seed} failed at step ${step}`, { cause: error });
       }
     }
   });

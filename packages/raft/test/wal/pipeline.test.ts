@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { logIndex, WalPoisonedError } from "raft-ts";
 import type { LogWriter } from "raft-ts";
-import { byTier, givenSeed, seeds } from "@raftkv/kit";
+import { byTier, seeds } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk, systemError } from "./simulated-disk.js";
 import { batch, entries, GROUP, openLog, random, readAll, settle } from "./support.js";
 
-const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(20, 80)), 1);
+const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(20, 80)));
 const IN_FLIGHT = 32;
 const APPENDS = 150;
 
@@ -180,11 +180,9 @@ describe("LogWriter with 32 pending appends and randomly delayed syncs (W1, C8)"
         groupCommits += run.groupCommits;
         failures += run.failures;
       } catch (error) {
-        const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/pipeline.test.js`;
-        throw new Error(`seed ${seed} failed; again: ${replay}`, { cause: error });
+        throw new Error(`seed ${seed} failed`, { cause: error });
       }
     }
-    if (givenSeed() !== null) return;
     process.stdout.write(
       `      ${SEEDS.length * APPENDS} appends: ${groupCommits} group commits, ${failures} failures\n`,
     );

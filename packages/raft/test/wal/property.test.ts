@@ -8,7 +8,7 @@ import { SimulatedDisk } from "./simulated-disk.js";
 import type { CrashPlan, Mount } from "./simulated-disk.js";
 import { base, batch, DIR, durable, entries, hardState, random, readAll, sizesOf } from "./support.js";
 
-const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(8, 30)), 1);
+const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(8, 30)));
 const STEPS = 120;
 
 /** Returns the term of an entry or of the base, which is the last compacted entry. */
@@ -226,8 +226,7 @@ describe("LogWriter against a model, with random crashes (W1 to W11)", () => {
       try {
         await run.steps();
       } catch (error) {
-        const replay = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/property.test.js`;
-        throw new Error(`seed ${seed} failed; again: ${replay}`, { cause: error });
+        throw new Error(`seed ${seed} failed`, { cause: error });
       }
       crashes += run.crashes;
       deletedSegments += run.deletedSegments;

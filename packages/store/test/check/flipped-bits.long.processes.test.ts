@@ -9,7 +9,7 @@ import { seed as drawnSeed } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup, whenWritten } from "../support/log.js";
-import { withFixedSeed } from "../support/random.js";
+import { withSeed } from "../support/random.js";
 import { editRecords } from "../support/raw-records.js";
 import { CHECKPOINTED, SMALL_BLOCKS, flipLog, placesIn } from "./flips.js";
 import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
@@ -93,7 +93,7 @@ describe("Store with one flipped bit on disk", () => {
   for (const whileOpen of [false, true]) {
     const when = whileOpen ? "while it is open" : "before it opens";
     it(`S11, S13: a flip ${when} never causes a wrong value, a missing key or a skipped change`, async () => {
-      await withFixedSeed(SEED, async (random, seed) => {
+      await withSeed(SEED, async (random, seed) => {
         const root = await makeDirectory();
         const task = { original: join(root, "original"), directory: join(root, "copy"), seed, whileOpen };
         const places = await makeOriginal(task);

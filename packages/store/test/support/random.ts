@@ -1,4 +1,4 @@
-import { Random, givenSeed, seeds } from "@raftkv/kit";
+import { Random, seeds } from "@raftkv/kit";
 
 export { Random };
 
@@ -7,10 +7,7 @@ type SeededBody = (random: Random, seed: number) => Promise<void> | void;
 /** A run that has not reached its cases after this many seeds never will. */
 const SEEDS_MAX = 80;
 
-/**
- * Runs `body` with `count` seeds; with the one in RAFTKV_SEED alone when that is set. A failure names the seed and
- * the line that runs it again.
- */
+/** Runs `body` with `count` seeds. A failure names its seed. */
 export function withSeeds(count: number, body: SeededBody): Promise<void> {
   return withSeedsUntil(count, () => ({}), body);
 }
@@ -24,8 +21,6 @@ export async function withSeedsUntil(
   reached: () => Record<string, boolean>,
   body: SeededBody,
 ): Promise<void> {
-  const given = givenSeed();
-  if (given !== null) return withSeed(given, body);
   const missing = () => Object.entries(reached()).flatMap(([name, isReached]) => (isReached ? [] : [name]));
   for (const [done, seed] of seeds(Math.max(count, SEEDS_MAX)).entries()) {
     await withSeed(seed, body);
@@ -34,16 +29,10 @@ export async function withSeedsUntil(
   throw new Error(`not reached in ${SEEDS_MAX} seeds: ${missing().join("; ")}`);
 }
 
-/** Runs `body` with the same seed each time, or with the one in RAFTKV_SEED when that is set. */
-export function withFixedSeed(seed: number, body: SeededBody): Promise<void> {
-  return withSeed(givenSeed() ?? seed, body);
-}
-
-async function withSeed(seed: number, body: SeededBody): Promise<void> {
+export async function withSeed(seed: number, body: SeededBody): Promise<void> {
   try {
     await body(new Random(seed), seed);
   } catch (error) {
-    const again = `RAFTKV_SEED=${seed} npx mocha 'packages/store/dist-test/**/*.test.js'`;
-    throw new Error(`seed ${seed} failed; again: ${again}`, { cause: error });
+    throw new Error(`seed ${seed} failed`, { cause: error });
   }
 }

@@ -27,12 +27,11 @@ describe("a session's writes are carried out once, however often they are sent (
 
   it("a counter is right over lost answers and killed leaders; the first answer is given again behind a snapshot and restarts", async () => {
     const seed = drawnSeed();
-    const replay = `npm run check exactly-once -- --increments ${INCREMENTS} --kills ${KILLS} --seed ${seed}`;
     await behindLossyLinks({ nodes: 3, env: ENV, control: null }, async (scene) => {
       const counter = await countExactly(scene, { ...LOAD, increments: INCREMENTS, kills: KILLS, seed });
-      expect(counter.wrong, replay).to.deep.equal([]);
-      expect(counter.counted, replay).to.equal(INCREMENTS);
-      expect(counter.answersLost, replay).to.be.at.least(INCREMENTS / 6);
+      expect(counter.wrong).to.deep.equal([]);
+      expect(counter.counted).to.equal(INCREMENTS);
+      expect(counter.answersLost).to.be.at.least(INCREMENTS / 6);
 
       const trials = ["a snapshot and a restart", "a restart of all"] as const;
       const session = await keepSession(scene, { log, trials });

@@ -7,7 +7,7 @@ import { show } from "./show.js";
 import type { Scene } from "./show.js";
 
 /** Runs a short version of `command` under a light load, without checking latency. */
-async function keeps(command: string, first: number, play: (scene: Scene) => Promise<void>): Promise<void> {
+async function keeps(first: number, play: (scene: Scene) => Promise<void>): Promise<void> {
   const seed = drawnSeed();
   const lines: string[] = [];
   const { findings } = await show(first, play, {
@@ -18,14 +18,13 @@ async function keeps(command: string, first: number, play: (scene: Scene) => Pro
     env: LIGHT_NODES,
     tell: (line) => lines.push(line),
   });
-  const again = `npm run ${command} -- --seed ${seed} --workload register,counter --pause 100 --rest 100`;
-  assert.deepEqual(findings, [], `${lines.join("\n")}\n${again}`);
+  assert.deepEqual(findings, [], lines.join("\n"));
 }
 
 describe("what an operator does to a cluster under load", () => {
   it("one member becomes three, and two others of them: no request fails, and all is linearizable (§4)", () =>
-    keeps("check members", FIRST, (scene) => growAndShrink(scene, SMALL_GROWTH, 100)));
+    keeps(FIRST, (scene) => growAndShrink(scene, SMALL_GROWTH, 100)));
 
   it("every node is stopped and started again, one after the other: no request fails (§3.10)", () =>
-    keeps("check rolling", 3, (scene) => restartAll(scene, 1, 100)));
+    keeps(3, (scene) => restartAll(scene, 1, 100)));
 });
