@@ -14,10 +14,14 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
     # As root on Debian, .ci/run installs the programs that the tests need, such as etcd and Chromium.
     # The checks that need SeaweedFS or their own namespaces are skipped in this container.
     container:
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       # The tests wait for killed processes to disappear, so the container needs an init that reaps them.
       options: --init
     steps:
