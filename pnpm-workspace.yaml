@@ -1,4 +1,4 @@
-# npm start and npm test fetch the pinned pnpm through npx; pnpm need not fetch itself a second time.
+# npm start and npm test fetch the pinned pnpm through npm; pnpm need not fetch itself a second time.
 pmOnFail: ignore
 
 packages:
@@ -8,6 +8,14 @@ packages:
 
 # The tests of each package use tests/kit, which uses the packages.
 ignoreWorkspaceCycles: true
+
+# Each script builds what it needs and uses every processor, so the packages take turns in any order.
+workspaceConcurrency: 1
+tasks:
+  build:
+    dependsOn: []
+  test:
+    dependsOn: []
 
 # Both carry prebuilt binaries, so their install scripts need not run; pnpm wants to be told.
 allowBuilds:

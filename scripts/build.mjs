@@ -65,7 +65,7 @@ export function pruneOutputs(folder) {
 }
 
 /** Removes the build info, so that the compiler rewrites every file in the folder. */
-export function forgetBuild(out) {
+function forgetBuild(out) {
   for (const name of readdirSync(out, { recursive: true })) {
     if (name.endsWith(BUILD_INFO)) rmSync(join(out, name));
   }

@@ -1,13 +1,16 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { firstDamaged, inventoryOf, readRecord, writeRecord } from "./checkout/inventory.mjs";
-import { STATE, runUnderLock } from "./checkout/lock.mjs";
+import { STATE, ifWritable, runUnderLock } from "./checkout/lock.mjs";
 import { withProgress } from "./progress.mjs";
 
-/** This file holds the fingerprint and the inventory of the last install. It exists only if that install finished. */
+/** This file holds the fingerprint and the inventory of the last install. It has neither until that install ends. */
 const RECORD = join("node_modules", ".raftkv-install");
+/** pnpm writes these files once the packages are in place. The second is the part of the lockfile that it installed. */
+const PNPM_RECORD = join("node_modules", ".modules.yaml");
+const PNPM_LOCKFILE = join("node_modules", ".pnpm", "lock.yaml");
 /** Caches and pnpm's own metadata may change freely. */
 const NOT_RECORDED = /node_modules\/\.(?!pnpm(?:\/|$)|bin(?:\/|$))[^/]*$/;
 /** npm and yarn leave these files in a node_modules that they have changed. */
@@ -118,8 +121,27 @@ export function isInstallWhole() {
   return damageOf(readRecord(RECORD)) === null;
 }
 
+const moduleFolders = () => packageFolders().map((folder) => join(folder, "node_modules"));
+
+function recordInstall(fingerprint) {
+  linkCommand();
+  const files = {};
+  for (const folder of moduleFolders().filter((path) => existsSync(path)))
+    inventoryOf(folder, (path) => NOT_RECORDED.test(path), files);
+  writeRecord(RECORD, { fingerprint, files });
+}
+
+/** Records an install that the user has made with pnpm. A partial one gets no fingerprint, so that it is completed. */
+function adoptUsersInstall() {
+  const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  if (writtenMs(PNPM_RECORD) <= writtenMs(RECORD) || !existsSync(PNPM_LOCKFILE)) return;
+  const isComplete = readFileSync(PNPM_LOCKFILE).equals(readFileSync("pnpm-lock.yaml"));
+  recordInstall(isComplete ? fingerprint() : null);
+}
+
 /** Installs the lockfile's packages if necessary, and resolves with an exit code. The caller holds the lock. */
 export async function install() {
+  ifWritable(adoptUsersInstall);
   const record = readRecord(RECORD);
   const damage = damageOf(record);
   const wanted = fingerprint();
@@ -131,19 +153,16 @@ export async function install() {
   return withProgress("installing", async () => {
     const pnpm = await findPnpm();
     if (pnpm.code !== 0) return pnpm.code;
-    const modules = packageFolders().map((folder) => join(folder, "node_modules"));
-    for (const path of damage === null ? [RECORD] : [RECORD, ...modules])
+    if (existsSync(RECORD)) writeRecord(RECORD, {});
+    // pnpm's record goes first, so that a half-removed install is not taken for the user's.
+    for (const path of damage === null ? [] : [PNPM_RECORD, ...moduleFolders()])
       rmSync(path, { recursive: true, force: true });
     // Otherwise pnpm would prompt before it replaces a node_modules from another version or configuration.
     const args = ["install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
-    // The root's `prepare` script is only for installs from git. Here the build follows anyway.
+    // The root's `prepare` script has nothing to do for pnpm in a checkout.
     const code = await runInstaller(pnpm.program, [...args, "--ignore-scripts"]);
     if (code !== 0) return code;
-    linkCommand();
-    const files = {};
-    for (const folder of modules.filter((path) => existsSync(path)))
-      inventoryOf(folder, (path) => NOT_RECORDED.test(path), files);
-    writeRecord(RECORD, { fingerprint: wanted, files });
+    recordInstall(wanted);
     return 0;
   });
 }

@@ -1,7 +1,7 @@
-// Every root script starts here, so `npm start` and `npm test` work in a fresh clone that has only Node.js and npm.
+// Every script starts here, so `npm start` and `npm test` work in a fresh clone that has only Node.js and npm.
 // It waits for other commands in this checkout, installs and builds whatever is outdated or damaged, and runs the task.
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 try {
@@ -15,6 +15,7 @@ const { makeReady, start } = await import("./checkout/ready.mjs");
 const { run } = await import("./child.mjs");
 const { PROGRAMS, listing } = await import("./programs.mjs");
 
+const startedIn = process.cwd();
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
 /** Each task is the path of a compiled file, or a function that takes the arguments and resolves with an exit code. */
@@ -37,10 +38,19 @@ const TASKS = {
   format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),
 };
 
-/** These tasks install and build by themselves, because they keep other commands waiting for longer. */
+/** These tasks install and build by themselves, because they need less, or keep other commands waiting for longer. */
 const SELF_BUILDING = {
   start,
   pack: async (args) => (await import("./package/pack.mjs")).packPackages(args),
+  "package:build": () => {
+    const productOnly = dirname(relative(".", startedIn)) === "packages";
+    return withLock("`pnpm build`", () => makeReady({ productOnly }));
+  },
+  "package:test": async (args) => {
+    const { packageTests } = await import("./test.mjs");
+    const { needed, runTests } = packageTests(relative(".", startedIn), args);
+    return buildAndRun("test", runTests, needed);
+  },
 };
 
 function compiled(path, args) {
@@ -87,6 +97,8 @@ function runNamed(group, args) {
 }
 
 const [task = "", ...args] = process.argv.slice(2);
+// npm removes the dashes before a script's arguments, but pnpm passes them on.
+if (args[0] === "--") args.shift();
 if (Object.hasOwn(SELF_BUILDING, task)) process.exitCode = await SELF_BUILDING[task](args);
 else if (Object.hasOwn(PROGRAMS, task)) process.exitCode = await runNamed(task, args);
 else if (Object.hasOwn(TASKS, task)) process.exitCode = await buildAndRun(task, TASKS[task], args);

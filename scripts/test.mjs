@@ -1,6 +1,7 @@
 // `npm test` runs the files in several parallel processes, or in a single mocha if it is given arguments.
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { relative, resolve } from "node:path";
 import { run } from "./child.mjs";
 import { MOCHA } from "./suite/batch.mjs";
 import { isInBriefForm } from "./suite/brief.mjs";
@@ -13,6 +14,7 @@ import {
   longFiles,
   recordTimes,
   recordedTimes,
+  sourcePath,
   testFiles,
 } from "./suite/plan.mjs";
 import { runPool } from "./suite/pool.mjs";
@@ -110,7 +112,7 @@ function onlyLong(secondsByFile) {
  * Prints the totals and returns the exit code. Failures are repeated here, since some logs keep only the last lines.
  */
 export function sumUp({ passed, skipped, failed }) {
-  for (const { title, error } of failed) console.log(`\nfailed: ${title}\n${error}\n`);
+  for (const { title, error, again = "" } of failed) console.log(`\nfailed: ${title}\n${error}\n${again}\n`);
   if (skipped > 0) console.log(`${skipped} skipped`);
   console.log(`${passed} passed, ${failed.length} failed`);
   return failed.length === 0 ? 0 : 1;
@@ -132,6 +134,25 @@ export async function test(args, files = everydayFiles(), tier = "quick") {
   return args.length === 0
     ? sumUp(await runFiles(files, settings, tier))
     : run(process.execPath, [MOCHA, ...given]);
+}
+
+/**
+ * Narrows `npm test` to the package in `folder`, from which the paths in `args` count. `needed` holds the arguments
+ * that decide what must be compiled.
+ */
+export function packageTests(folder, args) {
+  const isOwn = (file) => file.startsWith(`${folder}/`);
+  if (args.length > 0) {
+    const needed = args.map((word, at) =>
+      isPath(word, at, args) ? relative(".", resolve(folder, word)) : word,
+    );
+    if (!args.some(isPath)) needed.push(...testFiles().filter(isOwn).map(sourcePath));
+    return { needed, runTests: () => test(needed) };
+  }
+  const files = everydayFiles().filter(isOwn);
+  if (files.length === 0)
+    console.log(`${folder} has no quick tests; \`npm run test:tools\` runs its long ones`);
+  return { needed: files.map(sourcePath), runTests: () => test([], files) };
 }
 
 export function testTools(args) {

@@ -1,6 +1,7 @@
 import { expect } from "chai";
-import { testFiles } from "./suite/plan.mjs";
-import { mochaArguments, poolSettings, test } from "./test.mjs";
+import { manifestOf, packageFolders } from "./install.mjs";
+import { compiledPath, everydayFiles, testFiles } from "./suite/plan.mjs";
+import { mochaArguments, packageTests, poolSettings, test } from "./test.mjs";
 
 describe("npm test", () => {
   it("runs everything when no file is named, whatever options of mocha are", () => {
@@ -39,5 +40,30 @@ describe("npm test", () => {
     expect(await test(["nope.test.ts"])).to.equal(2);
     expect(() => mochaArguments(["usage"])).to.throw('"usage" names no file: give a path');
     expect(await test(["usage"])).to.equal(2);
+  });
+});
+
+describe("pnpm -r test", () => {
+  const folders = packageFolders().filter((folder) => folder !== ".");
+
+  it("finds its scripts in every package, and runs each of their quick files once", () => {
+    for (const folder of folders) expect(manifestOf(folder).scripts, folder).to.include.keys("build", "test");
+    expect(folders.flatMap((folder) => packageTests(folder, []).needed.map(compiledPath))).to.have.members(
+      everydayFiles().filter((file) => !file.endsWith(".mjs")),
+    );
+  });
+
+  it("counts a path from the package, and searches only that package for a title", () => {
+    const needed = (...args) => packageTests("packages/checker", args).needed;
+    expect(needed("test/set.test.ts", "-g", "a/b")).to.deep.equal([
+      "packages/checker/test/set.test.ts",
+      "-g",
+      "a/b",
+    ]);
+    expect(needed("-g", "a")).to.include.members(needed());
+    expect(needed("-g", "a").filter((word) => !word.startsWith("packages/checker/"))).to.deep.equal([
+      "-g",
+      "a",
+    ]);
   });
 });

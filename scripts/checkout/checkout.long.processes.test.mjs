@@ -47,6 +47,16 @@ describe("commands of one checkout", () => {
       expect(installsIn(shell)).to.have.length(1);
     }));
 
+  it("take over the user's `pnpm install`, and complete a partial one", () =>
+    inTinyCheckout(async ({ shell }) => {
+      await step(["pnpm", "install"], shell);
+      await step(BUILD, shell);
+      expect(installsIn(shell)).to.have.length(1);
+      write(shell.cwd, { "node_modules/.pnpm/lock.yaml": "a part", "node_modules/.modules.yaml": "later" });
+      await step(BUILD, shell);
+      expect(installsIn(shell)).to.have.length(2);
+    }));
+
   it("build when `npx raftkv` is the first of them", () =>
     inTinyCheckout(async ({ shell }) => {
       expect(await step(["npx", "--no-install", "raftkv", "get"], shell)).to.equal("1 down\n");

@@ -27,6 +27,9 @@ echo "some code" > node_modules/library/lib/index.js
 ln -s "${realpathSync("node_modules/typescript")}" node_modules/typescript
 ln -s "${realpathSync("node_modules/rolldown")}" node_modules/rolldown
 ln -s ../../../a packages/cli/node_modules/@raftkv/a
+mkdir node_modules/.pnpm
+cp pnpm-lock.yaml node_modules/.pnpm/lock.yaml
+touch node_modules/.modules.yaml
 `;
 
 /** The fake `cluster` command comes up once no file `slow` exists. Other commands print whether it was up. */
@@ -63,10 +66,15 @@ export function writeTinyCheckout(root) {
     "package.json": { name, version, type, bin, files, scripts, packageManager, exports },
     "tsconfig.json": { files: [], references: [{ path: "packages/cli" }] },
     ...Object.fromEntries(
-      ["README.md", "LICENSE", "pnpm-lock.yaml", "pnpm-workspace.yaml", "tests/none"].map((path) => [
-        path,
-        "",
-      ]),
+      [
+        "README.md",
+        "CHANGELOG.md",
+        "docs/a.md",
+        "LICENSE",
+        "pnpm-lock.yaml",
+        "pnpm-workspace.yaml",
+        "tests/none",
+      ].map((path) => [path, ""]),
     ),
     "tools/pnpm": PNPM,
     "packages/a/package.json": { ...part, name: "@raftkv/a" },

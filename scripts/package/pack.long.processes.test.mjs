@@ -50,6 +50,9 @@ describe("the package raftkv, laid out", () => {
             .map((specifier) => `${file}: ${specifier}`),
         );
       expect(lost).to.deep.equal([]);
+      const links = readFileSync(join(folder, "README.md"), "utf8").match(/(?<=\]\()[^:#)]+(?=[#)])/g);
+      expect(links).to.include("docs/getting-started.md");
+      expect(links.filter((path) => !existsSync(join(folder, path)))).to.deep.equal([]);
 
       // The root's node_modules has the libraries but none of our packages.
       symlinkSync(resolve("node_modules"), join(folder, "node_modules"));

@@ -6,6 +6,7 @@ import { withLock } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { findPnpm, manifestOf } from "../install.mjs";
 import { withProgress } from "../progress.mjs";
+import { MANUAL, removeDeadLinks } from "./pages.mjs";
 import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs";
 import { Failure, inTemporaryFolder, interruptible, step, userEnvironment } from "./steps.mjs";
 
@@ -38,11 +39,12 @@ export function tarballProblems(manifest, files) {
 export function layOut(root, to) {
   const files = partsIn(root).flatMap((part) => [join(part.folder, "package.json"), ...codeFiles(part)]);
   const page = existsSync(join(root, PAGE_SOURCES)) ? [PAGE] : [];
-  for (const file of [...files, ...[BUNDLE, ...page, "README.md", "LICENSE"].map((path) => join(root, path))])
+  for (const file of [...files, ...[BUNDLE, ...page, ...MANUAL, "LICENSE"].map((path) => join(root, path))])
     cpSync(file, join(to, relative(root, file)), { recursive: true });
   const fields = Object.entries(manifestOf(root)).filter(([field]) => !NOT_PACKED.includes(field));
   writeFileSync(join(to, "package.json"), `${JSON.stringify(Object.fromEntries(fields), null, 2)}\n`);
   makeImportsRelative(to);
+  removeDeadLinks(to);
 }
 
 async function lookInto(manifest, folder) {

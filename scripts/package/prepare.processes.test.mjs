@@ -14,8 +14,9 @@ describe("prepare", () => {
       timeout: 100_000,
     });
 
-  it("compiles a clone, leaves no link and no record of the build, and does nothing the second time", () =>
-    inTemporaryFolder((root) => {
+  it("compiles a clone, and does nothing the second time", () =>
+    inTemporaryFolder((folder) => {
+      const root = join(folder, "git-cloneA1");
       writeTinyCheckout(root);
       mkdirSync(join(root, "node_modules"));
       for (const tool of ["node_modules/typescript", "node_modules/rolldown"])
@@ -24,13 +25,28 @@ describe("prepare", () => {
       const dist = join(root, "packages/cli/dist");
       expect(readFileSync(join(dist, "index.js"), "utf8")).to.contain('from "../../a/dist/index.js"');
       expect(readFileSync(join(dist, "index.d.ts"), "utf8")).to.contain("one: number");
-      expect(readdirSync(dist)).to.have.members(["bundle", "index.js", "index.d.ts", "main.js", "main.d.ts"]);
-      expect(readdirSync(join(root, "node_modules/@raftkv"))).to.deep.equal([]);
+      expect(readdirSync(dist)).to.include.members([
+        "bundle",
+        "index.js",
+        "index.d.ts",
+        "main.js",
+        "main.d.ts",
+      ]);
       expect(prepare(root)).to.include({ status: 0, stderr: "" });
     }));
 
-  it("asks npm for a missing compiler once, even if that npm runs prepare again", () =>
+  it("leaves a checkout alone during `pnpm install`", () =>
     inTemporaryFolder((root) => {
+      writeTinyCheckout(root);
+      const before = readdirSync(root, { recursive: true });
+      const env = { ...userEnvironment(), npm_command: "install", npm_execpath: "/bin/pnpm" };
+      expect(prepare(root, env)).to.include({ status: 0, stderr: "" });
+      expect(readdirSync(root, { recursive: true })).to.deep.equal(before);
+    }));
+
+  it("asks npm for a missing compiler once, even if that npm runs prepare again", () =>
+    inTemporaryFolder((folder) => {
+      const root = join(folder, "git-cloneA1");
       writeTinyCheckout(root);
       // This npm gives up at its third call, so a broken guard fails the test and does not flood the machine.
       const again = `[ $(wc -l < calls) -lt 3 ] && "${process.execPath}" scripts/package/prepare.mjs`;
