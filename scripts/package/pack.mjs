@@ -11,7 +11,7 @@ import { codeFiles, makeImportsRelative, packagesIn, partsIn } from "./parts.mjs
 import { Failure, inTemporaryFolder, interruptible, step, userEnvironment } from "./steps.mjs";
 
 /** These fields are needed only in the checkout and for installs from git. */
-const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "packageManager"];
+const NOT_PACKED = ["scripts", "devDependencies", "bundleDependencies", "overrides", "packageManager"];
 
 /** `@raftkv/cli` -> `raftkv-cli-1.2.3.tgz`, as npm and pnpm name it. */
 export function tarballName({ name, version }) {
