@@ -126,9 +126,12 @@ class Run {
     if (this.#disk.heldSyncs === 0) return;
     const before = this.#ackedSeqs.length;
     if (this.#submitted >= this.#failAfterAppends && this.failures === 0) {
-      this.failures += 1;
-      // The sync that is already held still succeeds, and the next one fails.
-      this.#disk.fault = (operation) => (operation === "datasync" ? systemError("EIO", "the disk") : null);
+      // The sync that is already held still succeeds, and the next one fails, if there is one.
+      this.#disk.fault = (operation) => {
+        if (operation !== "datasync") return null;
+        this.failures = 1;
+        return systemError("EIO", "the disk");
+      };
     }
     this.#disk.held.shift()?.();
     await Promise.resolve();

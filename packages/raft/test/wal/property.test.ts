@@ -53,7 +53,8 @@ class Run {
     this.#disk.fault = null;
     this.#crash();
     const log = await this.#open();
-    await log?.close();
+    // Opening may schedule one more crash, and a close that it interrupts never settles.
+    if (log !== null) await this.#orCrash(log.close());
   }
 
   async #step(log: LogWriter): Promise<void> {
