@@ -41,12 +41,16 @@ export function manifestOf(folder) {
   return JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 }
 
+const manifests = () => [
+  "pnpm-workspace.yaml",
+  ...packageFolders().map((folder) => join(folder, "package.json")),
+];
+
 /** Returns a hash of the files that determine the result of an install. */
 function fingerprint() {
   const hash = createHash("sha256");
-  const files = ["pnpm-lock.yaml", "pnpm-workspace.yaml"];
-  for (const folder of packageFolders()) files.push(join(folder, "package.json"));
-  for (const file of files) hash.update(`${file}\0`).update(readFileSync(file)).update("\0");
+  for (const file of ["pnpm-lock.yaml", ...manifests()])
+    hash.update(`${file}\0`).update(readFileSync(file)).update("\0");
   return hash.digest("hex");
 }
 
@@ -131,11 +135,21 @@ function recordInstall(fingerprint) {
   writeRecord(RECORD, { fingerprint, files });
 }
 
+function isInKeptLibrary(path) {
+  const folder = /^node_modules\/\.pnpm\/[^/]+@[^/]+/.exec(path)?.[0];
+  return folder !== undefined && !path.includes("/.bin/") && existsSync(folder);
+}
+
 /** Records an install that the user has made with pnpm. A partial one gets no fingerprint, so that it is completed. */
 function adoptUsersInstall() {
   const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (writtenMs(PNPM_RECORD) <= writtenMs(RECORD) || !existsSync(PNPM_LOCKFILE)) return;
-  const isComplete = readFileSync(PNPM_LOCKFILE).equals(readFileSync("pnpm-lock.yaml"));
+  // pnpm does not repair a library that it keeps, so the earlier record must still show its damage.
+  const kept = Object.entries(readRecord(RECORD)?.files ?? {}).filter(([path]) => isInKeptLibrary(path));
+  if (firstDamaged(Object.fromEntries(kept)) !== null) return;
+  const isComplete =
+    manifests().every((file) => writtenMs(file) <= writtenMs(PNPM_RECORD)) &&
+    readFileSync(PNPM_LOCKFILE).equals(readFileSync("pnpm-lock.yaml"));
   recordInstall(isComplete ? fingerprint() : null);
 }
 

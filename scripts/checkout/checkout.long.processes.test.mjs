@@ -57,6 +57,18 @@ describe("commands of one checkout", () => {
       expect(installsIn(shell)).to.have.length(2);
     }));
 
+  it("repair a library that was damaged before the user's `pnpm install`", () =>
+    inTinyCheckout(async ({ shell }) => {
+      const file = "node_modules/.pnpm/library@1.0.0/index.js";
+      await step(["pnpm", "install"], shell);
+      write(shell.cwd, { [file]: "some code" });
+      await step(BUILD, shell);
+      expect(installsIn(shell)).to.have.length(1);
+      write(shell.cwd, { [file]: "", "node_modules/.modules.yaml": "later" });
+      await step(BUILD, shell);
+      expect(installsIn(shell)).to.have.length(2);
+    }));
+
   it("build when `npx raftkv` is the first of them", () =>
     inTinyCheckout(async ({ shell }) => {
       expect(await step(["npx", "--no-install", "raftkv", "get"], shell)).to.equal("1 down\n");

@@ -1,17 +1,28 @@
 // Compiles a package manager's temporary clone without pnpm, and turns it into the package `raftkv`.
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { BUNDLER, TSC } from "../build.mjs";
 import { run } from "../child.mjs";
 import { withProgress } from "../progress.mjs";
+import { isCloneOfNpm } from "./global-link.mjs";
 import { makeImportsRelative, partsIn } from "./parts.mjs";
-import { removeDeadLinks } from "./pages.mjs";
 
 /** This variable is set for the npm that this script starts. */
 const NESTED = "RAFTKV_PREPARING";
+/** pnpm 12, earlier pnpms and yarn 1 give their clones these names. Nothing else tells such a clone from a checkout. */
+const OTHER_CLONES = /^\.tmp\w{6}$|^_tmp_\w+$|\.[0-9a-f]{40}\.prepare$/;
+
+/** Returns whether a package manager has made `folder` for an install. Bun prepares its clone in `node_modules`. */
+export function isTemporaryClone(folder) {
+  return (
+    isCloneOfNpm(folder) ||
+    OTHER_CLONES.test(basename(folder)) ||
+    basename(dirname(folder)) === "node_modules"
+  );
+}
 
 /**
- * `npm install --global` prepares a package manager's temporary clone without installing its dependencies (see global-link.mjs), so they are
+ * `npm install --global` prepares a clone without installing its dependencies (see global-link.mjs), so they are
  * fetched here. The nested npm is told to run no scripts. If it runs them anyway, `NESTED` prevents a recursion.
  */
 function fetchCompiler() {
@@ -49,8 +60,6 @@ export async function prepareClone() {
   console.error("compiling raftkv …");
   const parts = partsIn(".");
   const code = (existsSync(TSC) ? 0 : await fetchCompiler()) || (await compile(parts));
-  if (code !== 0) return code;
-  makeImportsRelative(".");
-  removeDeadLinks(".");
-  return 0;
+  if (code === 0) makeImportsRelative(".");
+  return code;
 }

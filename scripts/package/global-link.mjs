@@ -8,7 +8,7 @@ import { basename, join } from "node:path";
 
 /** Returns whether `folder` is npm's temporary clone of a git URL. */
 export function isCloneOfNpm(folder) {
-  return basename(folder).startsWith("git-clone");
+  return /^git-clone\w{6}$|^git-clone-[0-9a-f]{8}$/.test(basename(folder));
 }
 
 /** Replaces the global link to the clone with an empty folder. Other links, such as that of `npm link`, are kept. */

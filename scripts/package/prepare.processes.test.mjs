@@ -3,6 +3,7 @@ import { chmodSync, lstatSync, mkdirSync, readFileSync, readdirSync, rmSync, sym
 import { delimiter, dirname, join, resolve } from "node:path";
 import { expect } from "chai";
 import { write, writeTinyCheckout } from "../checkout/tiny-checkout.mjs";
+import { isTemporaryClone } from "./clone.mjs";
 import { removeLinkToClone } from "./global-link.mjs";
 import { inTemporaryFolder, userEnvironment } from "./steps.mjs";
 
@@ -16,7 +17,7 @@ describe("prepare", () => {
 
   it("compiles a clone, and does nothing the second time", () =>
     inTemporaryFolder((folder) => {
-      const root = join(folder, "git-cloneA1");
+      const root = join(folder, "git-cloneA1b2C3");
       writeTinyCheckout(root);
       mkdirSync(join(root, "node_modules"));
       for (const tool of ["node_modules/typescript", "node_modules/rolldown"])
@@ -35,6 +36,18 @@ describe("prepare", () => {
       expect(prepare(root)).to.include({ status: 0, stderr: "" });
     }));
 
+  it("tells the package managers' clones from checkouts with similar names", () => {
+    const clones = [
+      ".tmpA1b2C3",
+      "_tmp_41_0af3",
+      "_tmp_A1b2C3",
+      `0af3.${"a".repeat(40)}.prepare`,
+      "node_modules/raftkv",
+    ];
+    const names = [...clones, "raftkv", "git-clone-test", "release.prepare"];
+    expect(names.filter((name) => isTemporaryClone(`/home/${name}/`))).to.deep.equal(clones);
+  });
+
   it("leaves a checkout alone during `pnpm install`", () =>
     inTemporaryFolder((root) => {
       writeTinyCheckout(root);
@@ -46,7 +59,7 @@ describe("prepare", () => {
 
   it("asks npm for a missing compiler once, even if that npm runs prepare again", () =>
     inTemporaryFolder((folder) => {
-      const root = join(folder, "git-cloneA1");
+      const root = join(folder, "git-cloneA1b2C3");
       writeTinyCheckout(root);
       // This npm gives up at its third call, so a broken guard fails the test and does not flood the machine.
       const again = `[ $(wc -l < calls) -lt 3 ] && "${process.execPath}" scripts/package/prepare.mjs`;
@@ -71,8 +84,8 @@ describe("prepare", () => {
         expect(readdirSync(join(root, target))).to.deep.equal(["kept"]);
         return lstatSync(place).isSymbolicLink();
       };
-      expect(staysLink("git-cloneA1", "git-cloneA1")).to.equal(false);
+      expect(staysLink("git-cloneA1b2C3", "git-cloneA1b2C3")).to.equal(false);
       expect(staysLink("checkout", "checkout")).to.equal(true);
-      expect(staysLink("checkout", "git-cloneA1")).to.equal(true);
+      expect(staysLink("checkout", "git-cloneA1b2C3")).to.equal(true);
     }));
 });
