@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs";
 import yargs from "yargs";
 import { ProgramError } from "@raftkv/kit";
+import { NodeFailure } from "@raftkv/kit/cluster";
 import { addCheckCommand, check } from "./check/command.js";
-import { run } from "./run/command.js";
+import { RUN_EXIT, run } from "./run/command.js";
 import { addRunCommand } from "./run/options.js";
 import { runRounds } from "./run/rounds/command.js";
 
@@ -52,9 +53,10 @@ try {
 try {
   if (chosen !== null) process.exitCode = await chosen();
 } catch (error) {
-  if (!(error instanceof ProgramError)) throw error;
-  OUTPUT.error(`error: ${error.message}`);
-  process.exitCode = error.exitCode;
+  if (error instanceof NodeFailure) OUTPUT.out(`FAIL: the cluster did not start: ${error.message}`);
+  else if (error instanceof ProgramError) OUTPUT.error(`error: ${error.message}`);
+  else throw error;
+  process.exitCode = error instanceof ProgramError ? error.exitCode : RUN_EXIT.broken;
 }
 // An abandoned operation may hang forever, and must not keep the process alive.
 setTimeout(() => process.exit(), LEFT_MS_MAX).unref();

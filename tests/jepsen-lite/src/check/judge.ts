@@ -38,6 +38,8 @@ export interface Judgement {
   readonly explanation: string;
   /** The operations that contradict each other. */
   readonly offending: readonly Operation[];
+  /** The number of acknowledged writes that a read has missed, if the checker can tell. */
+  readonly lost?: number;
 }
 
 /** @throws {HistoryError} if the history contains an operation that the model does not support. */

@@ -43,10 +43,19 @@ describe("the page of a run", () => {
 
   it("has three pictures with the faults as bands in each, and needs nothing from outside", () => {
     const page = renderReport(report());
-    assert.equal(count(page, "<svg"), 3);
+    assert.equal(count(page, 'role="img"'), 3);
     assert.equal(count(page, "<title>kill -9 of n1, "), 3);
     assert.equal(count(page, "<title>n2 | n1 n3, "), 3);
     assert.notMatch(page, /<script|<link|(?:src|href)=/);
+  });
+
+  it("begins with the verdict and the labelled charts, and folds the details of a pass away", () => {
+    const [top = ""] = renderReport(report()).split("<details>");
+    assert.match(
+      top,
+      /verdict good.*Operations a second.*>kill -9 of n1<\/text>.*>n2 \| n1 n3<\/text>.*Latency/s,
+    );
+    assert.notMatch(top, /<table|by process/);
   });
 
   it("escapes what comes from the run", () => {
@@ -64,7 +73,8 @@ describe("the page of a run", () => {
     const verdict = { ok: false, headline: "not linearizable", explanation: "a < b" };
     const page = renderReport(report({ history, verdict }));
     assert.include(page, '<div class="verdict bad">');
-    assert.include(page, "<pre>a &lt; b</pre>");
+    assert.include(page, ">a &lt; b</pre>");
+    assert.notInclude(page, "<details>");
     assert.equal(count(page, 'class="op ok offending"'), 1);
     assert.equal(count(page, 'class="op unknown"'), 1);
   });

@@ -1,12 +1,13 @@
 import { drawLatency, drawThroughput } from "./charts.js";
 import type { RunReport } from "./run-report.js";
-import { escapeHtml, faultColours, timeAxis } from "./svg.js";
+import { escapeHtml, faultColours, faultLabels, timeAxis } from "./svg.js";
 import type { TimeAxis } from "./svg.js";
 import { drawTimeline } from "./timeline.js";
 
 const STYLE = `
 body{font:14px/1.45 system-ui,sans-serif;margin:24px auto;max-width:1140px;padding:0 12px;color:#1c2530;background:#fff}
-h1{font-size:20px;margin:0 0 8px}h2{font-size:15px;margin:26px 0 6px}
+h1{font-size:20px;margin:0 0 8px}h2{font-size:15px;margin:12px 0 6px}h2 .key{font-weight:400;margin:0 0 0 16px}
+summary{font-weight:600;margin:10px 0;cursor:pointer}.wrong{max-height:105px;margin:0;white-space:pre-wrap}
 .verdict{padding:9px 14px;border-radius:6px;font-weight:600;color:#fff}
 .good{background:#2f7d53}.bad{background:#b3261e}.undecided{background:#8a6100}
 table{border-collapse:collapse;margin:14px 0}td{padding:2px 18px 2px 0;vertical-align:top}td:first-child{color:#5b6775}
@@ -24,14 +25,26 @@ type Key = readonly [colour: string, name: string];
 /** Renders a self-contained page, with no scripts or external resources. */
 export function renderReport(report: RunReport): string {
   const axis = timeAxis(report);
+  const { explanation, ok } = report.verdict;
+  const charts = chartsOf(report, axis);
+  const story = report.story?.join("\n") ?? "";
+  const open = ok === true && charts.length > 0 ? "" : " open";
+  const folded = (summary: string, body: string): string =>
+    body === "" ? "" : `<details${open}><summary>${summary}</summary>${body}</details>`;
   const parts = [
     `<h1>${escapeHtml(report.title)}</h1>`,
     verdictOf(report),
-    factsOf(report),
-    report.verdict.explanation === ""
+    explanation === ""
       ? ""
-      : `<h2>What is wrong</h2><pre>${escapeHtml(report.verdict.explanation)}</pre>`,
-    ...picturesOf(report, axis),
+      : `<h2>What is wrong</h2><pre${charts.length > 0 ? ' class="wrong"' : ""}>${escapeHtml(explanation)}</pre>`,
+    ...charts,
+    report.command === null ? "" : `<h2>Run it again</h2><pre>${escapeHtml(report.command)}</pre>`,
+    folded("What each fault did", story === "" ? "" : `<pre>${escapeHtml(story)}</pre>`),
+    folded("Checks and settings", factsOf(report)),
+    folded(
+      `Operations ${report.unit === "ms" ? "over time" : "in the order of calls and answers"}, by process`,
+      timelineOf(report, axis),
+    ),
   ];
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>${escapeHtml(report.title)}</title><style>${STYLE}</style></head>
@@ -46,20 +59,18 @@ function verdictOf({ verdict }: RunReport): string {
   return `<div class="verdict ${look}">${escapeHtml(verdict.headline)}</div>`;
 }
 
-function factsOf({ command, facts, seed }: RunReport): string {
+function factsOf({ facts, seed }: RunReport): string {
   const rows: (readonly [string, string])[] = [...facts];
   if (seed !== null) rows.push(["seed", seed]);
   const cells = rows.map(
     ([name, value]) => `<tr><td>${escapeHtml(name)}</td><td>${escapeHtml(value)}</td></tr>`,
   );
-  const again = command === null ? "" : `<div>Again:</div><pre>${escapeHtml(command)}</pre>`;
-  return (cells.length === 0 ? "" : `<table>${cells.join("")}</table>`) + again;
+  return cells.length === 0 ? "" : `<table>${cells.join("")}</table>`;
 }
 
-function picturesOf(report: RunReport, axis: TimeAxis): string[] {
-  if (report.history.length === 0) return [];
+function timelineOf(report: RunReport, axis: TimeAxis): string {
+  if (report.history.length === 0) return "";
   const faults: Key[] = [...faultColours(report.faults)].map(([kind, colour]) => [colour, kind]);
-  const isClocked = report.unit === "ms";
   const outcomes: Key[] = [
     ["#8cc7a5", "answered"],
     ["#c9cfd6", "failed"],
@@ -67,21 +78,27 @@ function picturesOf(report: RunReport, axis: TimeAxis): string[] {
   ];
   if (report.history.some(({ isOffending }) => isOffending))
     outcomes.push(["#b3261e", "impossible together"]);
-  const over = isClocked ? "over time" : "in the order of calls and answers";
-  const pictures = [
-    `<h2>Operations ${over}, by process</h2>`,
-    legend([...outcomes, ...faults]),
-    drawTimeline(report, axis),
-  ];
-  if (!isClocked) return pictures;
+  return legend([...outcomes, ...faults]) + drawTimeline(report, axis);
+}
+
+function chartsOf(report: RunReport, axis: TimeAxis): string[] {
+  if (report.history.length === 0 || report.unit !== "ms") return [];
+  const [green, amber, red] = ["#2f7d53", "#c98a12", "#b3261e"];
+  const rates = legend([
+    [green, "answered"],
+    [red, "unknown outcome"],
+  ]);
+  const latencies = legend([
+    [green, "median"],
+    [amber, "99th percentile"],
+    [red, "longest"],
+  ]);
   return [
-    ...pictures,
-    "<h2>Latency</h2>",
-    legend([["#2f7d53", "median"], ["#c98a12", "99 of 100 are faster"], ["#b3261e", "longest"], ...faults]),
-    drawLatency(report, axis),
-    "<h2>Operations a second</h2>",
-    legend([["#2f7d53", "answered"], ["#b3261e", "unknown outcome"], ...faults]),
+    `<h2>Operations a second${rates}</h2>`,
+    faultLabels(report.faults, axis),
     drawThroughput(report, axis),
+    `<h2>Latency${latencies}</h2>`,
+    drawLatency(report, axis),
   ];
 }
 
@@ -89,5 +106,5 @@ function legend(keys: readonly Key[]): string {
   const items = keys.map(
     ([colour, name]) => `<span class="key"><i style="background:${colour}"></i>${escapeHtml(name)}</span>`,
   );
-  return `<div>${items.join("")}</div>`;
+  return items.join("");
 }

@@ -42,6 +42,8 @@ export interface RunReport {
   readonly unit: "ms" | "position";
   readonly history: readonly ReportOperation[];
   readonly faults: readonly ReportFault[];
+  /** One line for each fault, with its effect on the writes. */
+  readonly story?: readonly string[];
   readonly seed: string | null;
   /** The command that repeats the run. */
   readonly command: string | null;

@@ -71,8 +71,29 @@ export function faultBands(faults: readonly ReportFault[], axis: TimeAxis, heigh
     .join("");
 }
 
-export function timeText(time: number, { from, unit }: TimeAxis): string {
-  return unit === "position" ? String(time) : `${((time - from) / 1000).toFixed(2)} s`;
+const LABEL = { height: 17, letterWidth: 6.2, rowsMax: 8, wordyMax: 20 };
+
+/** Names each fault above its band. A long run has room only for the kinds, and a very long one only for tooltips. */
+export function faultLabels(faults: readonly ReportFault[], axis: TimeAxis): string {
+  const colours = faultColours(faults);
+  const rowEnds: number[] = [];
+  const labels = faults.map(({ end, kind, label, start }) => {
+    const text = faults.length > LABEL.wordyMax ? kind : label.replace(/,.*/s, "");
+    const [from, to, width] = [axis.x(start), axis.x(end ?? axis.to), text.length * LABEL.letterWidth];
+    const x = Math.min(from, WIDTH - width);
+    const row = [...rowEnds, -1].findIndex((rowEnd) => rowEnd < x);
+    if (row >= LABEL.rowsMax) return "";
+    rowEnds[row] = Math.max(x + width, to) + LABEL.letterWidth;
+    const y = (row + 1) * LABEL.height;
+    return `<rect x="${px(from)}" y="${y - 4}" width="${px(Math.max(to - from, 2))}" height="3" fill="${colours.get(kind)}"/><text class="label" x="${px(x)}" y="${y - 7}">${escapeHtml(text)}</text>`;
+  });
+  return faults.length === 0
+    ? ""
+    : `<svg viewBox="0 0 ${WIDTH} ${rowEnds.length * LABEL.height}">${labels.join("")}</svg>`;
+}
+
+export function timeText(time: number, { unit }: TimeAxis): string {
+  return unit === "position" ? String(time) : `${(time / 1000).toFixed(2)} s`;
 }
 
 const TICKS = 8;
@@ -80,10 +101,9 @@ const TICKS = 8;
 /** Draws the time axis below a chart of the given height. */
 export function timeTicks(axis: TimeAxis, height: number): string {
   const step = niceStep((axis.to - axis.from) / TICKS, axis.unit);
-  const origin = axis.unit === "ms" ? axis.from : 0;
   const marks: string[] = [];
-  for (let at = Math.ceil((axis.from - origin) / step); origin + at * step <= axis.to; at += 1) {
-    const x = px(axis.x(origin + at * step));
+  for (let at = Math.ceil(axis.from / step); at * step <= axis.to; at += 1) {
+    const x = px(axis.x(at * step));
     const text = axis.unit === "ms" ? `${Number(((at * step) / 1000).toFixed(3))} s` : String(at * step);
     marks.push(
       `<line class="grid" x1="${x}" y1="0" x2="${x}" y2="${px(height)}"/><text class="tick" x="${x}" y="${px(height + 14)}" text-anchor="middle">${text}</text>`,

@@ -20,14 +20,10 @@ export interface Done {
   readonly dir: string;
 }
 
-/** Runs the test, checks the history and writes the report. `env` adds to the nodes' environment. */
-export async function run(
-  arguments_: RunArguments,
-  tell: (line: string) => void,
-  env: NodeJS.ProcessEnv = {},
-): Promise<Done> {
+/** Runs the test, checks the history and writes the report. */
+export async function run(arguments_: RunArguments, tell: (line: string) => void): Promise<Done> {
   tell(`again:  ${commandOf(arguments_)}`);
-  const recorded = await record(arguments_, env, tell);
+  const recorded = await record(arguments_, tell);
   const judged = judgeRun(recorded, arguments_);
   const { verdict } = judged;
   const { dir } = recorded;
@@ -39,13 +35,21 @@ export async function run(
   for (const line of told(verdict)) tell(line);
   tell(`report: ${join(dir, "report.html")}`);
   tell(`again:  ${verdict.command}`);
-  tell(verdict.ok ? "kept: everything that was promised" : "broken, or not shown");
+  tell(headline(verdict));
   return { exitCode: verdict.ok ? RUN_EXIT.kept : RUN_EXIT.broken, verdict, dir };
+}
+
+function headline({ longestPauseMs, lostWrites, ok, operations }: RunVerdict): string {
+  const lost =
+    lostWrites === null
+      ? "lost writes could not be counted"
+      : `${lostWrites > 0 ? "at least " : ""}${lostWrites} acknowledged ${lostWrites === 1 ? "write" : "writes"} lost`;
+  return `${ok ? "PASS" : "FAIL"}: ${operations} operations checked, ${lost}, longest pause ${longestPauseMs} ms while a majority was up`;
 }
 
 /** Returns the summary for the terminal. */
 function told(verdict: RunVerdict): string[] {
-  const { answered, errors, failed, faults, findings, longestStallMs, operations, unknown } = verdict;
+  const { answered, errors, failed, faults, findings, operations, unknown } = verdict;
   const list = (counts: Readonly<Record<string, number>>): string =>
     Object.entries(counts)
       .map(([name, count]) => `${name} ${count}`)
@@ -55,7 +59,7 @@ function told(verdict: RunVerdict): string[] {
       ({ name, ok, summary }) => `${name.padEnd(10)} ${ok === true ? "ok " : "BAD"} ${summary}`,
     ),
     ...verdict.workloads.flatMap(({ explanation, ok }) => (ok === true ? [] : [explanation])),
-    `${operations} operations: ${answered} answered, ${failed} failed, ${unknown} of unknown outcome; longest stall ${longestStallMs} ms`,
+    `${operations} operations: ${answered} answered, ${failed} failed, ${unknown} of unknown outcome`,
     `faults: ${list(faults)}; errors: ${list(errors)}`,
     ...judgedBeside(verdict).map(([name, text]) => `${name}: ${text}`),
     ...findings.map((finding) => `finding: ${finding}`),
@@ -63,29 +67,29 @@ function told(verdict: RunVerdict): string[] {
 }
 
 /** Returns the results of the checks that belong to no workload: fault effects, errors and deadlines. */
-function judgedBeside({ effects, latestMs, refusals }: RunVerdict): (readonly [string, string])[] {
+function judgedBeside({ effects, latestMs, notices, refusals }: RunVerdict): (readonly [string, string])[] {
   return [
     ["faults with an effect", describeEffects(effects)],
     ["errors without a fault", describeRefusals(refusals)],
     ["longest beyond a deadline", `${latestMs} ms`],
+    ["lost locks and long waits that the clients reported", String(notices.length)],
   ];
 }
 
-function page({ faults, load }: Recorded, { history, offending, verdict }: Judged): string {
+function page({ faults, load, story }: Recorded, { history, offending, verdict }: Judged): string {
   const hashes = Object.entries(verdict.hashes).map(([name, hash]) => [name, hash] as const);
   return renderReport({
-    title: `${verdict.workloads.map(({ name }) => name).join(", ")} under ${Object.keys(verdict.faults).join(", ") || "no faults"}`,
+    title: `Chaos run: ${verdict.nodes} nodes, ${faults.length} ${faults.length === 1 ? "fault" : "faults"} in ${verdict.seconds} s, FSM_SYNC_MODE=${verdict.settings["FSM_SYNC_MODE"]}`,
+    story,
     verdict: {
       ok: verdict.ok,
-      headline: verdict.ok ? "everything that was promised was kept" : "broken, or not shown",
+      headline: headline(verdict),
       explanation: [
         ...verdict.findings,
         ...verdict.workloads.filter(({ ok }) => ok !== true).map(({ explanation }) => explanation),
-      ].join("\n\n"),
+      ].join("\n"),
     },
     facts: [
-      ["nodes", String(verdict.nodes)],
-      ["seconds", String(verdict.seconds)],
       [
         "operations",
         `${verdict.operations}, ${verdict.answered} answered, ${verdict.unknown} of unknown outcome`,
@@ -95,6 +99,7 @@ function page({ faults, load }: Recorded, { history, offending, verdict }: Judge
       ...verdict.workloads.map(({ name, summary }) => [name, summary] as const),
       ...hashes,
       ...Object.entries(verdict.settings),
+      ...verdict.notices.map((notice) => ["a client reported", notice] as const),
     ],
     unit: "ms",
     history: history.map((operation, id) => ({

@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { HistoryRecorder } from "@raftkv/checker";
 import type { Answer, Invocation, Operation } from "@raftkv/checker";
@@ -13,6 +14,17 @@ const HANG_MS = 60_000;
 const CONNECT_RETRY_MS = 200;
 /** This matches the time by which a run may overrun. */
 const INSIST_MS_MAX = 300_000;
+/** These operations always need a commit. */
+const WRITES = new Set<Invocation["op"]>([
+  "write",
+  "add",
+  "increment",
+  "submit",
+  "publish",
+  "change",
+  "grant",
+  "acquire",
+]);
 
 /** A workload throws this when it abandons an operation that had no effect. */
 export class NothingDone extends Error {
@@ -36,10 +48,17 @@ export interface Library {
 /** One iteration of a client's loop. */
 export type Turn = () => Promise<void>;
 
+function hasWritten(invocation: Invocation, answer: Answer): boolean {
+  if (invocation.op === "txn") return invocation.steps.some(([kind]) => kind === "append");
+  return WRITES.has(invocation.op) || ("done" in answer && answer.done === true);
+}
+
 /** Runs the clients of all workloads, and records their operations in one history. */
 export class Load {
   readonly #recorder = new HistoryRecorder();
   readonly spans: Span[] = [];
+  /** The acknowledged writes, in the order of their answers. */
+  readonly writes: { readonly startMs: number; readonly endMs: number }[] = [];
   readonly errors = new Map<string, number>();
   /** Tracks whether client calls return by their deadlines. */
   readonly deadlines = new Deadlines(() => this.nowMs());
@@ -63,6 +82,8 @@ export class Load {
     this.#timeoutMs = timeoutMs;
     this.#endpoints = endpoints;
     this.#originMs = originMs;
+    // Every waiting loop listens to this signal.
+    setMaxListeners(0, this.signal);
   }
 
   get isEnding(): boolean {
@@ -150,6 +171,7 @@ export class Load {
       const answer = await act();
       this.#recorder.ok(id, answer);
       span.endMs = this.nowMs();
+      if (hasWritten(invocation, answer)) this.writes.push({ startMs: span.startMs, endMs: span.endMs });
       if (id >= this.#since.call) {
         const { answered } = this.#since;
         answered.set(workload, (answered.get(workload) ?? 0) + 1);

@@ -1,11 +1,14 @@
 import type { Argv } from "yargs";
+import { ProgramError } from "@raftkv/kit";
 import { CONTROLS } from "@raftkv/kit/harness/patches";
 import type { Control } from "@raftkv/kit/harness/patches";
+import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { NEMESES } from "./nemeses/all.js";
 import { hasHaproxy } from "./network/one-address.js";
 import { NOT_WITH_WIPE, wipe } from "./nemeses/wipe.js";
 import type { Mode } from "./rounds/run.js";
 import { WORKLOADS } from "./workloads/all.js";
+import { busy } from "./workloads/busy.js";
 
 /** Churn is not a scheduled fault. It selects small limits that apply for the whole run. */
 export const CHURN = "churn";
@@ -90,12 +93,21 @@ function parseNumber(option: string, text: string, from: number, to: number): nu
   throw new Error(`--${option} is "${text}", but must be a whole number from ${from} to ${to}`);
 }
 
+/** Returns the mode that the nodes inherit. @throws {ProgramError} if they would refuse it. */
+export function syncMode(): Mode {
+  try {
+    return parseFsmSyncMode(process.env["FSM_SYNC_MODE"]);
+  } catch (error) {
+    throw new ProgramError((error as Error).message, 1);
+  }
+}
+
 /** Returns the command that repeats this run. */
 export function commandOf(run: RunArguments): string {
   const names = (chosen: readonly string[], all: readonly string[]): string =>
     chosen.join() === all.join() ? "all" : chosen.length === 0 ? "none" : chosen.join(",");
   return (
-    `npm run jepsen -- --time ${run.timeMs / 1000}s --workload ${names(run.workloads, ALL_WORKLOADS)} ` +
+    `FSM_SYNC_MODE=${syncMode()} npm run jepsen -- --time ${run.timeMs / 1000}s --workload ${names(run.workloads, ALL_WORKLOADS)} ` +
     `--nemesis ${names(run.nemeses, ALL_NEMESES)} --nodes ${run.nodes} --pause ${run.pauseMs} --floor ${run.floor} --seed ${run.seed}` +
     (run.oneAddress === true ? " --one-address" : "") +
     (run.released === true ? " --released" : "")
@@ -158,7 +170,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
         .conflicts("rounds", [...Object.keys(TIMED), "one-address", "released"])
         .epilogue(
           `Workloads:\n${listOf(WORKLOADS)}\n\nNemeses:\n${listOf(NEMESES)}\n  ${CHURN.padEnd(10)} small segments, caches and limits\n\n` +
-            "Exit code 0: everything that was promised was kept. 1: it was not, or the run could not show it. 2: a wrong option.\n" +
+            "Exit code 0: PASS. 1: FAIL, also if the run could show nothing. 2: a wrong option.\n" +
             "With --rounds, 3: the control does not fit the source. 77: this machine cannot run them.",
         ),
     (given) => {
@@ -182,13 +194,19 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
       const nodes = parseNumber("nodes", valueOf("nodes"), 3, 5);
       if (nodes === 4) throw new Error("--nodes is 3 or 5");
       if (oneAddress && !hasHaproxy()) throw new Error("--one-address needs haproxy on the PATH");
+      const workloads =
+        valueOf("workload") === "all"
+          ? ALL_WORKLOADS
+          : parseNames("workload", valueOf("workload"), KNOWN_WORKLOADS, false);
+      const isBusy = workloads.includes(busy.name);
+      if (isBusy && (oneAddress || (given.nemesis ?? "none") !== "none"))
+        throw new Error(
+          "--workload busy has its own fault and no proxies: leave out --nemesis and --one-address",
+        );
       run({
         timeMs: parseTime(valueOf("time")),
-        workloads:
-          valueOf("workload") === "all"
-            ? ALL_WORKLOADS
-            : parseNames("workload", valueOf("workload"), KNOWN_WORKLOADS, false),
-        nemeses: parseNemeses(valueOf("nemesis")),
+        workloads,
+        nemeses: isBusy ? [] : parseNemeses(valueOf("nemesis")),
         nodes,
         oneAddress,
         released,

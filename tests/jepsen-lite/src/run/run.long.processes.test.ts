@@ -1,7 +1,7 @@
 import { assert } from "chai";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
+import { byTier, seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
 import { hasReleasedClient } from "./testbed/released.js";
 
@@ -40,6 +40,7 @@ describe("a run against real processes", function () {
     );
     const told = `${lines.join("\n")}\n${again}`;
     assert.isTrue(verdict.ok, told);
+    assert.match(told, /^PASS: \d+ operations checked, 0 acknowledged writes lost, longest pause \d+ ms/m);
     assert.isAbove(verdict.answered, 0, told);
     assert.deepEqual(
       verdict.workloads.map(({ name }) => name),
@@ -57,6 +58,16 @@ describe("a run against real processes", function () {
       told,
     );
   });
+
+  // The flood is too costly for CI's brief form.
+  if (byTier(false, true))
+    it("lets a follower catch up that returns to a busy cluster with default settings", async () => {
+      const lines: string[] = [];
+      const chosen = { timeMs: TIME_MS, workloads: ["busy"], nemeses: [], seed: drawnSeed(), nodes: 3 };
+      const { verdict } = await run({ ...chosen, pauseMs: 0, floor: 0, out }, (line) => lines.push(line));
+      assert.isTrue(verdict.ok, lines.join("\n"));
+      assert.equal(verdict.answered, verdict.operations, lines.join("\n"));
+    });
 
   it("loses nothing while members are wiped under --auto, and ends with three voters (R30)", async () => {
     const lines: string[] = [];

@@ -5,18 +5,21 @@ import { Random, until } from "@raftkv/kit";
 import { Testbed } from "./testbed/testbed.js";
 import { compileShim } from "@raftkv/power-loss/compile";
 import { mountSmallFileSystem } from "@raftkv/kit/harness/small-file-system";
+import { absence } from "./nemeses/absence.js";
 import { corrupt, replace } from "./nemeses/corrupt.js";
 import { diskFull } from "./nemeses/disk-full.js";
 import { powerLoss } from "./nemeses/power-loss.js";
 import { wipe } from "./nemeses/wipe.js";
 import type { StruckFault } from "./faults/effects.js";
 import { playFaults } from "./faults/faults.js";
-import { nodeSettings } from "./testbed/knobs.js";
+import { DEFAULTS, nodeSettings } from "./testbed/knobs.js";
 import { RunLimit, within } from "./limit.js";
 import type { Library } from "./load.js";
 import { Load } from "./load.js";
 import { twoLeaders } from "./verdict/logs.js";
-import { CHURN } from "./options.js";
+import { collectNotices } from "./verdict/notices.js";
+import { LOOK_EVERY_MS, Pauses } from "./verdict/pauses.js";
+import { CHURN, syncMode } from "./options.js";
 import type { RunArguments } from "./options.js";
 import { GRACE_MS } from "./verdict/refusals.js";
 import type { Trouble } from "./verdict/refusals.js";
@@ -26,6 +29,7 @@ import type { Standstill } from "./verdict/standstills.js";
 import { releasedClient } from "./testbed/released.js";
 import { workerProcesses } from "./testbed/worker-process.js";
 import { WORKLOADS } from "./workloads/all.js";
+import { busy } from "./workloads/busy.js";
 import { inOrderOfLastLooks } from "./workloads/lease.js";
 import type { Stage, Workload } from "./workloads/workload.js";
 
@@ -55,9 +59,14 @@ export interface Recorded {
   /** The kinds of fault that were selected. */
   readonly nemeses: readonly string[];
   readonly faults: readonly StruckFault[];
-  /** The periods of startup and final recovery. Errors in them are excused, as they are during faults. */
+  /** The periods of startup and awaited recovery. Errors in them are excused, as they are during faults. */
   readonly unrest: readonly Trouble[];
   readonly standstills: readonly Standstill[];
+  readonly longestPauseMs: number;
+  /** The lines that told what each fault did. */
+  readonly story: readonly string[];
+  /** What the client library said about the outages. */
+  readonly notices: readonly string[];
   /** The time for which the workloads ran. */
   readonly loadedMs: number;
   readonly settings: Readonly<Record<string, string>>;
@@ -70,11 +79,7 @@ export interface Recorded {
 export type Tell = (line: string) => void;
 
 /** Starts a cluster and the load, injects the faults, heals them, does the final reads, and stops the cluster. */
-export async function record(
-  arguments_: RunArguments,
-  env: NodeJS.ProcessEnv,
-  tell: Tell,
-): Promise<Recorded> {
+export async function record(arguments_: RunArguments, tell: Tell): Promise<Recorded> {
   const { nodes, pauseMs, seed, timeMs } = arguments_;
   const random = new Random(seed);
   const settingsRandom = random.fork();
@@ -86,12 +91,18 @@ export async function record(
   const withChurn = nemeses.includes(CHURN);
   const withDamage = [corrupt, replace].some(({ name }) => nemeses.includes(name));
   const withWipes = nemeses.includes(wipe.name);
-  const settings = nodeSettings(
-    { withChurn, withDamage, withWipes, onSmallDisk: disk !== null },
-    settingsRandom,
+  const isBusy = arguments_.workloads.includes(busy.name);
+  const wanted = { withChurn, withDamage, withWipes, onSmallDisk: disk !== null };
+  const settings = {
+    FSM_SYNC_MODE: syncMode(),
+    ...(isBusy ? DEFAULTS : nodeSettings(wanted, settingsRandom)),
+  };
+  const planned = isBusy
+    ? [{ nemesis: absence, startMs: 2_000, lastsMs: 0, random: random.fork() }]
+    : planFaults(nemeses, timeMs - afterMs, random.fork());
+  tell(
+    `seed ${seed}, ${nodes} nodes, ${planned.length} ${planned.length === 1 ? "fault" : "faults"} planned; everything is kept in ${dir}`,
   );
-  const planned = planFaults(nemeses, timeMs - afterMs, random.fork());
-  tell(`seed ${seed}, ${nodes} nodes, ${planned.length} faults planned; everything is kept in ${dir}`);
   const releasedUrl = arguments_.released === true ? await releasedClient() : null;
   const released = releasedUrl === null ? undefined : ((await import(releasedUrl)) as Library);
   const originMs = performance.now();
@@ -103,7 +114,8 @@ export async function record(
     oneAddress: arguments_.oneAddress === true,
     shim,
     auto: withWipes,
-    env: { ...settings, ...env },
+    bare: isBusy,
+    env: settings,
   });
   const cluster = await limit
     .wait(() => "the cluster", starting)
@@ -115,7 +127,20 @@ export async function record(
   const load = new Load(() => cluster.endpoints, originMs);
   const findings: string[] = [];
   let hashes: Readonly<Record<string, string>> = {};
-  let faults: StruckFault[] = [];
+  const faults: StruckFault[] = [];
+  const story: string[] = [];
+  const pauses = new Pauses(load, ({ label, start }, outcome) => {
+    const line = `${at(start)} ${label}; ${outcome}`;
+    story.push(line);
+    tell(line);
+  });
+  const isLoaded = (): boolean => load.writes.length > 0 && !load.isEnding;
+  const look = (): void => pauses.look(isLoaded() && cluster.hasMajority && !cluster.isDiskFull);
+  const looking = setInterval(look, LOOK_EVERY_MS);
+  const notices: string[] = [];
+  const endNotices = planned.length === 0 ? null : collectNotices(notices);
+  const wait = <T>(what: () => string, work: Promise<T>): Promise<T> =>
+    limit.wait(what, cluster.unlessBroken(work));
   const startMs = load.nowMs();
   // If the run is aborted, the whole run counts as unrest, so no client error is reported as unexplained.
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
@@ -130,48 +155,56 @@ export async function record(
     };
     for (const workload of workloads) {
       const started = workload.start({ ...stage, random: random.fork() });
-      await limit.wait(() => `${workload.name} to start`, started);
+      await wait(() => `${workload.name} to start`, started);
     }
-    let latest = "there was none";
+    const recoveries = [{ start: 0, end: load.nowMs() }];
     const played = playFaults(planned, cluster, {
       nowMs: () => load.nowMs(),
       untilMs: timeMs - afterMs,
-      onFault: (label) => {
-        latest = label;
-        tell(`${at(load.nowMs())} ${label}`);
+      onFault: (fault) => {
+        faults.push(fault);
+        pauses.struck(fault);
+      },
+      recovered: async () => {
+        const start = load.nowMs();
+        await cluster.processes.settled();
+        await until("writes resume", () => pauses.haveWritesResumed || load.isEnding, {
+          limitMs: PROGRESS_MS_MAX,
+        });
+        recoveries.push({ start, end: load.nowMs() });
       },
       signal: AbortSignal.any([load.signal, cluster.broken]),
     });
-    faults = await limit.wait(() => `the end of the faults; the latest: ${latest}`, played);
+    await wait(() => `the end of the faults; the latest: ${faults.at(-1)?.label ?? "none"}`, played);
     const healingMs = load.nowMs();
     cluster.heal({ dropHeld: random.chance(0.5) });
-    tell(`${at(load.nowMs())} healed`);
-    await limit.wait(() => `the members: ${cluster.changes.step}`, cluster.changes.settled());
+    await wait(() => `the members: ${cluster.changes.step}`, cluster.changes.settled());
     const goesOn = progress(load, workloads, cluster.broken);
-    await limit.wait(() => "every workload to go on after all is healed", goesOn);
-    unrest = [
-      { start: 0, end: startMs },
-      { start: healingMs, end: load.nowMs() },
-    ];
+    await wait(() => "every workload to go on after all is healed", goesOn);
+    if (!cluster.broken.aborted) tell(`${at(healingMs)} ended all faults`);
+    unrest = [...recoveries, { start: healingMs, end: load.nowMs() }];
     // A short run skips the calm period. Time is left only if startup was slow, which means a busy machine.
     if (planned.length === 0 || afterMs - AFTER_MS.min > GRACE_MS)
       await calm(load, cluster.broken, timeMs - AFTER_MS.min);
-    await limit.wait(() => "the clients' last answers", load.rest());
+    await wait(() => "the clients' last answers", load.rest());
     // A node that exited by itself would exit again, so skip the final reads and only check the history.
-    if (cluster.broken.aborted) throw new Error("the cluster is not whole any more");
+    if (cluster.broken.aborted) throw new Error(cluster.findings[0]);
     for (const workload of inOrderOfLastLooks(workloads)) {
       const looked = lastLook(workload, stage);
-      await limit.wait(() => `the last look of ${workload.name}`, looked);
+      await wait(() => `the last look of ${workload.name}`, looked);
     }
-    hashes = await limit.wait(() => "the replicas' hashes", compare(cluster, findings));
+    hashes = await wait(() => "the replicas' hashes", compare(cluster, findings));
   } catch (error) {
     findings.push(...tellError(error as Error));
   } finally {
+    clearInterval(looking);
+    pauses.close();
     standstills.close();
     findings.unshift(...cluster.findings);
     const tellIt = (error: unknown): void => void findings.push(...tellError(error as Error));
     await within(CLOSE_MS_MAX, () => "the clients to close", load.close()).catch(tellIt);
     await within(CLOSE_MS_MAX, () => "the nodes to end", cluster.close()).catch(tellIt);
+    endNotices?.();
     findings.push(...twoLeaders(join(dir, NODES)));
     if (disk !== null) {
       // Copy the data to its usual place, so that a failure can be investigated.
@@ -184,12 +217,15 @@ export async function record(
     dir,
     load,
     workloads,
-    nemeses: nemeses.filter((name) => name !== CHURN),
-    faults,
+    nemeses: isBusy ? [absence.name] : nemeses.filter((name) => name !== CHURN),
+    faults: faults.toSorted((a, b) => a.start - b.start),
+    longestPauseMs: Math.round(pauses.longestMs),
+    story,
+    notices,
     unrest,
     standstills: standstills.found,
     settings,
-    findings,
+    findings: [...new Set(findings)],
     hashes,
     loadedMs: load.nowMs() - startMs,
   };
@@ -268,5 +304,7 @@ async function compare(cluster: Testbed, findings: string[]): Promise<Readonly<R
 
 function tellError(error: Error): string[] {
   const cause = error.cause instanceof Error ? ` (${error.cause.message})` : "";
-  return [`${error.name === "Error" ? "" : `${error.name}: `}${error.message}${cause}`];
+  return [
+    `${["Error", "NodeFailure"].includes(error.name) ? "" : `${error.name}: `}${error.message}${cause}`,
+  ];
 }

@@ -28,7 +28,7 @@ describe("the effects of faults", () => {
       pause: { struck: 3, effective: 0 },
       member: { struck: 0, effective: 0 },
     });
-    assert.equal(describeEffects(effects), "kill 1 of 2, pause 0 of 3, member never had its turn");
+    assert.equal(describeEffects(effects), "kill 1 of 2, pause 0 of 3; no time for member");
     assert.deepEqual(untested(effects), ["nothing was tested: pause had no effect, 0 of 3"]);
     assert.deepEqual(untested(effectsOf(["kill", "member"], struck)), []);
   });
@@ -66,6 +66,11 @@ describe("a fault that strikes", () => {
 
   itLong("tells that it harmed nodes that run, and that it met nothing where none does", async () => {
     const { names, network } = cluster;
+    await until("a majority is up", () => cluster.hasMajority);
+    cluster.pause("n1");
+    network.setPeer("n2", "n3", { cut: true });
+    assert.isFalse(cluster.hasMajority);
+    cluster.heal({ dropHeld: false });
     const cut = await strike(partition);
     await until("the cut holds something", async () => (network.held("cut") > 0 ? true : null));
     assert.isTrue(await cut.end(), cut.label);
@@ -80,5 +85,12 @@ describe("a fault that strikes", () => {
     assert.isFalse(await (await strike(partition)).end(), "a partition");
     assert.isFalse(await (await strike(stop)).end(), "a pause");
     assert.isFalse(await (await strike(kill)).end(), "a kill");
+  });
+
+  itLong("ends an endless wait when a node exits unasked", async () => {
+    cluster.start("n1");
+    const waited = cluster.unlessBroken(new Promise<never>(() => {})).catch(String);
+    await cluster.processes.kill("n1");
+    assert.match(await waited, /n1 ended with SIGKILL/);
   });
 });

@@ -1,6 +1,6 @@
 import type { ReportFault } from "../../report/run-report.js";
 
-/** A fault that has finished. */
+/** A fault that has struck. */
 export interface StruckFault extends ReportFault {
   /** Whether the fault hit anything, such as a running process or a message in transit. */
   readonly hadEffect: boolean;
@@ -38,8 +38,10 @@ export function untested(effects: Effects): string[] {
 }
 
 export function describeEffects(effects: Effects): string {
-  const told = Object.entries(effects).map(([name, { effective, struck }]) =>
-    struck === 0 ? `${name} never had its turn` : `${name} ${effective} of ${struck}`,
+  const kinds = Object.entries(effects);
+  const told = kinds.flatMap(([name, { effective, struck }]) =>
+    struck === 0 ? [] : [`${name} ${effective} of ${struck}`],
   );
-  return told.join(", ") || "none";
+  const left = kinds.flatMap(([name, { struck }]) => (struck === 0 ? [name] : []));
+  return (told.join(", ") || "none") + (left.length === 0 ? "" : `; no time for ${left.join(", ")}`);
 }

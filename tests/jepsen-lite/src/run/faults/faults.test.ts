@@ -17,18 +17,24 @@ function collectGarbage(): void {
 const CLUSTER = {} as Testbed;
 
 /** Plays one fault at each of `startsMs` in a run that ends at `untilMs`, and returns the faults that took place. */
-function play(
+async function play(
   nemesis: Nemesis,
   { lastsMs, startsMs = [0], untilMs }: { lastsMs: number; startsMs?: readonly number[]; untilMs: number },
 ) {
   const planned = startsMs.map((startMs) => ({ nemesis, startMs, lastsMs, random: new Random(1) }));
-  return playFaults(planned, CLUSTER, {
+  const struck: unknown[] = [];
+  await playFaults(planned, CLUSTER, {
     nowMs: () => performance.now(),
     untilMs: performance.now() + untilMs,
     // An object cannot be collected in the event-loop turn that created it, so wait one turn.
-    onFault: () => setTimeout(collectGarbage, 0),
+    onFault: (fault) => {
+      struck.push(fault);
+      setTimeout(collectGarbage, 0);
+    },
+    recovered: async () => {},
     signal: new AbortController().signal,
   });
+  return struck;
 }
 
 describe("playFaults", () => {
@@ -48,6 +54,12 @@ describe("playFaults", () => {
   it("skips faults that would end after the run, except the first, since a run needs at least one", async () => {
     const short: Nemesis = { ...nemesis, strike: async () => ({ label: "strikes", end: () => true }) };
     assert.lengthOf(await play(short, { lastsMs: 20, startsMs: [0, 1, 60_000], untilMs: 0 }), 1);
+  });
+
+  it("plays every required fault, although the time is up", async () => {
+    const strike = async () => ({ label: "strikes", end: () => true });
+    const times = { lastsMs: 5, startsMs: [0, 1, 2], untilMs: 0 };
+    assert.lengthOf(await play({ ...nemesis, isRequired: true, strike }, times), 3);
   });
 
   it("finishes although the work of a fault never does", async () => {

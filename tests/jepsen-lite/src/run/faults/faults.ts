@@ -11,22 +11,25 @@ export async function playFaults(
   {
     nowMs,
     onFault,
+    recovered,
     signal,
     untilMs,
   }: {
     readonly nowMs: () => number;
     /** A fault that would end after this time is skipped, which can happen if the cluster started slowly. */
     readonly untilMs: number;
-    readonly onFault: (label: string) => void;
+    /** Gets each fault when it has struck. The object is completed when the fault ends. */
+    readonly onFault: (fault: StruckFault) => void;
+    /** Resolves when the cluster is healthy. */
+    readonly recovered: () => Promise<void>;
     /** Stops the faults early. */
     readonly signal: AbortSignal;
   },
-): Promise<StruckFault[]> {
+): Promise<void> {
   const over = abortedAfter(Math.max(untilMs - nowMs(), 0), signal);
   // Every fault adds listeners to these signals.
   setMaxListeners(0, signal, over);
-  const bands: StruckFault[] = [];
-  const originMs = nowMs();
+  let originMs = nowMs();
   const rest = (ms: number): Promise<void> => pause(Math.max(ms, 0), undefined, { signal }).catch(() => {});
   // A fault may overrun on a slow machine, so each fault waits for the previous one in its groups.
   const turns = new Map<string, Promise<void>>();
@@ -42,19 +45,26 @@ export async function playFaults(
     const { lastsMs, nemesis, random, startMs } = fault;
     const dueMs = Math.max(originMs + startMs, nowMs());
     // The first fault always runs, however late, because a run without faults proves nothing.
-    if (dueMs + lastsMs > untilMs && fault !== planned[0]) return;
+    if (dueMs + lastsMs > untilMs && fault !== planned[0] && nemesis.isRequired !== true) return;
     await rest(dueMs - nowMs());
     if (signal.aborted) return;
     const start = nowMs();
     const time = abortedAfter(lastsMs, signal);
     const struck = await nemesis.strike({ cluster, random, signal: time, over });
-    onFault(struck.label);
+    const band = { kind: nemesis.name, label: struck.label, start, end: null, hadEffect: true };
+    onFault(band);
     await rest(start + lastsMs - nowMs());
-    const hadEffect = await struck.end();
-    bands.push({ kind: nemesis.name, label: struck.label, start, end: nowMs(), hadEffect });
+    Object.assign(band, { hadEffect: await struck.end(), end: nowMs() });
   };
-  await Promise.all(planned.map(inTurn));
-  return bands.sort((a, b) => a.start - b.start);
+  const required = planned.filter(({ nemesis }) => nemesis.isRequired);
+  if (required.length > 0) await recovered();
+  for (const fault of required) {
+    await play(fault);
+    await recovered();
+    // The later faults keep their distances, however long the recovery took.
+    originMs = Math.max(originMs, nowMs() - (planned[planned.indexOf(fault) + 1]?.startMs ?? 0));
+  }
+  await Promise.all(planned.filter((fault) => !required.includes(fault)).map(inTurn));
 }
 
 /**

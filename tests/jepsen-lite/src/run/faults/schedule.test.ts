@@ -2,6 +2,7 @@ import { assert } from "chai";
 import { Random } from "@raftkv/kit";
 import { NEMESES } from "../nemeses/all.js";
 import { sharesGroup } from "../nemeses/nemesis.js";
+import { OPENING } from "../nemeses/opening.js";
 import { planFaults } from "./schedule.js";
 import type { PlannedFault } from "./schedule.js";
 
@@ -47,6 +48,14 @@ describe("the schedule of faults", () => {
       }
     }
     assert.isAbove(overlaps, 0);
+  });
+
+  it("opens a run of one minute with the README's four faults, and goes on with others, for 2,000 seeds", () => {
+    for (let seed = 1; seed <= 2_000; seed += 1) {
+      const planned = planFaults(ALL, 52_800, new Random(seed)).map(({ nemesis }) => nemesis);
+      assert.sameOrderedMembers(planned.slice(0, 4), [...OPENING], `seed ${seed}`);
+      assert.isAbove(planned.length, 4, `seed ${seed}`);
+    }
   });
 
   it("is empty without a nemesis, or without time", () => {

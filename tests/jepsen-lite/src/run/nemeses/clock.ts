@@ -1,4 +1,4 @@
-import { leaderOrAny, majorityOf, shuffled } from "./nemesis.js";
+import { leaderOrAny, listed, majorityOf, shuffled } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
 const YEAR_MS = 365 * 86_400_000;
@@ -20,7 +20,7 @@ export const clock: Nemesis = {
     // All clocks jump by the same amount, so that the minority agrees with itself.
     for (const name of names) cluster.clocks.set(name, years * YEAR_MS);
     return {
-      label: `clock of ${names.join(", ")} ${Math.abs(years)} years ${years > 0 ? "ahead" : "behind"}`,
+      label: `moved the clock of ${listed(names)}, to ${Math.abs(years)} years ${years > 0 ? "ahead" : "behind"}`,
       end() {
         for (const name of names) cluster.clocks.set(name, 0);
         return names.some((name) => cluster.running(name));

@@ -64,7 +64,7 @@ export const replace: Nemesis = {
     const name = await follower(scene);
     const { label } = await damaged(scene, name);
     const done = scene.cluster.changes.replace(name);
-    return { label: `${label}: ${name} is replaced`, end: () => untilOver(done, scene) };
+    return { label: `${label}, and replaced it`, end: () => untilOver(done, scene) };
   },
 };
 
@@ -87,7 +87,10 @@ async function damageStore(scene: Scene): Promise<Fault> {
     (error: unknown) => cluster.find(`${place}: ${String(error)}`),
   );
   return {
-    label: place === null ? `kill -9 of ${name}, which has no ${structure}` : `a flipped ${place}`,
+    label:
+      place === null
+        ? `killed ${name}, which has no ${structure}`
+        : `damaged the store of ${name}, at ${place}`,
     end: async () => (await untilOver(healed, scene)) && place !== null,
   };
 }
@@ -96,8 +99,8 @@ async function damageStore(scene: Scene): Promise<Fault> {
 async function damaged({ cluster, random }: Scene, name: string) {
   await cluster.kill([name]);
   const damage = damageLog(join(cluster.processes.dataDir(name), "wal"), random);
-  if (damage === null) return { damage, label: `kill -9 of ${name}, whose log is too short to be damaged` };
-  const label = `a flipped bit at ${damage.offset} of ${damage.file}`;
+  if (damage === null) return { damage, label: `killed ${name}, whose log is too short to be damaged` };
+  const label = `damaged the log of ${name}, at byte ${damage.offset} of ${damage.file}`;
   const ended = await cluster.endOf(name);
   if (ended?.code !== DAMAGED_EXIT)
     cluster.find(

@@ -15,7 +15,7 @@ export const diskFull: Nemesis = {
     await cluster.fillDisk(leftMib);
     const said = await whoSays(scene);
     return {
-      label: `the disk is full but for ${leftMib} MiB, as ${said.length === 0 ? "nobody says" : `${said.join(" ")} say`}`,
+      label: `filled the disk, except for ${leftMib} MiB, which ${said.length} of the nodes noticed`,
       end() {
         cluster.emptyDisk();
         return said.length > 0;

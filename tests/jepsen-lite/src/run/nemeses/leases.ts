@@ -18,7 +18,9 @@ export const leases: Nemesis = {
     withLeases.add(cluster);
     const done = cluster.changes.setLeases(isOn ? marginPercent : null);
     return {
-      label: isOn ? `leases with a margin of ${marginPercent} %` : "no leases",
+      label: isOn
+        ? `turned leader leases on, with a margin of ${marginPercent} %`
+        : "turned leader leases off",
       end: () => untilOver(done, scene),
     };
   },

@@ -1,13 +1,13 @@
 import type { Random } from "@raftkv/kit";
 import type { Held } from "../network/link.js";
 import type { Network } from "../network/network.js";
-import { leaderOrAny, shuffled } from "./nemesis.js";
+import { leaderOrAny, listed, shuffled } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 
 /** One blocked direction between two nodes. */
 type Cut = readonly [from: string, to: string];
 
-function both(one: readonly string[], other: readonly string[]): Cut[] {
+export function both(one: readonly string[], other: readonly string[]): Cut[] {
   return one.flatMap((a) =>
     other.flatMap((b): Cut[] => [
       [a, b],
@@ -27,7 +27,7 @@ function healing(network: Network, why: keyof Held, dropHeld: boolean): Fault["e
 }
 
 /** Applies the cuts, and cuts clients off from `noClients`. On healing, held data is either delivered or dropped. */
-function cut(
+export function cut(
   { cluster, random }: Scene,
   label: string,
   cuts: readonly Cut[],
@@ -38,7 +38,7 @@ function cut(
   for (const [from, to] of cuts) network.setPeer(from, to, { cut: true });
   for (const name of noClients)
     for (const direction of ["there", "back"] as const) network.setClient(name, direction, { cut: true });
-  const clients = noClients.length === 0 ? "" : `, clients cut off from ${noClients.join(" ")}`;
+  const clients = noClients.length === 0 ? "" : `, and the clients from ${listed(noClients)}`;
   return { label: label + clients, end };
 }
 
@@ -58,29 +58,41 @@ export const partition: Nemesis = {
         const at = random.between(1, order.length - 1);
         const [one, other] = [order.slice(0, at), order.slice(at)];
         const smaller = one.length < other.length ? one : other;
-        return cut(scene, `${one.join(" ")} | ${other.join(" ")}`, both(one, other), reach(smaller));
+        return cut(
+          scene,
+          `partitioned ${listed(one)} from ${listed(other)}`,
+          both(one, other),
+          reach(smaller),
+        );
       }
       case "leader": {
         const leader = await leaderOrAny(scene);
         const others = order.filter((name) => name !== leader);
-        return cut(scene, `${leader} alone`, both([leader], others), reach([leader]));
+        return cut(scene, `partitioned ${leader} from the others`, both([leader], others), reach([leader]));
       }
       case "bridge": {
         const middle = order[0] as string;
         const at = 1 + Math.ceil((order.length - 1) / 2);
         const [one, other] = [order.slice(1, at), order.slice(at)];
-        const label = `${one.join(" ")} - ${middle} - ${other.join(" ")}`;
+        const label = `partitioned ${listed(one)} from ${listed(other)}, with ${middle} as a bridge`;
         return cut(scene, label, both(one, other), []);
       }
       case "ring":
-        return cut(scene, `ring ${order.join(" ")}`, outsideOfRing(order), []);
+        return cut(
+          scene,
+          order.length > 3
+            ? `left only a ring of links, ${order.join(" ")}`
+            : `partitioned ${order[0]} from ${order[1]}`,
+          outsideOfRing(order),
+          [],
+        );
       case "one way out":
       case "one way in": {
         const name = await leaderOrAny(scene);
         const others = order.filter((other) => other !== name);
         const out = others.map((other): Cut => [name, other]);
         const cuts = kind === "one way out" ? out : out.map(([from, to]): Cut => [to, from]);
-        return cut(scene, `nothing passes ${kind === "one way out" ? "from" : "to"} ${name}`, cuts, []);
+        return cut(scene, `blocked messages ${kind === "one way out" ? "from" : "to"} ${name}`, cuts, []);
       }
     }
   },
@@ -119,7 +131,10 @@ export const slow: Nemesis = {
     for (const [from, to] of pairs)
       network.setPeer(from, to, { delayMs: random.between(delayMs / 2, delayMs), bytesPerSecond });
     const bandwidth = bytesPerSecond === null ? "" : `, ${bytesPerSecond} bytes a second`;
-    return { label: `${pairs.length} directions slower by ${delayMs} ms${bandwidth}`, end };
+    return {
+      label: `slowed the network, ${pairs.length} of ${all.length} directions by ${delayMs} ms${bandwidth}`,
+      end,
+    };
   },
 };
 
@@ -133,7 +148,7 @@ export const flaky: Nemesis = {
     let broken = 0;
     const timer = setInterval(() => (broken += breakOne(network, names, random)), everyMs);
     return {
-      label: `a connection breaks every ${everyMs} ms`,
+      label: `broke connections, one every ${everyMs} ms`,
       end() {
         clearInterval(timer);
         return broken > 0;

@@ -17,7 +17,7 @@ export const member: Nemesis = {
     const addFirst = random.chance(0.5);
     const startFirst = random.chance(0.5);
     const done = cluster.changes.swap({ name, leaving, addFirst, startFirst });
-    const label = `${name} comes, ${addFirst ? "then" : "after"} ${leaving} is removed; ${startFirst ? "started" : "added"} first`;
+    const label = `replaced ${leaving} by ${name}, which is ${startFirst ? "started and added" : "added and started"} ${addFirst ? "before" : "after"} the removal`;
     return { label, end: () => untilOver(done, scene) };
   },
 };

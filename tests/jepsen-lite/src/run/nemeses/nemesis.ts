@@ -13,7 +13,7 @@ export interface Scene {
 
 /** A fault in progress. */
 export interface Fault {
-  /** A description of the fault and its targets. */
+  /** What was done, in plain words. A chart shows the part before the first comma. */
   readonly label: string;
   /** Undoes the fault, and returns whether it had any effect. */
   end(): Promise<boolean> | boolean;
@@ -29,6 +29,8 @@ export interface Nemesis {
   readonly about: string;
   /** The range from which the fault's duration is drawn. */
   readonly lastsMs: readonly [from: number, to: number];
+  /** A required fault waits for a healthy cluster, strikes alone, and is never skipped for lack of time. */
+  readonly isRequired?: true;
   strike(scene: Scene): Promise<Fault>;
 }
 
@@ -56,6 +58,10 @@ export async function untilOver(done: Promise<void>, { over }: Scene): Promise<t
   });
   await Promise.race([done, waits]);
   return true;
+}
+
+export function listed(names: readonly string[]): string {
+  return names.join(" and ");
 }
 
 export function sharesGroup(one: Nemesis, other: Nemesis): boolean {

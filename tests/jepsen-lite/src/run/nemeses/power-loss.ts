@@ -1,4 +1,4 @@
-import { majorityOf, shuffled } from "./nemesis.js";
+import { listed, majorityOf, shuffled } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
 /** Kills nodes and discards all or part of their unsynced data (power-loss/disk.ts). */
@@ -14,7 +14,7 @@ export const powerLoss: Nemesis = {
     const losses = names.map((name) => cluster.losePower(name, random.chance(0.3) ? null : random.fork()));
     const lost = losses.reduce((sum, loss) => sum + loss.files + loss.names, 0);
     return {
-      label: `power loss of ${names.join(" ")}: ${lost} files and names were not synced`,
+      label: `cut the power of ${listed(names)}, with ${lost} files and names not synced`,
       end() {
         for (const name of names) cluster.start(name);
         // If no data was lost, the fault was only a kill.

@@ -1,13 +1,17 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { follower, leaderOrAny, majorityOf, shuffled } from "./nemesis.js";
+import { follower, leaderOrAny, listed, majorityOf, shuffled } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 
 const LOOK_EVERY_MS = 100;
 
-async function killed({ cluster }: Scene, names: readonly string[]): Promise<Fault> {
+export async function killed(
+  { cluster }: Scene,
+  names: readonly string[],
+  who = listed(names),
+): Promise<Fault> {
   const ran = await cluster.kill(names);
   return {
-    label: `kill -9 of ${names.join(" ")}`,
+    label: `killed ${who}`,
     end() {
       for (const name of names) cluster.start(name);
       return ran.length > 0;
@@ -31,10 +35,21 @@ export const kill: Nemesis = {
       case "majority":
         return killed(scene, shuffled(cluster.names, random).slice(0, majorityOf(cluster.names.length)));
       case "all":
-        return killed(scene, cluster.names);
+        return killed(scene, cluster.names, "all nodes");
     }
   },
 };
+
+export function paused({ cluster }: Scene, names: readonly string[], who = listed(names)): Fault {
+  const ran = names.filter((name) => cluster.pause(name));
+  return {
+    label: `paused ${who}`,
+    end() {
+      for (const name of names) cluster.resume(name);
+      return ran.length > 0;
+    },
+  };
+}
 
 export const stop: Nemesis = {
   name: "pause",
@@ -45,15 +60,7 @@ export const stop: Nemesis = {
     const { cluster, random } = scene;
     const isLeader = random.chance(0.6);
     const others = shuffled(cluster.names, random).slice(0, random.between(1, cluster.names.length));
-    const names = isLeader ? [await leaderOrAny(scene)] : others;
-    const paused = names.filter((name) => cluster.processes.pause(name));
-    return {
-      label: `pause of ${names.join(" ")}`,
-      end() {
-        for (const name of names) cluster.processes.resume(name);
-        return paused.length > 0;
-      },
-    };
+    return paused(scene, isLeader ? [await leaderOrAny(scene)] : others);
   },
 };
 
@@ -77,6 +84,6 @@ export const restart: Nemesis = {
       }
       return hasEnded;
     })();
-    return { label: `rolling restart of ${order.join(" ")}`, end: () => done };
+    return { label: `began a rolling restart, in the order ${order.join(" ")}`, end: () => done };
   },
 };

@@ -15,16 +15,16 @@ export const stall: Nemesis = {
     const dropHeld = random.chance(0.5);
     const pausedMs = random.between(1_500, 3_000);
     const leader = await leaderOrAny(scene);
-    const wasThere = cluster.processes.pause(leader);
+    const wasThere = cluster.pause(leader);
     for (const other of cluster.names.filter((name) => name !== leader)) {
       network.setPeer(leader, other, { cut: true });
       network.setPeer(other, leader, { cut: true });
     }
     const resumed = pause(pausedMs, undefined, { signal })
       .catch(() => undefined)
-      .then(() => cluster.processes.resume(leader));
+      .then(() => cluster.resume(leader));
     return {
-      label: `pause of ${leader} for ${pausedMs} ms, alone from then on`,
+      label: `paused and cut off ${leader}, which wakes alone after ${pausedMs} ms`,
       async end() {
         await resumed;
         network.heal({ dropHeld });

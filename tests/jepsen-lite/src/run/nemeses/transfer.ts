@@ -14,7 +14,7 @@ export const transfer: Nemesis = {
   async strike(scene) {
     const everyMs = scene.random.between(100, 1_500);
     const done = transferAgain(scene, everyMs, scene.random.fork());
-    return { label: `a leadership transfer every ${everyMs} ms`, end: () => done };
+    return { label: `moved the leadership, every ${everyMs} ms`, end: () => done };
   },
 };
 

@@ -33,11 +33,11 @@ export const wipe: Nemesis = {
     await cluster.wipe(name);
     const done = cluster.changes.awaitVoters(lost);
     const leader = killAt === "never" ? null : await leaderAt(scene, killAt === "removal" ? lost : null);
-    if (leader === null) return { label: `wipe of ${name}`, end: () => untilOver(done, scene) };
+    if (leader === null) return { label: `wiped ${name}`, end: () => untilOver(done, scene) };
     await pause(delayMs);
     await cluster.kill([leader]);
     cluster.start(leader);
-    const label = `wipe of ${name}, and kill -9 of the leader ${leader} ${delayMs} ms into the ${killAt}`;
+    const label = `wiped ${name}, and killed the leader ${leader} ${delayMs} ms into the ${killAt}`;
     return { label, end: () => untilOver(done, scene) };
   },
 };

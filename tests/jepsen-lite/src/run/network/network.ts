@@ -77,6 +77,10 @@ export class Network {
     this.#peer(to, from).set("back", quality);
   }
 
+  isCut(one: string, other: string): boolean {
+    return DIRECTIONS.some((direction) => this.#peers.get(`${one} ${other}`)?.quality(direction).cut);
+  }
+
   setClient(name: string, direction: Direction, quality: Partial<Quality>): void {
     this.#node(name).clients.set(direction, quality);
   }

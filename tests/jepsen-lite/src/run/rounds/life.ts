@@ -89,7 +89,7 @@ export class Life {
     const wrong: string[] = [];
     let [cuts, snapshots] = [0, 0];
     try {
-      await this.#nodes.settled();
+      await this.#cluster.unlessBroken(this.#nodes.settled());
       snapshots += await this.#loadUntilKilled(random.below(this.#options.size.loadMs), wrong);
       this.#cut(this.#nodes.names);
       cuts += 1;
@@ -156,7 +156,7 @@ export class Life {
     const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
       const moment = [delay(forMs), this.#acknowledgedMore(writes)];
-      const [snapshots] = await Promise.all([this.#fallBehind(forMs), ...moment]);
+      const [snapshots] = await this.#cluster.unlessBroken(Promise.all([this.#fallBehind(forMs), ...moment]));
       return snapshots;
     } finally {
       const killed = this.#cluster.kill(this.#cluster.names);
@@ -164,7 +164,7 @@ export class Life {
       // The requests in flight will never be answered.
       for (const wire of wires) wire.close();
       this.#client = null;
-      await Promise.all([killed, client.close(), running]);
+      await this.#cluster.unlessBroken(Promise.all([killed, client.close(), running]));
     }
   }
 
@@ -214,7 +214,7 @@ export class Life {
     // The checks run concurrently, so that a slow one (such as waiting for leases to expire) delays no other.
     const checks = this.#generators.map((generator) => generator.check(reach, random.fork(), depth));
     try {
-      for (const found of await Promise.all(checks)) wrong.push(...found);
+      for (const found of await this.#cluster.unlessBroken(Promise.all(checks))) wrong.push(...found);
     } finally {
       // If one check throws, the others would otherwise keep retrying against dead nodes forever.
       for (const wire of wires) wire.close();
@@ -253,7 +253,7 @@ export class Life {
 
   async #connected(): Promise<Client> {
     const { endpoints } = this.#nodes;
-    this.#client ??= await connect({ endpoints, timeoutMs: CLIENT_TIMEOUT_MS });
+    this.#client ??= await this.#cluster.unlessBroken(connect({ endpoints, timeoutMs: CLIENT_TIMEOUT_MS }));
     return this.#client;
   }
 }

@@ -35,6 +35,9 @@ const SHORT_SEGMENTS = { RAFTKV_WAL_SEGMENT_BYTES: String(32 * KIB) };
 /** Unless a nemesis damages stores on purpose, damage is a bug, and healing must not hide it. */
 export const NO_HEALING = { RAFTKV_MAX_HEALINGS: "0" };
 
+/** The leaders of all terms are read from the logs. Every other setting has its default. */
+export const DEFAULTS = { RAFTKV_LOG_LEVEL: "info" };
+
 /** A run replaces a wiped member after a second instead of the default 30 s. */
 export const REPLACE_AFTER_MS = 1_000;
 

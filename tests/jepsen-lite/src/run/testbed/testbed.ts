@@ -1,8 +1,10 @@
+import { once } from "node:events";
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
-import { AS_DEPLOYED, describeEnd, leaderAmong, planCluster } from "@raftkv/kit/cluster";
+import { AS_DEPLOYED, NodeFailure, describeEnd, leaderAmong, planCluster } from "@raftkv/kit/cluster";
 import type { Ended, NodeProcesses } from "@raftkv/kit/cluster";
 import { PowerLossDisk } from "@raftkv/power-loss/disk";
 import type { SmallFileSystem } from "@raftkv/kit/harness/small-file-system";
@@ -36,6 +38,8 @@ export interface TestbedOptions {
 const STARTING = { limitMs: 120_000, everyMs: 100 };
 /** A graceful shutdown needs time to write a checkpoint. */
 const GRACE_MS = 20_000;
+/** After a finding, a fault or a check has this long to undo its work or to add its own finding. */
+const WIND_DOWN_MS = 2_000;
 const REMOVED_EXIT = 77;
 const MIB = 1024 * 1024;
 
@@ -50,6 +54,7 @@ export class Testbed {
   readonly clocks: WallClocks;
   /** The problems found so far, such as unexpected exits. */
   readonly findings: string[] = [];
+  isDiskFull = false;
   #names: readonly string[];
   /** The nodes that have been removed or are being removed. They are allowed to exit with `REMOVED_EXIT`. */
   readonly #leaving = new Set<string>();
@@ -61,6 +66,12 @@ export class Testbed {
   /** The ids of the processes that the testbed has told to end. */
   readonly #signalled = new Set<number>();
   readonly #broken = new AbortController();
+  readonly #givenUp = once(this.#broken.signal, "abort").then(() =>
+    delay(WIND_DOWN_MS, null, { ref: this.findings.length > 0 }),
+  );
+  /** The ids of the processes that have answered since their start. */
+  readonly #listening = new Set<number>();
+  readonly #paused = new Set<string>();
   #closed = false;
   #front: OneAddress | null = null;
   readonly #disks = new Map<string, PowerLossDisk>();
@@ -142,6 +153,22 @@ export class Testbed {
     this.#broken.abort();
   }
 
+  /** Waits for `work`, which might wait for a dead node forever. @throws {NodeFailure} soon after the first finding. */
+  unlessBroken<T>(work: Promise<T>): Promise<T> {
+    const failed = this.#givenUp.then(() => Promise.reject(new NodeFailure(this.findings[0])));
+    return Promise.race([failed, work]);
+  }
+
+  /** Whether some member reaches a majority of members that have started and are not paused. */
+  get hasMajority(): boolean {
+    const up = this.names.filter(
+      (name) => this.#listening.has(this.processes.pid(name)) && !this.#paused.has(name),
+    );
+    return up.some(
+      (one) => 2 * up.filter((other) => !this.network.isCut(one, other)).length > this.names.length,
+    );
+  }
+
   get endpoints(): string[] {
     return this.names.map((name) => this.#front?.address ?? this.endpoint(name));
   }
@@ -155,9 +182,20 @@ export class Testbed {
     return this.processes.running(name);
   }
 
+  /** Sends SIGSTOP. Returns false if the node was not running. */
+  pause(name: string): boolean {
+    this.#paused.add(name);
+    return this.processes.pause(name);
+  }
+
+  resume(name: string): void {
+    this.#paused.delete(name);
+    this.processes.resume(name);
+  }
+
   /** Starts or resumes the node, unless it has lost its disk. */
   start(name: string): void {
-    this.processes.resume(name);
+    this.resume(name);
     if (this.running(name) || this.#without.has(name) || this.#closed) return;
     this.processes.spawn(name);
     void this.#watch(name);
@@ -289,10 +327,12 @@ export class Testbed {
 
   /** Fills the nodes' disk until only `leftMib` are free. */
   async fillDisk(leftMib: number): Promise<void> {
+    this.isDiskFull = true;
     await this.#small?.fill(leftMib * MIB);
   }
 
   emptyDisk(): void {
+    this.isDiskFull = false;
     this.#small?.empty();
   }
 
@@ -332,9 +372,17 @@ export class Testbed {
     await this.network.add(name, place, beside);
   }
 
+  async #awaitListening(name: string, pid: number): Promise<void> {
+    const isAlive = (): boolean => this.running(name) && this.processes.pid(name) === pid;
+    while (isAlive() && (await this.processes.look(name)) === null) await delay(STARTING.everyMs);
+    if (isAlive()) this.#listening.add(pid);
+  }
+
   async #watch(name: string): Promise<void> {
     const pid = this.processes.pid(name);
+    void this.#awaitListening(name, pid);
     const ended = await this.processes.ended(name);
+    this.#listening.delete(pid);
     const isWanted = this.#signalled.delete(pid) || this.#closed;
     const { code, signal } = ended;
     if (code === REMOVED_EXIT && this.#leaving.has(name)) return;

@@ -2,6 +2,7 @@ import { assert } from "chai";
 import { RaftKvError } from "@raftkv/client";
 import { Load } from "../load.js";
 import type { Recorded } from "../run.js";
+import { set } from "../workloads/set.js";
 import { judgeRun } from "./verdict.js";
 
 const KILL = { kind: "kill", label: "kill -9 of n1", start: 5_000, end: 6_000, hadEffect: true };
@@ -21,6 +22,9 @@ async function recorded(wasRefused: boolean, changes: Partial<Recorded> = {}): P
     faults: [KILL],
     unrest: [],
     standstills: [],
+    longestPauseMs: 0,
+    story: [],
+    notices: [],
     loadedMs: 60_000,
     settings: {},
     findings: [],
@@ -29,12 +33,14 @@ async function recorded(wasRefused: boolean, changes: Partial<Recorded> = {}): P
   };
 }
 
-function findingsOf(run: Recorded): readonly string[] {
+function verdictOf(run: Recorded) {
   const chosen = { timeMs: 60_000, workloads: [], nemeses: ["kill"], seed: 1, nodes: 3 };
   const { verdict } = judgeRun(run, { ...chosen, pauseMs: 0, floor: 0, out: "" });
   assert.equal(verdict.ok, verdict.findings.length === 0);
-  return verdict.findings;
+  return verdict;
 }
+
+const findingsOf = (run: Recorded) => verdictOf(run).findings;
 
 describe("the verdict of a run", () => {
   it("is a pass when its faults met something, and nothing was refused or late", async () => {
@@ -54,6 +60,20 @@ describe("the verdict of a run", () => {
       "nothing was tested: kill had no effect, 0 of 3",
     ]);
     assert.deepEqual(findingsOf(await recorded(false, { faults, findings: ["given up"] })), ["given up"]);
+  });
+
+  it("counts a lost write once, and claims no count without the final reads", async () => {
+    const run = await recorded(false, { workloads: [set], hashes: { n1: "" } });
+    const read = (values: number[]) =>
+      run.load.ask("set", 1, { op: "members", key: "s" }, async () => ({ values }));
+    for (const value of [1, 2])
+      await run.load.ask("set", 1, { op: "add", key: "s", value }, async () => ({}));
+    await read([1, 2]);
+    assert.equal(verdictOf(run).lostWrites, 0);
+    assert.isNull(verdictOf({ ...run, hashes: {} }).lostWrites);
+    await read([1]);
+    await read([]);
+    assert.equal(verdictOf(run).lostWrites, 2);
   });
 
   it("is none when a call ended long after its deadline", async () => {

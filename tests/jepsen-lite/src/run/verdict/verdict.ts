@@ -40,6 +40,12 @@ export interface RunVerdict {
   readonly faults: Readonly<Record<string, number>>;
   readonly effects: Effects;
   readonly longestStallMs: number;
+  /** The longest time without an acknowledged write while a majority was up, connected and had room on its disk. */
+  readonly longestPauseMs: number;
+  /** A lower bound on the acknowledged writes that were lost. It is null if none was found, but a check did not pass. */
+  readonly lostWrites: number | null;
+  /** The client library's reports of lost locks and long waits. */
+  readonly notices: readonly string[];
   /** The largest overrun of a client call's deadline. */
   readonly latestMs: number;
   readonly hashes: Readonly<Record<string, string>>;
@@ -58,9 +64,11 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   const history = run.load.history();
   const findings = [...run.findings];
   const offending = new Set<Operation>();
+  let lost = 0;
   const workloads = run.workloads.map((workload) => {
     const own = history.filter((_, id) => run.load.spans[id]?.workload === workload.name);
     const judged = judgeOne(() => workload.judge(own));
+    lost += judged.lost ?? 0;
     for (const operation of judged.offending) offending.add(operation);
     if (judged.ok !== true) findings.push(`${workload.name}: ${judged.explanation.split("\n")[0]}`);
     const verdict = verdictOf(workload.name, judged, own, run);
@@ -78,6 +86,8 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   findings.push(...unexplained(refusals), ...brokenDeadlines(overdue, run.standstills));
   const faults: Record<string, number> = {};
   for (const { kind } of run.faults) faults[kind] = (faults[kind] ?? 0) + 1;
+  // The hashes are taken after the final reads.
+  const isChecked = Object.keys(run.hashes).length > 0 && workloads.every(({ ok }) => ok === true);
   const verdict: RunVerdict = {
     ok: findings.length === 0,
     seed: arguments_.seed,
@@ -91,6 +101,9 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
     faults,
     effects,
     longestStallMs: stallOf(run, () => true),
+    longestPauseMs: run.longestPauseMs,
+    lostWrites: lost > 0 || isChecked ? lost : null,
+    notices: run.notices,
     latestMs: latestMs(overdue, run.standstills),
     hashes: run.hashes,
     findings,

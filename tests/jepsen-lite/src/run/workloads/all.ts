@@ -1,6 +1,7 @@
 import { append } from "./append.js";
 import { appender } from "./appender.js";
 import { bank } from "./bank.js";
+import { busy } from "./busy.js";
 import { calendar } from "./calendar.js";
 import { counter } from "./counter.js";
 import { deletion } from "./deletion.js";
@@ -31,4 +32,5 @@ export const WORKLOADS: readonly Workload[] = [
   deletion,
   calendar,
   queue,
+  busy,
 ];

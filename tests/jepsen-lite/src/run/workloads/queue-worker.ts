@@ -42,7 +42,7 @@ export interface WorkerPlan {
 /** Starts a worker. `onRun` is called before each run of the handler, and returns a function to call after it. */
 export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) => () => void): Worker {
   const postponed = new Set<number>();
-  const handle = async (job: Job<Orders>, tx: Stm): Promise<void> => {
+  const handle = async (job: Job<Orders>, tx: Stm): Promise<unknown> => {
     const { attempt, data, id } = job;
     // A schedule's job has no orders. On 0.3.0 it would leave a time that is no number.
     if (data.value === undefined) return tx.append(TICKS, [{ body: `${job.scheduledAtMs} ${job.missed}` }]);
@@ -60,7 +60,7 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
       return job.postpone(data.workMs);
     }
     if (attempt <= data.failures) throw new Error(`attempt ${attempt} fails`);
-    if (!data.revokes || attempt > 1) return;
+    if (!data.revokes || attempt > 1) return data.value;
     const entry = (await client.get(`${ROOT}job/${id}`))?.text() ?? id;
     const { entries } = await client.getRange({ start: CLAIMS, end: `${CLAIMERS}~` });
     // The oldest claim that lists the entry is the one that holds it.
@@ -71,12 +71,12 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
       .at(-2);
     const claimer = entries.find(({ key }) => key === CLAIMERS + epoch);
     if (claimer !== undefined) client.revokeLease(claimer.lease).catch(() => {});
+    return data.value;
   };
   return client.queue<Orders>(QUEUE).work(
-    async (job, tx) => {
+    (job, tx) => {
       const onEnd = onRun(job);
-      await handle(job, tx).finally(onEnd);
-      return job.data.value;
+      return handle(job, tx).finally(onEnd);
     },
     { ...plan.options, onError: () => {} },
   );

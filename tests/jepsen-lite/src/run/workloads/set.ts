@@ -62,7 +62,7 @@ function process({ load, pauseMs, random: all }: Stage, elements: Elements, clie
 }
 
 /** An element that was put twice appears twice in the result. */
-async function members(client: Client, key: string): Promise<{ values: number[] }> {
+export async function members(client: Client, key: string): Promise<{ values: number[] }> {
   const { entries } = await client.getRange({ prefix: `${key}/` });
   const values = entries.flatMap((kv) => {
     const element = Number(kv.key.slice(key.length + 1));

@@ -66,12 +66,18 @@ export async function lookAtAll(
   await Promise.all(Array.from({ length: LOOKS_AT_ONCE }, some));
 }
 
+/** The optional fields identify the write that the finding is about. */
+interface Finding extends Partial<Record<"key" | "element" | "appender" | "sequence", unknown>> {
+  readonly kind: string;
+  readonly reason: string;
+}
+
 /** Builds a judgement from a checker's result. `ok` is false without findings if the history was empty. */
 export function judgement(
   history: readonly Operation[],
   ok: boolean,
   facts: string,
-  findings: readonly { readonly reason: string; readonly kind: string }[],
+  findings: readonly Finding[],
   offending: readonly Operation[],
 ): Judgement {
   const unknown = history.filter(({ outcome }) => outcome === "unknown").length;
@@ -79,8 +85,13 @@ export function judgement(
   const told = findings.slice(0, SHOWN_MAX).map(({ kind, reason }) => `${kind}: ${reason}`);
   const more = findings.length > SHOWN_MAX ? [`and ${findings.length - SHOWN_MAX} more`] : [];
   const nothing = !ok && findings.length === 0 ? ["there was nothing to judge"] : [];
+  // Several reads may miss the same write.
+  const lost = findings
+    .filter(({ kind }) => kind === "lost")
+    .map(({ appender, element, key, sequence }) => JSON.stringify([key, element, appender, sequence]));
   return {
     ok,
+    lost: new Set(lost).size,
     summary: `${history.length} operations, ${unknown} of unknown outcome; ${facts}`,
     explanation: [...told, ...more, ...nothing].join("\n"),
     offending,
