@@ -7,9 +7,9 @@ const BUCKETS = 140;
 
 interface Bucket {
   readonly middle: number;
-  /** The sorted latencies, in milliseconds, of the operations that completed in this bucket. */
+  /** The sorted latencies, in milliseconds, of the operations that were answered in this bucket. */
   readonly latencies: readonly number[];
-  readonly unknown: number;
+  readonly errors: number;
 }
 
 /** Draws the median, p99 and maximum latency over time, on a logarithmic scale. */
@@ -39,41 +39,41 @@ export function drawLatency(report: RunReport, axis: TimeAxis): string {
   return picture({ axis, faults: report.faults, height: HEIGHT }, grid.join("") + drawn.join(""));
 }
 
-/** Draws the rates of answered operations and of operations with an unknown outcome over time. */
+/** Draws the rates of answered operations and of all others over time. */
 export function drawThroughput(report: RunReport, axis: TimeAxis): string {
   const buckets = bucketsOf(report.history, axis);
   const seconds = (axis.to - axis.from) / BUCKETS / 1000;
-  const rates = buckets.map(({ latencies, middle, unknown }) => ({
+  const rates = buckets.map(({ latencies, middle, errors }) => ({
     middle,
     answered: latencies.length / seconds,
-    unknown: unknown / seconds,
+    errors: errors / seconds,
   }));
-  const top = niceTop(Math.max(...rates.map(({ answered, unknown }) => Math.max(answered, unknown)), 1));
+  const top = niceTop(Math.max(...rates.map(({ answered, errors }) => Math.max(answered, errors)), 1));
   const y = (rate: number): number => HEIGHT - (rate / top) * (HEIGHT - 8);
   const grid = [0, 0.25, 0.5, 0.75, 1].map((share) =>
     scaleLine(y(top * share), String(Math.round(top * share))),
   );
-  const line = (name: "answered" | "unknown"): string =>
+  const line = (name: "answered" | "errors"): string =>
     `<path class="line ${name}" d="${pathOf(rates.map((rate) => [axis.x(rate.middle), y(rate[name])] as const))}"/>`;
   return picture(
     { axis, faults: report.faults, height: HEIGHT },
-    grid.join("") + line("answered") + line("unknown"),
+    grid.join("") + line("answered") + line("errors"),
   );
 }
 
 function bucketsOf(history: readonly ReportOperation[], axis: TimeAxis): Bucket[] {
   const width = (axis.to - axis.from) / BUCKETS;
   const latencies: number[][] = Array.from({ length: BUCKETS }, () => []);
-  const unknown = Array.from({ length: BUCKETS }, () => 0);
+  const errors = Array.from({ length: BUCKETS }, () => 0);
   const at = (time: number): number => Math.min(Math.floor((time - axis.from) / width), BUCKETS - 1);
   for (const { end, outcome, start } of history) {
-    if (outcome === "unknown") unknown[at(start)] = (unknown[at(start)] ?? 0) + 1;
+    if (outcome !== "ok") errors[at(start)] = (errors[at(start)] ?? 0) + 1;
     else if (end !== null) latencies[at(end)]?.push(end - start);
   }
   return latencies.map((list, index) => ({
     middle: axis.from + (index + 0.5) * width,
     latencies: list.sort((a, b) => a - b),
-    unknown: unknown[index] ?? 0,
+    errors: errors[index] ?? 0,
   }));
 }
 

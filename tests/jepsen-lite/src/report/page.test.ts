@@ -58,6 +58,11 @@ describe("the page of a run", () => {
     assert.notMatch(top, /<table|by process/);
   });
 
+  it("does not draw a refused operation as an answer", () => {
+    const history = [operation(0, { outcome: "fail" })];
+    assert.include(renderReport(report({ history })), '<path class="line p50" d=""/>');
+  });
+
   it("escapes what comes from the run", () => {
     const page = renderReport(report());
     assert.include(page, "put &quot;&lt;0&gt;&quot;");

@@ -16,7 +16,7 @@ svg{width:100%;height:auto;display:block}svg text{font:11px system-ui,sans-serif
 .grid{stroke:#e6eaee;stroke-width:1}.fault{opacity:.2}
 .op.ok,.bulk.ok{fill:#8cc7a5}.op.fail,.bulk.fail{fill:#c9cfd6}.op.unknown{fill:url(#open)}.bulk.unknown{fill:#e0a030}
 .op{stroke:#00000022;stroke-width:.6}.op.offending{stroke:#b3261e;stroke-width:2.4}.bulk.offending{fill:#b3261e}
-.line{fill:none;stroke-width:1.4}.p50,.answered{stroke:#2f7d53}.p99{stroke:#c98a12}.longest,.line.unknown{stroke:#b3261e}
+.line{fill:none;stroke-width:1.4;stroke-linecap:round}.p50,.answered{stroke:#2f7d53}.p99{stroke:#c98a12}.longest,.errors{stroke:#b3261e}
 .key{display:inline-block;margin-right:16px;font-size:12px;color:#5b6775}.key i{display:inline-block;width:11px;height:11px;margin-right:5px;border-radius:2px;vertical-align:-1px}
 `;
 
@@ -86,7 +86,7 @@ function chartsOf(report: RunReport, axis: TimeAxis): string[] {
   const [green, amber, red] = ["#2f7d53", "#c98a12", "#b3261e"];
   const rates = legend([
     [green, "answered"],
-    [red, "unknown outcome"],
+    [red, "failed, or of unknown outcome"],
   ]);
   const latencies = legend([
     [green, "median"],
