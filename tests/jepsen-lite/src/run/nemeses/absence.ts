@@ -19,24 +19,21 @@ export const absence: Nemesis = {
     const { processes } = cluster;
     const name = await follower(scene);
     await killed(scene, [name]);
-    let { commitIndex } = await processes.leader();
-    const advance = async (): Promise<void> => {
-      ({ commitIndex } = await processes.leader(
-        (leader) => leader.commitIndex >= commitIndex + STEP_ENTRIES,
-      ));
+    /** Waits for the next step of the log, and returns the commit index. */
+    const advance = async (): Promise<number> => {
+      const goal = (await processes.leader()).commitIndex + STEP_ENTRIES;
+      return (await processes.leader(({ commitIndex }) => commitIndex >= goal)).commitIndex;
     };
     return {
       label: `killed the follower ${name}, which must catch up after missing ${MISSED_ENTRIES} entries`,
       async end() {
-        for (const left = commitIndex; commitIndex < left + MISSED_ENTRIES;) await advance();
+        for (let written = 0; written < MISSED_ENTRIES; written += STEP_ENTRIES) await advance();
         cluster.start(name);
         const status = () => processes.reach(`${name} answers`, () => processes.status(name));
-        let lag = commitIndex - (await status()).appliedIndex;
-        await advance();
-        for (const back = commitIndex; lag > STEP_ENTRIES && commitIndex < back + MISSED_ENTRIES;) {
-          await advance();
-          lag = commitIndex - (await status()).appliedIndex;
-        }
+        await status();
+        let lag = MISSED_ENTRIES;
+        for (let written = 0; written < MISSED_ENTRIES && lag > STEP_ENTRIES; written += STEP_ENTRIES)
+          lag = (await advance()) - (await status()).appliedIndex;
         if ((await metricOf(processes.endpoint(name), "raftkv_snapshots_received_total")) > 0)
           cluster.find(`${name} needed a snapshot, because the log was not kept through its short absence`);
         if (lag > STEP_ENTRIES)
