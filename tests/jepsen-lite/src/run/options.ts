@@ -2,7 +2,7 @@ import type { Argv } from "yargs";
 import { ProgramError } from "@raftkv/kit";
 import { CONTROLS } from "@raftkv/kit/harness/patches";
 import type { Control } from "@raftkv/kit/harness/patches";
-import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
+import { parseFsmSyncMode } from "@raftkv/store";
 import { NEMESES } from "./nemeses/all.js";
 import { hasHaproxy } from "./network/one-address.js";
 import { NOT_WITH_WIPE, wipe } from "./nemeses/wipe.js";
