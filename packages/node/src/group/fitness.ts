@@ -60,6 +60,8 @@ export class Fitness {
   #hungAtMs = -Infinity;
   /** The commit indexes of the last look and of the one before. The last may be too recent for a distant member. */
   #commitIndexes = { last: Infinity, earlier: Infinity };
+  /** The log reached this far at the start. Until a leader commits, the commit index hides what is left to replay. */
+  #replayEnd = Infinity;
   /** The voters as of the last judgement. */
   #voters: readonly ServerId[] = [];
   #self: ServerId | null = null;
@@ -88,14 +90,16 @@ export class Fitness {
     }
     const { appliedIndex, status } = group;
     const { backupEnd, hasHungDisk, syncMs } = this.#options;
-    const { base, commitIndex, configuration, id: self, isStoreDamaged, leader } = status;
+    const { base, commitIndex, configuration, id: self, isStoreDamaged, lastIndex, leader } = status;
     const { voters } = configuration;
     this.#voters = voters;
     this.#self = self;
     const reachedVoters = this.#reachedVoters();
+    this.#replayEnd = Math.min(this.#replayEnd, lastIndex);
     const hasCaughtUp =
       leader !== null &&
       group.lag === null &&
+      appliedIndex >= this.#replayEnd &&
       appliedIndex >= Math.min(commitIndex, this.#commitIndexes.last);
     const isFit =
       hasCaughtUp && !hasHungDisk() && !isStoreDamaged && reachedVoters >= majority(voters.length);

@@ -203,6 +203,32 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       await until("nothing is wrong", async () => (await findings(cluster)) === "");
     }));
 
+  for (const delayMs of [0, 100])
+    it(`does not hand over to one that replays its log too, ${delayMs} ms away (R36)`, () =>
+      simulate({ settings: { fsmSyncMode: "sync", electionTimeoutMs: 1_000 } }, async (cluster) => {
+        const { names, world } = cluster;
+        const client = await cluster.connect({ timeoutMs: 120_000 });
+        for (let key = 0; key < 20; key += 1) await client.put(`k/${key}`, VALUE);
+        await cluster.converged();
+        for (const name of names) cluster.kill(name);
+        // No leader is elected, and so nothing is replayed, before the stores' disks stand still.
+        const cuts = names.flatMap((from) => cluster.others(from).map((to) => cluster.cut(from, to)));
+        for (const name of names) cluster.launch(name);
+        await until("the stores are open", () => linesLike(cluster, /opened group 1/) === 2 * names.length);
+        const thaws = names.map((name) => {
+          const { disk } = cluster.machine(name);
+          disk.mounts.push("/data/groups");
+          return disk.freeze("/data/groups");
+        });
+        world.network.latencyMs += delayMs;
+        for (const end of cuts) end();
+        await cluster.leader();
+        await pause(3_000);
+        expect(linesLike(cluster, /handing over/)).to.equal(0);
+        for (const thaw of thaws) thaw();
+        await client.put("k/0", VALUE);
+      }));
+
   it("hands over at once if it is elected while its store is far behind its log (R36)", () =>
     underLoad({ settings: { fsmSyncMode: "sync" } }, async (cluster, load) => {
       const [leader, slow, other] = load.names;
