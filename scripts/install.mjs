@@ -27,7 +27,7 @@ const NPM_SETTINGS = {
   npm_config_fetch_retry_maxtimeout: "5000",
 };
 /** Flags of the user's command, as in `npm pack --dry-run`, arrive as variables and must not affect the install. */
-const USER_FLAGS = /^npm_config_(?:dry_run|global|json|location|omit|production)$/;
+const USER_FLAGS = /^npm_config_(?:dry_run|global|install_links|json|location|omit|production)$/;
 
 export function packageFolders() {
   const found = [...PACKAGES];

@@ -134,9 +134,9 @@ describe("commands of one checkout", () => {
 });
 
 describe("packing", () => {
-  async function expectToRun(tarball, shell) {
+  async function expectToRun(path, shell, flags = []) {
     const project = { ...newProject(join(shell.cwd, "..", "project")), env: shell.env };
-    await step(["npm", "install", "--offline", join(shell.cwd, tarball)], project);
+    await step(["npm", "install", "--offline", ...flags, join(shell.cwd, path)], project);
     expect(await step(RAFTKV, project)).to.equal("1 down\n");
   }
   const compiledIn = ({ cwd }) => readFileSync(join(cwd, "packages/cli/dist/main.js"), "utf8");
@@ -158,6 +158,15 @@ describe("packing", () => {
       expect(filename).to.equal(TARBALL);
       expect(compiledIn(shell)).to.contain('from "@raftkv/a"');
       await expectToRun(filename, shell);
+    }));
+
+  it("by `npm install --install-links` gives a copy that can be imported", () =>
+    inTinyCheckout(async ({ shell }) => {
+      await expectToRun(".", shell, ["--install-links"]);
+      await step(["node", "--input-type=module", "--eval", 'import "raftkv"'], {
+        ...shell,
+        cwd: join(shell.cwd, "../project"),
+      });
     }));
 
   it("that ends before `postpack` is undone by the next command", () =>

@@ -1,11 +1,12 @@
 // The root's `prepare` script. It builds the package `raftkv` in the clone that is made for an install from a git URL.
-import { basename, relative } from "node:path";
+import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { withLock } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { isTemporaryClone, prepareClone } from "./clone.mjs";
 import { removeLinkToClone } from "./global-link.mjs";
 import { removeDeadLinks } from "./pages.mjs";
+import { makeImportsRelative } from "./parts.mjs";
 
 /**
  * For a tarball, `prepack` builds the checkout. For `npx raftkv` the command does, since npx hides this script's
@@ -21,13 +22,12 @@ if (isTemporaryClone(root)) {
   process.exitCode = await prepareClone();
   removeDeadLinks(".");
   removeLinkToClone(root, prefix);
-} else if (
-  process.env.npm_config_install_links === "true" &&
-  relative(root, process.env.INIT_CWD ?? root) !== ""
-) {
-  // npm copies the folder into another project without running `prepack`.
-  process.exitCode = await prepareClone();
 } else if (!basename(manager).startsWith("pnpm") && !BUILT_ELSEWHERE.includes(command)) {
   // A project that links this checkout, as `npm link` does, imports its build.
-  process.exitCode = await withLock("npm's `prepare`", () => makeReady({ productOnly: true }));
+  process.exitCode = await withLock("npm's `prepare`", async () => {
+    const code = await makeReady({ productOnly: true });
+    // With this option npm copies the folder without running `prepack`. The next build undoes the change.
+    if (code === 0 && process.env.npm_config_install_links === "true") makeImportsRelative(".");
+    return code;
+  });
 }

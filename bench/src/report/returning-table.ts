@@ -31,8 +31,9 @@ export function returningTable(runs: readonly Run[]): Table {
     rows: runs.map((run) => [
       SCENES[run.scene].title,
       run.side === "etcd" ? "etcd" : "raftkv",
-      ...[run.caughtUpSeconds, run.pauseMs, run.p99Ms, run.putsPerSecond, run.failed].map((figure) =>
-        figure === null ? "never" : Math.round(figure).toLocaleString("en-US"),
+      run.caughtUpSeconds?.toFixed(1) ?? "never",
+      ...[run.pauseMs, run.p99Ms, run.putsPerSecond, run.failed].map((figure) =>
+        Math.round(figure).toLocaleString("en-US"),
       ),
     ]),
   };

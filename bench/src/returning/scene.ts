@@ -123,9 +123,10 @@ async function secondsToCatchUp(
   const elapsed = (): number => (performance.now() - beganMs) / 1_000;
   const seen: { second: number; revision: number }[] = [];
   while (elapsed() < limitSeconds && !signal.aborted) {
+    const asked = elapsed();
     const [own, latest] = await Promise.all([revisionAt(running, away), revisionAt(running, survivor)]);
     const now = elapsed();
-    seen.push({ second: now, revision: latest });
+    seen.push({ second: asked, revision: latest });
     if (seen.some(({ revision, second }) => second >= now - 1 && own >= revision)) return now;
     await delay(POLL_EVERY_MS);
   }
