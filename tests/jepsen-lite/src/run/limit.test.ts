@@ -8,6 +8,11 @@ const reason = (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe("the time that a run may take", () => {
+  it("may be infinite", async () => {
+    const later = new Promise((resolve) => setTimeout(resolve, 10, "done"));
+    assert.equal(await new RunLimit(Infinity).wait(() => "it", later), "done");
+  });
+
   it("ends every wait, the later ones at once, and says what each was for, as it is known then", async () => {
     const limit = new RunLimit(30);
     let step = "n4 is added";

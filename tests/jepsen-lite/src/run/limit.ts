@@ -21,6 +21,7 @@ export class RunLimit {
 
   /** @throws {Error} if the run's time is up. The message names `what` was awaited. */
   wait<T>(what: () => string, promise: Promise<T>): Promise<T> {
+    if (this.#endMs === Infinity) return promise;
     return within(Math.max(this.#endMs - performance.now(), 0), what, promise);
   }
 }

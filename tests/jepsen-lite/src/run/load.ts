@@ -14,7 +14,7 @@ const HANG_MS = 60_000;
 const CONNECT_RETRY_MS = 200;
 /** This matches the time by which a run may overrun. */
 const INSIST_MS_MAX = 300_000;
-/** These operations always need a commit. */
+/** These operations need a commit, unless they answer that nothing was done. */
 const WRITES = new Set<Invocation["op"]>([
   "write",
   "add",
@@ -24,6 +24,7 @@ const WRITES = new Set<Invocation["op"]>([
   "change",
   "grant",
   "acquire",
+  "transfer",
 ]);
 
 /** A workload throws this when it abandons an operation that had no effect. */
@@ -48,17 +49,19 @@ export interface Library {
 /** One iteration of a client's loop. */
 export type Turn = () => Promise<void>;
 
-function hasWritten(invocation: Invocation, answer: Answer): boolean {
+function isWrite(invocation: Invocation): boolean {
   if (invocation.op === "txn") return invocation.steps.some(([kind]) => kind === "append");
-  return WRITES.has(invocation.op) || ("done" in answer && answer.done === true);
+  return WRITES.has(invocation.op);
 }
 
 /** Runs the clients of all workloads, and records their operations in one history. */
 export class Load {
   readonly #recorder = new HistoryRecorder();
   readonly spans: Span[] = [];
-  /** The acknowledged writes, in the order of their answers. */
-  readonly writes: { readonly startMs: number; readonly endMs: number }[] = [];
+  /** The acknowledged writes, in the order of their answers. Each ended a gap that began at `sinceMs`. */
+  readonly writes: { readonly startMs: number; readonly sinceMs: number; readonly endMs: number }[] = [];
+  /** The writes that are outstanding or have failed since the last acknowledgement, oldest first. */
+  readonly #unanswered = new Set<Span>();
   readonly errors = new Map<string, number>();
   /** Tracks whether client calls return by their deadlines. */
   readonly deadlines = new Deadlines(() => this.nowMs());
@@ -97,6 +100,18 @@ export class Load {
 
   get endpoints(): readonly string[] {
     return this.#endpoints();
+  }
+
+  /** The time since which writes have been tried in vain. It is infinite while the clients are idle. */
+  get waitingSinceMs(): number {
+    const [first] = this.#unanswered;
+    return Math.max(first?.startMs ?? Infinity, this.writes.at(-1)?.endMs ?? 0);
+  }
+
+  /** Notes the answer to a write. A workload calls this only for the writes within an operation. */
+  acknowledged(startMs: number): void {
+    this.writes.push({ startMs, sinceMs: this.waitingSinceMs, endMs: this.nowMs() });
+    for (const span of this.#unanswered) if (span.endMs !== null) this.#unanswered.delete(span);
   }
 
   nowMs(): number {
@@ -167,11 +182,13 @@ export class Load {
     const id = this.#recorder.call(process, invocation);
     const span: Span = { workload, startMs: this.nowMs(), endMs: null, error: null };
     this.spans[id] = span;
+    if (isWrite(invocation)) this.#unanswered.add(span);
     try {
       const answer = await act();
       this.#recorder.ok(id, answer);
       span.endMs = this.nowMs();
-      if (hasWritten(invocation, answer)) this.writes.push({ startMs: span.startMs, endMs: span.endMs });
+      if ("done" in answer ? answer.done === true : isWrite(invocation)) this.acknowledged(span.startMs);
+      this.#unanswered.delete(span);
       if (id >= this.#since.call) {
         const { answered } = this.#since;
         answered.set(workload, (answered.get(workload) ?? 0) + 1);
@@ -179,7 +196,11 @@ export class Load {
       return answer;
     } catch (error) {
       span.endMs = this.nowMs();
-      if (error instanceof NothingDone) return (this.#recorder.fail(id), null);
+      if (error instanceof NothingDone) {
+        this.#unanswered.delete(span);
+        this.#recorder.fail(id);
+        return null;
+      }
       if (!(error instanceof RaftKvError)) throw error;
       if (error.outcomeKnown) this.#recorder.fail(id);
       else this.#recorder.unknown(id);

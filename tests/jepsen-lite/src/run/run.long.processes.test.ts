@@ -20,9 +20,6 @@ describe("a run against real processes", function () {
 
   it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers, transactions and a queue beside 0.3.0", async () => {
     const seed = drawnSeed();
-    const again = `RAFTKV_SEED=${seed} npm test -- tests/jepsen-lite/src/run/run.long.processes.test.ts`;
-    // Print the seed now, in case the test is killed before it can report a failure.
-    process.stdout.write(`      ${again}\n`);
     const lines: string[] = [];
     const { dir, verdict } = await run(
       {
@@ -38,7 +35,7 @@ describe("a run against real processes", function () {
       },
       (line) => lines.push(line),
     );
-    const told = `${lines.join("\n")}\n${again}`;
+    const told = lines.join("\n");
     assert.isTrue(verdict.ok, told);
     assert.match(told, /^PASS: \d+ operations checked, 0 acknowledged writes lost, longest pause \d+ ms/m);
     assert.isAbove(verdict.answered, 0, told);

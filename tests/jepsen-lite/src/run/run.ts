@@ -59,7 +59,7 @@ export interface Recorded {
   /** The kinds of fault that were selected. */
   readonly nemeses: readonly string[];
   readonly faults: readonly StruckFault[];
-  /** The periods of startup and awaited recovery. Errors in them are excused, as they are during faults. */
+  /** The periods in which nodes start, and the final healing. Errors in them are excused, as they are during faults. */
   readonly unrest: readonly Trouble[];
   readonly standstills: readonly Standstill[];
   readonly longestPauseMs: number;
@@ -106,7 +106,8 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const releasedUrl = arguments_.released === true ? await releasedClient() : null;
   const released = releasedUrl === null ? undefined : ((await import(releasedUrl)) as Library);
   const originMs = performance.now();
-  const limit = new RunLimit(timeMs + LATE_MS_MAX);
+  // The length of a busy run is counted in entries, and each of its steps has a limit.
+  const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
   const starting = Testbed.start({
     dir: join(dir, NODES),
     disk,
@@ -125,6 +126,10 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     });
   const workloads = WORKLOADS.filter(({ name }) => arguments_.workloads.includes(name));
   const load = new Load(() => cluster.endpoints, originMs);
+  // A fault may be waiting for writes that a failed load will never send.
+  load.signal.addEventListener("abort", () => {
+    if (load.failure !== null) cluster.find(tellError(load.failure).join());
+  });
   const findings: string[] = [];
   let hashes: Readonly<Record<string, string>> = {};
   const faults: StruckFault[] = [];
@@ -157,21 +162,23 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
       const started = workload.start({ ...stage, random: random.fork() });
       await wait(() => `${workload.name} to start`, started);
     }
-    const recoveries = [{ start: 0, end: load.nowMs() }];
+    const starts = [{ start: 0, end: load.nowMs() }];
     const played = playFaults(planned, cluster, {
       nowMs: () => load.nowMs(),
       untilMs: timeMs - afterMs,
-      onFault: (fault) => {
+      onFault: (fault, isGradual) => {
         faults.push(fault);
-        pauses.struck(fault);
+        pauses.struck(fault, isGradual);
       },
       recovered: async () => {
         const start = load.nowMs();
+        // A slow start is the machine's doing. Once the processes answer, the cluster has only the usual grace.
+        await cluster.processes.reach("the nodes answer", () => cluster.processes.statuses());
+        starts.push({ start, end: load.nowMs() });
         await cluster.processes.settled();
         await until("writes resume", () => pauses.haveWritesResumed || load.isEnding, {
           limitMs: PROGRESS_MS_MAX,
         });
-        recoveries.push({ start, end: load.nowMs() });
       },
       signal: AbortSignal.any([load.signal, cluster.broken]),
     });
@@ -182,7 +189,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     const goesOn = progress(load, workloads, cluster.broken);
     await wait(() => "every workload to go on after all is healed", goesOn);
     if (!cluster.broken.aborted) tell(`${at(healingMs)} ended all faults`);
-    unrest = [...recoveries, { start: healingMs, end: load.nowMs() }];
+    unrest = [...starts, { start: healingMs, end: load.nowMs() }];
     // A short run skips the calm period. Time is left only if startup was slow, which means a busy machine.
     if (planned.length === 0 || afterMs - AFTER_MS.min > GRACE_MS)
       await calm(load, cluster.broken, timeMs - AFTER_MS.min);

@@ -19,7 +19,7 @@ export async function playFaults(
     /** A fault that would end after this time is skipped, which can happen if the cluster started slowly. */
     readonly untilMs: number;
     /** Gets each fault when it has struck. The object is completed when the fault ends. */
-    readonly onFault: (fault: StruckFault) => void;
+    readonly onFault: (fault: StruckFault, isGradual: boolean) => void;
     /** Resolves when the cluster is healthy. */
     readonly recovered: () => Promise<void>;
     /** Stops the faults early. */
@@ -52,7 +52,7 @@ export async function playFaults(
     const time = abortedAfter(lastsMs, signal);
     const struck = await nemesis.strike({ cluster, random, signal: time, over });
     const band = { kind: nemesis.name, label: struck.label, start, end: null, hadEffect: true };
-    onFault(band);
+    onFault(band, nemesis.isGradual === true);
     await rest(start + lastsMs - nowMs());
     Object.assign(band, { hadEffect: await struck.end(), end: nowMs() });
   };

@@ -22,7 +22,11 @@ export const absence: Nemesis = {
     /** Waits for the next step of the log, and returns the commit index. */
     const advance = async (): Promise<number> => {
       const goal = (await processes.leader()).commitIndex + STEP_ENTRIES;
-      return (await processes.leader(({ commitIndex }) => commitIndex >= goal)).commitIndex;
+      const leader = await processes.leader(
+        ({ commitIndex }) => commitIndex >= goal || cluster.broken.aborted,
+      );
+      if (cluster.broken.aborted) throw new Error(cluster.findings[0]);
+      return leader.commitIndex;
     };
     return {
       label: `killed the follower ${name}, which must catch up after missing ${MISSED_ENTRIES} entries`,

@@ -140,6 +140,7 @@ export const slow: Nemesis = {
 
 export const flaky: Nemesis = {
   name: "flaky",
+  isGradual: true,
   groups: ["links"],
   about: "connections between nodes, and of clients, that break again and again",
   lastsMs: [1_000, 6_000],

@@ -4,6 +4,7 @@ import type { Nemesis } from "./nemesis.js";
 /** Swaps a member. The new node must become a voter automatically (R22), and the old one must exit (R25). */
 export const member: Nemesis = {
   name: "member",
+  isGradual: true,
   groups: ["members"],
   about:
     "a member is removed, the leader too, and a new one with an empty directory joins, before or after that",

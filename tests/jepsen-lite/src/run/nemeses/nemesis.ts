@@ -31,6 +31,8 @@ export interface Nemesis {
   readonly lastsMs: readonly [from: number, to: number];
   /** A required fault waits for a healthy cluster, strikes alone, and is never skipped for lack of time. */
   readonly isRequired?: true;
+  /** A gradual fault goes on acting after `strike`, so its cost is known only at its end. */
+  readonly isGradual?: true;
   strike(scene: Scene): Promise<Fault>;
 }
 

@@ -66,6 +66,7 @@ export const stop: Nemesis = {
 
 export const restart: Nemesis = {
   name: "restart",
+  isGradual: true,
   groups: ["processes"],
   about: "rolling restarts: each node is asked to end, and started again",
   lastsMs: [4_000, 12_000],

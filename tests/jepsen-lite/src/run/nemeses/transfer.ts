@@ -8,6 +8,7 @@ const CALL_MS = 2_000;
 /** Transfers the leadership repeatedly. A request in flight must be rejected or applied, but never both (R20). */
 export const transfer: Nemesis = {
   name: "transfer",
+  isGradual: true,
   groups: ["commands"],
   about: "leadership is handed over by command, again and again, to any member or to one by name",
   lastsMs: [1_000, 6_000],

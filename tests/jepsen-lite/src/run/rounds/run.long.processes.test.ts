@@ -52,11 +52,7 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", () =
   for (const mode of ["nosync", "sync"] as const) {
     it(`lose nothing that was acknowledged, and are equal to a replay of the whole log: ${mode}`, async () => {
       const all = await reports(ROUNDS, mode, null);
-      const replay = `npm run power-loss -- --rounds 20 --seed ${all[0]?.seed} --mode ${mode}`;
-      expect(
-        all.flatMap(({ wrong }) => wrong),
-        replay,
-      ).to.deep.equal([]);
+      expect(all.flatMap(({ wrong }) => wrong)).to.deep.equal([]);
       expect(all).to.have.length(ROUNDS);
     });
   }

@@ -76,6 +76,7 @@ export class MemberChanges {
     return this.#begin(async () => {
       this.#step = "all members vote";
       await until(this.#step, isWhole, { limitMs: STEP_MS_MAX, everyMs: AGAIN_MS });
+      for (const name of names) this.#cluster.learners.delete(name);
     });
   }
 
@@ -111,6 +112,7 @@ export class MemberChanges {
   async #add(name: string, beside: string | null, startFirst: boolean): Promise<void> {
     const cluster = this.#cluster;
     this.#step = `${name} is started`;
+    cluster.learners.add(name);
     await cluster.prepare(name, beside);
     if (startFirst) await cluster.join(name);
     await this.#insist(`${name} is added`, async ({ members }) => {
@@ -122,6 +124,7 @@ export class MemberChanges {
       const all = await members.list();
       return all.find((member) => member.name === name)?.role === "voter" ? true : null;
     });
+    cluster.learners.delete(name);
   }
 
   async #remove(name: string): Promise<void> {

@@ -54,6 +54,8 @@ export class Testbed {
   readonly clocks: WallClocks;
   /** The problems found so far, such as unexpected exits. */
   readonly findings: string[] = [];
+  /** The new and wiped nodes that have not yet been seen to vote. */
+  readonly learners = new Set<string>();
   isDiskFull = false;
   #names: readonly string[];
   /** The nodes that have been removed or are being removed. They are allowed to exit with `REMOVED_EXIT`. */
@@ -159,14 +161,13 @@ export class Testbed {
     return Promise.race([failed, work]);
   }
 
-  /** Whether some member reaches a majority of members that have started and are not paused. */
+  /** Whether some voter reaches a majority of voters that have started and are not paused. */
   get hasMajority(): boolean {
-    const up = this.names.filter(
+    const voters = this.names.filter((name) => !this.learners.has(name));
+    const up = voters.filter(
       (name) => this.#listening.has(this.processes.pid(name)) && !this.#paused.has(name),
     );
-    return up.some(
-      (one) => 2 * up.filter((other) => !this.network.isCut(one, other)).length > this.names.length,
-    );
+    return up.some((one) => 2 * up.filter((other) => !this.network.isCut(one, other)).length > voters.length);
   }
 
   get endpoints(): string[] {
@@ -243,6 +244,7 @@ export class Testbed {
   async wipe(name: string): Promise<void> {
     await this.kill([name]);
     this.loseDisk(name);
+    this.learners.add(name);
     await this.#place(name, null);
     this.#without.delete(name);
     this.start(name);

@@ -9,6 +9,10 @@ const { endpoints, library, plan } = JSON.parse(process.argv[2] ?? "") as {
   plan: WorkerPlan;
 };
 process.on("disconnect", () => process.exit(0));
+// The run decides which warnings are printed.
+process.removeAllListeners("warning").on("warning", ({ code, message, name }: NodeJS.ErrnoException) => {
+  process.send?.({ code, message, name });
+});
 const { connect } = (await import(library)) as Library;
 // If the cluster is out of reach, this process only waits to be replaced.
 const client = await connect({ endpoints }).catch(() => null);

@@ -14,6 +14,9 @@ export function workerProcesses(
     const library = plan.isReleased ? releasedUrl : "@raftkv/client";
     const child = fork(MAIN, [JSON.stringify({ endpoints, library, plan })], { execArgv: [] });
     load.atClose(() => child.kill("SIGKILL"));
+    child.on("message", ({ code, message, name }: NodeJS.ErrnoException) =>
+      process.emitWarning(message, { code, type: name }),
+    );
     child.once("exit", (code) => {
       if (code !== null)
         load.alongside(() => Promise.reject(new Error(`a worker's process exited with ${code}`)));

@@ -1,11 +1,16 @@
 /** The client library owes a program these process warnings in an outage, so under faults they are results. */
-const OF_OUTAGES: ReadonlySet<unknown> = new Set(["RAFTKV_LOCK_LOST", "RAFTKV_STILL_TRYING"]);
+function isOfOutage({ code, message }: NodeJS.ErrnoException): boolean {
+  // The warning about a limit on sessions or leases has the same code, so only the text tells them apart.
+  return (
+    code === "RAFTKV_LOCK_LOST" || (code === "RAFTKV_STILL_TRYING" && message.includes(" has failed for "))
+  );
+}
 
 /** Adds those warnings to `notices` until the returned function is called. Node.js still prints any other. */
 export function collectNotices(notices: string[]): () => void {
   const printers = process.listeners("warning");
   const listener = (warning: NodeJS.ErrnoException): void => {
-    if (OF_OUTAGES.has(warning.code)) notices.push(warning.message);
+    if (isOfOutage(warning)) notices.push(warning.message);
     else for (const print of printers) print(warning);
   };
   process.removeAllListeners("warning").on("warning", listener);

@@ -4,6 +4,7 @@ import type { Workload } from "./workload.js";
 
 const NAME = "busy";
 const KEY = "busy/set";
+const FLOOD = "busy/flood/";
 const BURST = 500;
 const KEYS = 20_000;
 const VALUE = "x".repeat(256);
@@ -12,7 +13,6 @@ const TIMEOUT_MS = 60_000;
 
 /** Each operation is a burst of puts, whose last one adds an element to a set. Its fault is in nemeses/absence.ts. */
 export const busy: Workload = {
-  ...set,
   name: NAME,
   about: "a flood of puts with default settings, during which a killed follower returns and must catch up",
   isHeavy: true,
@@ -25,7 +25,10 @@ export const busy: Workload = {
       value += 1;
       await load.ask(NAME, own, { op: "add", key: KEY, value }, async () => {
         await Promise.all(
-          Array.from({ length: BURST }, () => client.put(`busy/${random.below(KEYS)}`, VALUE)),
+          Array.from({ length: BURST }, async () => {
+            await client.put(FLOOD + random.below(KEYS), VALUE);
+            load.acknowledged(startMs);
+          }),
         );
         await client.put(`${KEY}/${value}`, "");
         return {};
@@ -35,6 +38,25 @@ export const busy: Workload = {
     });
   },
   async finish({ load }, client) {
-    await load.insist(NAME, load.newProcess(), { op: "members", key: KEY }, () => members(client, KEY));
+    await load.insist(NAME, load.newProcess(), { op: "members", key: KEY }, async () => {
+      const { entries } = await client.getRange({ prefix: FLOOD });
+      // Each put raises its key's version by one.
+      return { ...(await members(client, KEY)), stored: entries.reduce((sum, kv) => sum + kv.version, 0) };
+    });
+  },
+  judge(history) {
+    const judged = set.judge(history);
+    const bursts = history.filter(({ op }) => op === "add");
+    const failed = bursts.filter(({ outcome }) => outcome !== "ok").length;
+    const puts = (bursts.length - failed) * BURST;
+    const look = history.at(-1) ?? {};
+    const lost = "stored" in look ? Math.max(puts - Number(look.stored), 0) : 0;
+    const wrong = [
+      ...(lost > 0 ? [`lost: ${lost} of ${puts} acknowledged puts`] : []),
+      ...(failed > 0 ? [`puts failed in ${failed} of ${bursts.length} bursts`] : []),
+    ];
+    if (wrong.length === 0) return judged;
+    const explanation = [...wrong, judged.explanation].join("\n").trim();
+    return { ...judged, ok: false, lost: (judged.lost ?? 0) + lost, explanation };
   },
 };
