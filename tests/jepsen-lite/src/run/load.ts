@@ -17,6 +17,8 @@ const INSIST_MS_MAX = 300_000;
 /** These operations need a commit, unless they answer that nothing was done. */
 const WRITES = new Set<Invocation["op"]>([
   "write",
+  "cas",
+  "delete",
   "add",
   "increment",
   "submit",

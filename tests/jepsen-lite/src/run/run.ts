@@ -160,7 +160,8 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     };
     for (const workload of workloads) {
       const started = workload.start({ ...stage, random: random.fork() });
-      await wait(() => `${workload.name} to start`, started);
+      const what = (): string => `${workload.name} to start`;
+      await within(LATE_MS_MAX, what, wait(what, started));
     }
     const starts = [{ start: 0, end: load.nowMs() }];
     const played = playFaults(planned, cluster, {
