@@ -28,7 +28,6 @@ const CLUSTERS: readonly { data: Partial<Job>; loads: readonly (readonly [Load, 
     loads: [
       ["small", FLOOD],
       ["gets", { operation: "get" }],
-      ["lone", { clients: 1, connections: 1, warmupSeconds: 3, seconds: 10 }],
     ],
   },
   { data: { clients: 64, keys: 20_000, valueBytes: 16_384 }, loads: [["large", FLOOD]] },
@@ -80,8 +79,7 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
 
 await runCommand({
   name: "bench sustained",
-  about: `Floods a cluster through etcd's API with small puts, gets and large puts, while history older than ${HISTORY_SECONDS} s is compacted.
-Also times a lone put.`,
+  about: `Floods a cluster through etcd's API with small puts, gets and large puts, while history older than ${HISTORY_SECONDS} s is compacted.`,
   options: OPTIONS,
   run: main,
 });

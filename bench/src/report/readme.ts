@@ -18,7 +18,7 @@ export interface Headline {
   readonly values: (isSide: IsSide) => readonly number[] | undefined;
 }
 
-function headlines({ failover, light, returning, sustained }: PageResults): Headline[] {
+function headlines({ failover, heavy, light, returning, sustained }: PageResults): Headline[] {
   const under = (load: Load, isSide: IsSide): Measurement[] =>
     sustained?.measurements.filter(({ side, workload }) => workload === load && isSide(side)) ?? [];
   const rateOf = (title: string, load: Load): Headline => ({
@@ -37,7 +37,12 @@ function headlines({ failover, light, returning, sustained }: PageResults): Head
     rateOf("puts of 256 bytes", "small"),
     rateOf("puts of 16 KiB", "large"),
     rateOf("linearizable gets", "gets"),
-    cost("a lone put", " ms", (isSide) => under("lone", isSide).map((one) => percentile(one, 50) / 1_000)),
+    // The stores are close here, so only rounds by turns can tell them apart.
+    cost("a lone put", " ms", (isSide) =>
+      heavy?.measurements
+        .filter(({ side, workload }) => workload === "put-1" && side !== "raftkv" && isSide(side))
+        .map((one) => percentile(one, 50) / 1_000),
+    ),
     cost("pause after a killed leader", " ms", (isSide) =>
       failover?.trials.flatMap(({ harm, outage, side }) =>
         harm === "kill" && isSide(side) ? outage.gapMicros / 1_000 : [],

@@ -7,7 +7,6 @@ export const LOAD_TITLES = {
   small: "puts of 256 bytes, 256 clients",
   large: "puts of 16 KiB, 64 clients",
   gets: "linearizable gets, 256 clients",
-  lone: "a lone put",
 } as const;
 export type Load = keyof typeof LOAD_TITLES;
 
