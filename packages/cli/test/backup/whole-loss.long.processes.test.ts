@@ -68,12 +68,19 @@ async function killUnderLoad(cluster: S3BackedCluster, root: Client) {
   return { acknowledged, backedUp, lastLockToken };
 }
 
-/** Starts a node, kills it when its restore logs `stage`, and starts it again. */
-async function restoreWithKillAt(cluster: S3BackedCluster, name: string, stage: RegExp): Promise<void> {
+/** A restore logs these in order. Each gets a wait of its own, because a busy machine needs long for all of them. */
+const STAGES = [/: 0% replayed/, /[5-9]0% replayed/, /revisions go on at/];
+
+/** Starts a node, kills it after that many stages of its restore, and returns its next process once it has restored. */
+async function restoreWithKillAfter(cluster: S3BackedCluster, name: string, stages: number) {
   const frequentBackups = { RAFTKV_BACKUP_EVERY_MS: "200" };
-  await cluster.start(name, frequentBackups).printed(stage);
+  const first = cluster.start(name, frequentBackups);
+  for (const stage of STAGES.slice(0, stages)) await first.printed(stage);
   await cluster.kill(name);
-  await cluster.start(name, frequentBackups).printed(/has formed/);
+  const second = cluster.start(name, frequentBackups);
+  // A node that had finished before the kill does not restore again.
+  for (const { source } of STAGES) await second.printed(new RegExp(`${source}|has (not )?formed`));
+  return second;
 }
 
 /** No lost write may be older than a write that was kept, or than the revision `backedUp`. */
@@ -110,11 +117,8 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     // One machine is lost whole, so it does not remember its cluster either.
     rmSync(join(cluster.folderOf("n3"), "state/cluster.json"));
 
-    await Promise.all([
-      restoreWithKillAt(cluster, "n1", /: 0% replayed/),
-      restoreWithKillAt(cluster, "n2", /[5-9]0% replayed/),
-      restoreWithKillAt(cluster, "n3", /revisions go on at/),
-    ]);
+    const restored = await Promise.all(NAMES.map((name, at) => restoreWithKillAfter(cluster, name, at + 1)));
+    for (const node of restored) await node.printed(/has formed/);
 
     const clusterIds = cluster.formedClusterIds();
     expect(new Set(clusterIds).size, "the lost cluster and one new cluster").to.equal(2);
