@@ -21,6 +21,11 @@ function indexesOf(path: string): { readonly last: number; readonly first: numbe
   return { last: Number(last), first: Number(first) };
 }
 
+function entriesOf(logPath: string): number[] {
+  const { first, last } = indexesOf(logPath);
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+}
+
 /** Makes a backup with two snapshots, in which the only key, "k", has another value at each revision. */
 async function makeBackup() {
   const place = backupPlace();
@@ -149,9 +154,14 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     "verify detects a missing snapshot part, and a missing log object before the last (B2)",
     async () => {
       for (const path of place.objects("parts")) await expectDetected({ [path]: null }, "BACKUP_DAMAGED");
-      // The next object repeats one entry, so an object that adds only one can be spared.
-      const isNeeded = (path: string): boolean => indexesOf(path).last - indexesOf(path).first > 1;
-      const needed = place.objects("log").slice(0, -1).filter(isNeeded);
+      // The objects overlap each other and the first snapshot, so one without an entry of its own can be spared.
+      const logs = place.objects("log");
+      const start = indexesOf(place.objects("snapshots")[0] ?? "").last;
+      const isNeeded = (path: string): boolean => {
+        const elsewhere = logs.filter((other) => other !== path).flatMap(entriesOf);
+        return entriesOf(path).some((index) => index > start && !elsewhere.includes(index));
+      };
+      const needed = logs.slice(0, -1).filter(isNeeded);
       expect(needed).not.to.deep.equal([]);
       for (const path of needed) await expectDetected({ [path]: null }, "BACKUP_GAP");
     },
