@@ -65,7 +65,7 @@ export interface Recorded {
   readonly longestPauseMs: number;
   /** The lines that told what each fault did. */
   readonly story: readonly string[];
-  /** What the client library said about the outages. */
+  /** The client library's warnings about the outages. */
   readonly notices: readonly string[];
   /** The time for which the workloads ran. */
   readonly loadedMs: number;

@@ -13,7 +13,7 @@ export interface Scene {
 
 /** A fault in progress. */
 export interface Fault {
-  /** What was done, in plain words. A chart shows the part before the first comma. */
+  /** The label says in plain words what was done. A chart shows the part before the first comma. */
   readonly label: string;
   /** Undoes the fault, and returns whether it had any effect. */
   end(): Promise<boolean> | boolean;

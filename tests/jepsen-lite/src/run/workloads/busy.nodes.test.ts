@@ -1,7 +1,7 @@
 import { assert } from "chai";
 import { RaftKvError } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
 import { Random } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
 import { Load } from "../load.js";
 import { busy } from "./busy.js";
 
@@ -14,10 +14,11 @@ async function judged(versions: number[], hasFailure = false) {
     await load.ask("busy", 0, { ...add, value: 2 }, () =>
       Promise.reject(new RaftKvError("UNAVAILABLE", "no")),
     );
-  const getRange = async ({ prefix }: { prefix: string }) => ({
-    entries: (prefix === "busy/set/" ? [1] : versions).map((version) => ({ key: prefix + version, version })),
-  });
-  await busy.finish?.({ load, random: new Random(1), pauseMs: 0 }, { getRange } as unknown as Client);
+  const client = await (await startCluster({ nodes: 1 })).connect();
+  await client.put("busy/set/1", "");
+  for (const [key, length] of versions.entries())
+    await Promise.all(Array.from({ length }, () => client.put(`busy/flood/${key}`, "")));
+  await busy.finish?.({ load, random: new Random(1), pauseMs: 0 }, client);
   return busy.judge(load.history());
 }
 
