@@ -17,7 +17,8 @@ function listen(how: "on" | "off"): void {
 
 function runTasks(): void {
   listen("off");
-  for (const task of tasks) task();
+  // The latest task runs first, so that a node is killed before its disk is removed.
+  for (const task of [...tasks].reverse()) task();
   tasks.clear();
 }
 

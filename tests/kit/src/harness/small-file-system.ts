@@ -3,6 +3,7 @@ import { closeSync, ftruncateSync, mkdirSync, mkdtempSync, openSync, rmSync } fr
 import { statfs, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { atExit } from "../at-exit.js";
 
 const BALLAST = "ballast";
 
@@ -29,6 +30,13 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
   const file = openSync(image, "w");
   ftruncateSync(file, mib * 1024 * 1024);
   closeSync(file);
+  const remove = (): void => {
+    leaveAtExit();
+    // A node that has just been killed may still have files open.
+    run("umount", "--lazy", path);
+    rmSync(dir, { recursive: true, force: true });
+  };
+  const leaveAtExit = atExit(remove);
   const mounted = (kind: SmallFileSystem["kind"]): SmallFileSystem => ({
     kind,
     path,
@@ -41,16 +49,13 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
         await writeFile(ballast, Buffer.alloc(taken, "x"));
     },
     empty: () => rmSync(join(path, BALLAST), { force: true }),
-    remove: () => {
-      run("umount", path);
-      rmSync(dir, { recursive: true, force: true });
-    },
+    remove,
   });
   // No blocks are reserved for root, so a test run as root hits the same limit as an unprivileged node.
   if (run("mkfs.ext4", "-q", "-F", "-m", "0", image) && run("mount", "-o", "loop", image, path))
     return mounted("ext4");
   if (run("mount", "-t", "tmpfs", "-o", `size=${mib}m`, "tmpfs", path)) return mounted("tmpfs");
-  rmSync(dir, { recursive: true, force: true });
+  remove();
   return "a small file system cannot be mounted here: that takes root and the right to mount";
 }
 
