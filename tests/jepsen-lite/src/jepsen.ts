@@ -48,6 +48,11 @@ try {
   await parser.parseAsync(process.argv.slice(2));
 } catch (error) {
   OUTPUT.error(`error: ${(error as Error).message}`);
+  if (
+    (error as Error).message.startsWith("Unknown argument") &&
+    !process.argv.some((word) => word.startsWith("-"))
+  )
+    OUTPUT.error("npm passes options on only after two dashes, as in: npm run jepsen -- --time 1m");
   process.exitCode = EXIT_USAGE;
 }
 try {

@@ -78,16 +78,17 @@ function judgedBeside({ effects, latestMs, notices, refusals }: RunVerdict): (re
 
 function page({ faults, load, story }: Recorded, { history, offending, verdict }: Judged): string {
   const hashes = Object.entries(verdict.hashes).map(([name, hash]) => [name, hash] as const);
+  // A workload's finding is only the first line of its explanation.
+  const explanations = verdict.workloads.map(({ explanation, name }) => `${name}: ${explanation}`);
   return renderReport({
     title: `Chaos run: ${verdict.nodes} nodes, ${faults.length} ${faults.length === 1 ? "fault" : "faults"} in ${verdict.seconds} s, FSM_SYNC_MODE=${verdict.settings["FSM_SYNC_MODE"]}`,
     story,
     verdict: {
       ok: verdict.ok,
       headline: headline(verdict),
-      explanation: [
-        ...verdict.findings,
-        ...verdict.workloads.filter(({ ok }) => ok !== true).map(({ explanation }) => explanation),
-      ].join("\n"),
+      explanation: verdict.findings
+        .map((finding) => explanations.find((text) => text.startsWith(finding)) ?? finding)
+        .join("\n"),
     },
     facts: [
       [

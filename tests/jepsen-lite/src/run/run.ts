@@ -18,6 +18,7 @@ import type { Library } from "./load.js";
 import { Load } from "./load.js";
 import { twoLeaders } from "./verdict/logs.js";
 import { collectNotices } from "./verdict/notices.js";
+import { measureStarvation } from "./verdict/overload.js";
 import { LOOK_EVERY_MS, Pauses } from "./verdict/pauses.js";
 import { CHURN, syncMode } from "./options.js";
 import type { RunArguments } from "./options.js";
@@ -62,6 +63,8 @@ export interface Recorded {
   /** The periods in which nodes start, and the final healing. Errors in them are excused, as they are during faults. */
   readonly unrest: readonly Trouble[];
   readonly standstills: readonly Standstill[];
+  /** The share of the run in which the clients' process had work, but did not run. */
+  readonly starvedShare: number;
   readonly longestPauseMs: number;
   /** The lines that told what each fault did. */
   readonly story: readonly string[];
@@ -101,7 +104,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     ? [{ nemesis: absence, startMs: 2_000, lastsMs: 0, random: random.fork() }]
     : planFaults(nemeses, timeMs - afterMs, random.fork());
   tell(
-    `seed ${seed}, ${nodes} nodes, ${planned.length} ${planned.length === 1 ? "fault" : "faults"} planned; everything is kept in ${dir}`,
+    `seed ${seed}, ${nodes} nodes, ${planned.length > 1 ? "up to " : ""}${planned.length} ${planned.length === 1 ? "fault" : "faults"} planned; everything is kept in ${dir}`,
   );
   const releasedUrl = arguments_.released === true ? await releasedClient() : null;
   const released = releasedUrl === null ? undefined : ((await import(releasedUrl)) as Library);
@@ -150,6 +153,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   // If the run is aborted, the whole run counts as unrest, so no client error is reported as unexplained.
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
   const standstills = new Standstills(() => load.nowMs());
+  const starvedShare = measureStarvation();
   try {
     const stage: Stage = {
       load,
@@ -194,6 +198,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     // A short run skips the calm period. Time is left only if startup was slow, which means a busy machine.
     if (planned.length === 0 || afterMs - AFTER_MS.min > GRACE_MS)
       await calm(load, cluster.broken, timeMs - AFTER_MS.min);
+    tell(`${at(load.nowMs())} ending the load, and checking what is stored`);
     await wait(() => "the clients' last answers", load.rest());
     // A node that exited by itself would exit again, so skip the final reads and only check the history.
     if (cluster.broken.aborted) throw new Error(cluster.findings[0]);
@@ -232,6 +237,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     notices,
     unrest,
     standstills: standstills.found,
+    starvedShare: starvedShare(),
     settings,
     findings: [...new Set(findings)],
     hashes,

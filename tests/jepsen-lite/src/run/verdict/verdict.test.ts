@@ -22,6 +22,7 @@ async function recorded(wasRefused: boolean, changes: Partial<Recorded> = {}): P
     faults: [KILL],
     unrest: [],
     standstills: [],
+    starvedShare: 0,
     longestPauseMs: 0,
     story: [],
     notices: [],
@@ -51,6 +52,13 @@ describe("the verdict of a run", () => {
     assert.match(findingsOf(await recorded(true)).join(), /^a healthy cluster refused operations: 1;/);
     const standstills = [{ start: 58_000, end: 59_000 }];
     assert.deepEqual(findingsOf(await recorded(true, { standstills })), []);
+  });
+
+  it("names an overloaded machine beside refusals, which neither excuses them nor fails a run", async () => {
+    const starved = { starvedShare: 0.8 };
+    assert.match(findingsOf(await recorded(true, starved)).join(), /^a healthy .*overloaded: .* 80%/);
+    assert.lengthOf(findingsOf(await recorded(true, { starvedShare: 0.5 })), 1);
+    assert.deepEqual(findingsOf(await recorded(false, starved)), []);
   });
 
   it("is none when a kind of fault never met anything, unless the run was broken off", async () => {

@@ -5,6 +5,7 @@ import { effectsOf, untested } from "../faults/effects.js";
 import type { Effects } from "../faults/effects.js";
 import { commandOf } from "../options.js";
 import type { RunArguments } from "../options.js";
+import { overload } from "./overload.js";
 import { refusalsOf, unexplained } from "./refusals.js";
 import type { Refusal } from "./refusals.js";
 import type { Recorded } from "../run.js";
@@ -84,6 +85,8 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   const refusals = refusalsOf(history, run.load.spans, troubles);
   const { overdue } = run.load.deadlines;
   findings.push(...unexplained(refusals), ...brokenDeadlines(overdue, run.standstills));
+  if (findings.length > 0 && workloads.every(({ ok }) => ok !== false))
+    findings.push(...overload(run.starvedShare));
   const faults: Record<string, number> = {};
   for (const { kind } of run.faults) faults[kind] = (faults[kind] ?? 0) + 1;
   // The hashes are taken after the final reads.

@@ -1,0 +1,23 @@
+// The clients and the proxies share one event loop, and Node.js accepts one connection in each of its turns. On an
+// overloaded machine, the clients' dials therefore time out in the proxies' queues, although the nodes serve.
+
+/** The run's own nodes do not keep its process waiting for this share of the time, even on two processors. */
+const OVERLOADED_SHARE = 2 / 3;
+
+/** Returns a function that gives the share of the time from now on in which this process had work, but did not run. */
+export function measureStarvation(): () => number {
+  const [loop, usage] = [performance.eventLoopUtilization(), process.cpuUsage()];
+  return () => {
+    const { active, idle } = performance.eventLoopUtilization(loop);
+    const { system, user } = process.cpuUsage(usage);
+    return (active - (system + user) / 1000) / (active + idle);
+  };
+}
+
+/** Returns a finding that may explain a failure. It excuses none. */
+export function overload(starvedShare: number): string[] {
+  if (starvedShare < OVERLOADED_SHARE) return [];
+  return [
+    `this machine was overloaded: the run's clients and proxies could not run for ${Math.round(100 * starvedShare)}% of the time. That can explain failed and late calls, but no wrong answer. Repeat the run on an idle machine`,
+  ];
+}
