@@ -16,10 +16,11 @@ function listen(how: "on" | "off"): void {
 }
 
 function runTasks(): void {
-  listen("off");
   // The latest task runs first, so that a node is killed before its disk is removed.
   for (const task of [...tasks].reverse()) task();
   tasks.clear();
+  // The listeners go last, because they keep a second Ctrl-C from ending the tasks.
+  listen("off");
 }
 
 /** A signal kills a process without an `exit` event. The signal is raised again after the tasks have run. */

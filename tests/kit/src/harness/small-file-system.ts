@@ -31,10 +31,10 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
   ftruncateSync(file, mib * 1024 * 1024);
   closeSync(file);
   const remove = (): void => {
-    leaveAtExit();
     // A node that has just been killed may still have files open.
     run("umount", "--lazy", path);
     rmSync(dir, { recursive: true, force: true });
+    leaveAtExit();
   };
   const leaveAtExit = atExit(remove);
   const mounted = (kind: SmallFileSystem["kind"]): SmallFileSystem => ({

@@ -18,6 +18,6 @@ export function measureStarvation(): () => number {
 export function overload(starvedShare: number): string[] {
   if (starvedShare < OVERLOADED_SHARE) return [];
   return [
-    `this machine was overloaded: the run's clients and proxies could not run for ${Math.round(100 * starvedShare)}% of the time. That can explain failed and late calls, but no wrong answer. Repeat the run on an idle machine`,
+    `this machine was overloaded: the run's clients and proxies could not run for ${Math.round(100 * starvedShare)}% of the time. That can explain few, refused and late answers, but nothing else`,
   ];
 }

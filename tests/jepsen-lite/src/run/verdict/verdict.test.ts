@@ -59,6 +59,8 @@ describe("the verdict of a run", () => {
     assert.match(findingsOf(await recorded(true, starved)).join(), /^a healthy .*overloaded: .* 80%/);
     assert.lengthOf(findingsOf(await recorded(true, { starvedShare: 0.5 })), 1);
     assert.deepEqual(findingsOf(await recorded(false, starved)), []);
+    const findings = ["the replicas differ"];
+    assert.deepEqual(findingsOf(await recorded(false, { ...starved, findings })), findings);
   });
 
   it("is none when a kind of fault never met anything, unless the run was broken off", async () => {

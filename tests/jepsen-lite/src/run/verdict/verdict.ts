@@ -84,9 +84,8 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   const troubles = [...run.faults, ...run.unrest, ...run.standstills];
   const refusals = refusalsOf(history, run.load.spans, troubles);
   const { overdue } = run.load.deadlines;
-  findings.push(...unexplained(refusals), ...brokenDeadlines(overdue, run.standstills));
-  if (findings.length > 0 && workloads.every(({ ok }) => ok !== false))
-    findings.push(...overload(run.starvedShare));
+  const untimely = [...unexplained(refusals), ...brokenDeadlines(overdue, run.standstills)];
+  if (untimely.length > 0) findings.push(...untimely, ...overload(run.starvedShare));
   const faults: Record<string, number> = {};
   for (const { kind } of run.faults) faults[kind] = (faults[kind] ?? 0) + 1;
   // The hashes are taken after the final reads.
