@@ -35,7 +35,9 @@ describe("The simulator of whole nodes", () => {
   const from = byTier(seed(), seed(), 1);
   let first: Run;
 
-  before(async () => {
+  before(async function () {
+    // All seeds run in this one hook, which gets a fraction of a processor beside the other tests.
+    this.timeout(600_000);
     first = await runSeeds(from, SEEDS);
   });
 

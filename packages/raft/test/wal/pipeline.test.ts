@@ -39,7 +39,8 @@ class Run {
 
   private constructor(seed: number, log: LogWriter, disk: SimulatedDisk) {
     this.#random = random(seed);
-    this.#failAfterAppends = seed % 3 === 0 ? 1 + this.#random(APPENDS) : Infinity;
+    // The last appends may all be in the held sync, which leaves none to fail.
+    this.#failAfterAppends = seed % 3 === 0 ? 1 + this.#random(APPENDS - 2 * IN_FLIGHT) : Infinity;
     this.#log = log;
     this.#disk = disk;
   }
