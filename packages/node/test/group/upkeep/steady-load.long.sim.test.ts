@@ -134,6 +134,7 @@ describe("background work under a steady load (C29)", () => {
         ));
 
   const overloads = {
+    "lease expiry": LOADS["leases that run out"] as Load,
     "key expiry": puts(25, String, { ttlSeconds: 1 }),
     "stream trimming": (_cluster, client) =>
       Promise.all([1, 2, 3, 4].map(() => client.stream("load-0").append([{ body: "x" }]))),
@@ -141,7 +142,7 @@ describe("background work under a steady load (C29)", () => {
   for (const [work, load] of Object.entries(overloads))
     it(`reports ${work} for as long as even its largest steps do not keep up`, () =>
       simulate(
-        { settings: { electionTimeoutMs: 3_000 }, patches: SMALL_STEPS },
+        { settings: { electionTimeoutMs: 3_000, maxLeaseExpiryKeys: 10 }, patches: SMALL_STEPS },
         async (cluster, { name }) => {
           await beside(cluster, load, 500, async () => {
             await until("it is reported", async () => (await reports(cluster)).includes(work), SLOWLY);
@@ -150,6 +151,31 @@ describe("background work under a steady load (C29)", () => {
           await until("all is well", async () => (await reports(cluster)).length === 0, SLOWLY);
         },
       ));
+
+  // A turn of the event loop takes no virtual time, so a late collector would always keep up.
+  const longTurns = {
+    file: "packages/store/src/collection/collection-pace.ts",
+    original: "await nextTurn();",
+    replacement: "await briefPause(50);",
+  };
+  it("reports garbage collection for as long as it loses ground", () =>
+    simulate(
+      {
+        nodes: 1,
+        settings: { historyKeepMs: 1_000, checkpointIntervalMs: 500 },
+        patches: [...SMALL_STEPS, longTurns],
+      },
+      async (cluster) => {
+        await beside(cluster, LOADS["transactions that overwrite"] as Load, 0, async () => {
+          await until("it is reported", async () => (await reports(cluster)).length === 2, SLOWLY);
+          expect(await reports(cluster)).to.deep.equal([
+            "garbage collection is overdue on n1",
+            "garbage collection",
+          ]);
+        });
+        await until("all is well", async () => (await reports(cluster)).length === 0, SLOWLY);
+      },
+    ));
 
   it("slows a heavy writer until overdue work has caught up, and never stops it", () =>
     simulate({ settings: { electionTimeoutMs: 3_000 }, patches: SMALL_STEPS }, (cluster) =>
