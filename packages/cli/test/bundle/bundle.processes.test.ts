@@ -75,8 +75,8 @@ describe("the bundled command", () => {
     ],
   ] as const) {
     it(`says whether a node can run on ${platform}`, async () => {
-      const addresses =
-        "--listen-client 127.0.0.1:1 --listen-peer 127.0.0.1:2 --initial-cluster a=127.0.0.1:2";
+      const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+      const addresses = `--listen-client ${client} --listen-peer ${peer} --initial-cluster a=${peer}`;
       const [code, output] = await run(
         `node start --check --name a --data-dir a --init ${addresses}`,
         preloading(imitation),
