@@ -30,14 +30,14 @@ const runSeeds = (from: number, count: number): Promise<Run> =>
   run("main.js", "--whole", "--from", from, "--seeds", count, "--jobs", 1, "--traces");
 const tracesOf = ({ output }: Run): string[] => output.match(/(?<=^seed \d+ trace )\w+$/gm) ?? [];
 
-describe("The simulator of whole nodes", () => {
+describe("The simulator of whole nodes", function () {
+  // Each run computes for up to two minutes, and gets only a part of a processor beside the other tests.
+  this.timeout(600_000);
   // CI's seeds are fixed, so a failure there comes from a change of the code.
   const from = byTier(seed(), seed(), 1);
   let first: Run;
 
-  before(async function () {
-    // All seeds run in this one hook, which gets a fraction of a processor beside the other tests.
-    this.timeout(600_000);
+  before(async () => {
     first = await runSeeds(from, SEEDS);
   });
 
