@@ -93,6 +93,8 @@ async function chunksOf(name, input, roots, plugins) {
     treeshake: {
       moduleSideEffects: (id) => (!OUR_MODULE.test(id) ? undefined : roots.includes(id)),
     },
+    // Warnings fail the build, and a busy machine is enough to cause the one about slow plugins.
+    checks: { bundlerTimings: false },
     onLog(level, log, print) {
       // yargs calls `import.meta.resolve` only for configuration files, which raftkv does not give it.
       if (log.code === "EMPTY_IMPORT_META" && log.id.includes("/node_modules/yargs/")) return;

@@ -81,6 +81,8 @@ export async function bundle({ guest, patches = [], released }: BundleOptions = 
     plugins: [fromSources(entry, patches)],
     treeshake: { moduleSideEffects: false },
     transform: { define: { "Math.random": "__simulator.random" } },
+    // Warnings fail the build, and a busy machine is enough to cause the one about slow plugins.
+    checks: { bundlerTimings: false },
     onLog(level, log, print) {
       print(level === "warn" && log.code !== "EMPTY_IMPORT_META" ? "error" : level, log);
     },
