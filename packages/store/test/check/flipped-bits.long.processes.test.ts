@@ -18,7 +18,7 @@ import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
 const FLIPS_SETTING = process.env["RAFTKV_TEST_FLIPS"];
 const FLIPS = Number(FLIPS_SETTING ?? 1);
 /** The default seed is fixed, so that a new failure points to a code change. Longer runs draw a new seed. */
-const SEED = (FLIPS_SETTING ?? process.env["RAFTKV_SEED"]) === undefined ? 1_726_278_062 : drawnSeed();
+const SEED = FLIPS_SETTING === undefined ? 1_726_278_062 : drawnSeed();
 
 /**
  * Creates the undamaged store, and returns the byte ranges of each kind of structure in its files. The store has
