@@ -126,7 +126,7 @@ describe("three node processes on a file system of a few MiB (W12)", () => {
     await cluster.start();
     await expectKept(client, outcomes);
     const replicas = await cluster.converged(cluster.names);
-    expect(new Set(replicas.map(({ hash, revision }) => `${revision} ${hash}`))).to.have.length(1);
+    expect(new Set(replicas.map(({ hash, hashRevision }) => `${hashRevision} ${hash}`))).to.have.length(1);
     await client.close();
   });
 });

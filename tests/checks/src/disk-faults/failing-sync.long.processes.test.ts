@@ -48,7 +48,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
     rmSync(mark);
     nodes.spawn(name);
     const hashes = await nodes.converged();
-    expect(new Set(hashes.map(({ hash, revision }) => `${revision} ${hash}`))).to.have.length(1);
+    expect(new Set(hashes.map(({ hash, hashRevision }) => `${hashRevision} ${hash}`))).to.have.length(1);
     expect(hashes[0]?.revision).to.be.at.least(kept.size + 1);
     const read = await Promise.all([...kept].map(async (i) => (await client.get(`k${i}`))?.text()));
     expect(read).to.deep.equal([...kept].map((i) => `v${i}`));

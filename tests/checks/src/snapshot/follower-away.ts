@@ -124,7 +124,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     log(`hashing the replicas, then reading all puts at ${away}`);
     const replicas = await nodes.converged(nodes.names);
     const hashes = Object.fromEntries(
-      replicas.map(({ hash, name, revision }) => [name, `${revision} ${hash}`]),
+      replicas.map(({ hash, hashRevision, name }) => [name, `${hashRevision} ${hash}`]),
     );
     const missing = await load.missingOn(nodes.endpoint(away));
     return {

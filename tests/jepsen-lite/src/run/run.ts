@@ -305,10 +305,11 @@ async function calm(load: Load, broken: AbortSignal, untilMs: number): Promise<v
 
 async function compare(cluster: Testbed, findings: string[]): Promise<Readonly<Record<string, string>>> {
   const statuses = await cluster.processes.converged(cluster.names);
+  // A node goes on applying entries while it hashes, so its current revision may be a later one.
   const hashes = Object.fromEntries(
-    statuses.map(({ hash, name, revision, stateHash }) => [
+    statuses.map(({ hash, hashRevision, name, stateHash }) => [
       name,
-      `revision ${revision}, hash ${hash}, with all state ${stateHash}`,
+      `revision ${hashRevision}, hash ${hash}, with all state ${stateHash}`,
     ]),
   );
   if (new Set(Object.values(hashes)).size !== 1)
