@@ -23,7 +23,10 @@ describe("docs/reference/settings.md", () => {
 
   for (const [name, knob] of Object.entries(KNOBS) as [string, Knob][]) {
     it(`gives the default and the range of ${flagOf(name)} (C7)`, () => {
-      const values = `${wordForDefault(knob) ?? shown(knob, knob.default)} (${shown(knob, knob.min)}–${shown(knob, knob.max)})`;
+      // Giving this setting its default value makes that a hard limit, so the page must not offer it as the default.
+      const isUnset = name === "snapshotBytesPerSecond";
+      const usual = isUnset ? "unset" : (wordForDefault(knob) ?? shown(knob, knob.default));
+      const values = `${usual} (${shown(knob, knob.min)}–${shown(knob, knob.max)})`;
       expect(rows).to.include(`| \`${flagOf(name)}\` | ${values} | ${knob.description} |`);
     });
   }
