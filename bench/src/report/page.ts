@@ -53,7 +53,7 @@ export const SECTIONS: Readonly<Record<string, (results: PageResults) => string 
   sustained: ({ sustained }) =>
     sustained && markdownTable(without(RATE_COLUMN, sustainedTable(sustained))).trimEnd(),
   returning: ({ returning }) => returning && returningSection(returning),
-  sizes: ({ sizes }) => sizes && sizesSection(sizes),
+  sizes: ({ sizes }) => sizes && heavySection(sizes),
   heavy: ({ heavy }) => heavy && heavySection(heavy),
   sync: ({ sync }) => sync && partSection(sync),
   cut: ({ cut }) => cut && partSection(cut),
@@ -119,25 +119,6 @@ export function heavySection(results: Results): string {
   });
   const { rounds, seconds } = results.settings;
   return `${table}\nMedians of ${rounds} rounds of ${seconds} s.`;
-}
-
-function sizesSection(results: Results): string {
-  const nodes = Number(results.settings["nodes"]);
-  const costs = markdownTable({
-    head: [
-      "etcd / our client / etcd's API",
-      "slowest connection : fastest",
-      "bytes that a node writes for a byte put",
-    ],
-    rows: rowsOf(results).map((row) => [
-      row.workload.title,
-      ofEachSide(row, ({ share }) => share?.toFixed(2) ?? "–"),
-      ofEachSide(row, ({ writtenBytes }) =>
-        (writtenBytes / nodes / (row.workload.putBytes ?? NaN)).toFixed(1),
-      ),
-    ]),
-  });
-  return `${heavySection(results)}\n\n${costs.trimEnd()}`;
 }
 
 function returningSection({ runs }: ReturningResults): string {
