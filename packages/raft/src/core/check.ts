@@ -5,7 +5,7 @@ import type { ProgressStatus, RaftStatus } from "./status.js";
 
 /**
  * Checks one server's invariants, on a single state and across two consecutive states. Tests and the simulator call it
- * after every step. `packages/raft/test/core/README.md` lists the invariants.
+ * after every step.
  */
 export function checkInvariants(now: RaftStatus, before: RaftStatus | null): void {
   checkPointers(now);
