@@ -60,6 +60,13 @@ export const RELEASES = [
     logFormat: 11,
     queueLayout: "v1",
   },
+  {
+    version: "0.8.0",
+    commit: "35ca1a96d58d5138a585e2e8910632917708f800",
+    storeFormat: 7,
+    logFormat: 12,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */
