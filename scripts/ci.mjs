@@ -1,16 +1,20 @@
 // .ci/run calls this file to run the documented commands. The last line is always `N passed, N failed`.
-// A command that counts its own checks adds them to the totals. Any other command counts as one check.
 import { spawnSync } from "node:child_process";
-import { delimiter, resolve } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { FORWARDED, run } from "./child.mjs";
+import { inTemporaryFolder } from "./package/steps.mjs";
 import { TEST_COMMAND } from "./readme/readme.mjs";
 import { sumUp } from "./test.mjs";
 
-const LONG_TESTS = "npm run test:tools -- --brief";
-/** The other half of this check, the recipes in contrib, builds everything once more, and runs weekly. */
-const README_CHECK = "npm run check readme -- readme";
-const COUNTING = [TEST_COMMAND, LONG_TESTS, README_CHECK];
+/** The parts, in their order. The workflow runs each as a job of its own, with `.ci/run NAME`. */
+const PARTS = {
+  quick: TEST_COMMAND,
+  lint: "npm run lint",
+  tests: "npm run test:ci",
+  readme: "npm run check readme -- --short",
+};
 /** The Debian packages of the programs that some checks need. */
 const PACKAGES = {
   strace: "strace",
@@ -21,7 +25,6 @@ const PACKAGES = {
   chromium: "chromium",
   promtool: "prometheus",
 };
-const SUMMARY = /(?:^(?<skipped>\d+) skipped\n)?^(?<passed>\d+) passed, (?<failed>\d+) failed\n*$(?![^])/m;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const totals = { passed: 0, skipped: 0, failed: [] };
@@ -54,60 +57,38 @@ async function installPrograms() {
   console.error(`not installed: ${missing.join(", ")}; the checks that need them are skipped`);
 }
 
-/**
- * Runs a command with its output visible, and adds its result to the totals. The command may run beside an `earlier`
- * check. Its output is then held back until both have ended.
- * @param {string} command
- * @param {Promise<void> | null} earlier
- */
-async function check(command, earlier = null) {
-  const chunks = [];
-  const show = (text) => earlier === null && process.stdout.write(text);
-  const heading = `\n$ ${command}\n`;
-  show(heading);
-  const onOutput = (chunk) => chunks.push(chunk) && show(chunk);
+/** Adds the totals that a command has counted. A command that counts nothing is one check. */
+async function check(command, folder) {
+  console.log(`\n$ ${command}`);
   const [program, ...args] = command.split(" ");
-  const errors = [];
-  const onStderr = earlier === null ? null : (chunk) => errors.push(chunk);
-  const code = await run(program, args, { onOutput, onStderr });
-  if (earlier !== null) {
-    await earlier;
-    process.stdout.write(Buffer.concat([Buffer.from(heading), ...errors, ...chunks]));
-  }
-  const output = Buffer.concat(chunks).toString();
-  const summary = COUNTING.includes(command) ? SUMMARY.exec(output) : null;
-  const { passed = 0, skipped = 0, failed = 0 } = summary?.groups ?? {};
-  totals.passed += Number(passed);
-  totals.skipped += Number(skipped);
-  if (Number(failed) > 0) {
-    // The command lists its failures just above its summary. They are repeated at the end of this run.
-    const reports = output
-      .slice(0, summary.index)
-      .split(/^failed: /m)
-      .slice(1);
-    for (let left = Number(failed); left > 0; left -= 1) {
-      const [title, ...error] = (reports.at(-left) ?? command).trim().split("\n");
-      totals.failed.push({ title, error: error.join("\n") });
-    }
-  } else if (code !== 0) totals.failed.push({ title: command, error: `it ended with ${code}; see above` });
-  else if (!COUNTING.includes(command)) totals.passed += 1;
-  else if (Number(passed) + Number(skipped) === 0)
-    totals.failed.push({ title: command, error: "it counted no check" });
+  const [path, startMs] = [join(folder, "totals.json"), performance.now()];
+  const code = await run(program, args, { env: { ...process.env, RAFTKV_TEST_TOTALS: path } });
+  const counted = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : { passed: code === 0 ? 1 : 0 };
+  const { passed, skipped = 0, failed = [] } = counted;
+  if (code !== 0 && failed.length === 0)
+    failed.push({ title: command, error: `it ended with ${code}; see above` });
+  totals.passed += passed;
+  totals.skipped += skipped;
+  totals.failed.push(...failed);
+  console.log(`${command} took ${Math.round((performance.now() - startMs) / 1000)} s`);
 }
 
 try {
   await import("./node-version.mjs");
+  const { [process.argv[2]]: named } = { ...PARTS, long: "npm run test:long" };
+  if (process.argv.length > (named === undefined ? 2 : 3))
+    throw new Error(`name one of ${Object.keys(PARTS).join(", ")} and long, or nothing for all but the last`);
   await installPrograms();
   await installS3Server();
   // Nothing else tests the console's page, so in CI a missing browser is a failure.
   if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";
-  // Lint runs even if the tests have failed. Only a signal stops the run early.
-  await check(TEST_COMMAND);
-  // The README's commands leave the processors idle for half of their time, so they run beside the long tests.
-  if (!isInterrupted) await check(README_CHECK, check(LONG_TESTS));
-  if (!isInterrupted) await check("npm run lint");
+  // A merge is no lottery, whatever the caller's shell has exported.
+  if (process.argv[2] !== "long") delete process.env.RAFTKV_SEED;
+  // Each part runs even if an earlier one has failed. Only a signal stops the run early.
+  for (const command of named === undefined ? Object.values(PARTS) : [named])
+    if (!isInterrupted) await inTemporaryFolder((folder) => check(command, folder));
   if (isInterrupted) totals.failed.push({ title: ".ci/run", error: "a signal has ended it" });
 } catch (error) {
-  totals.failed.push({ title: ".ci/run", error: error.stack ?? String(error) });
+  totals.failed.push({ title: ".ci/run", error: error.message });
 }
 process.exitCode = sumUp(totals);

@@ -1,18 +1,24 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join, resolve } from "node:path";
-import { firstDamaged, inventoryOf, readRecord, writeRecord } from "./checkout/inventory.mjs";
 import { STATE, ifWritable, runUnderLock } from "./checkout/lock.mjs";
 import { withProgress } from "./progress.mjs";
 
-/** This file holds the fingerprint and the inventory of the last install. It has neither until that install ends. */
+/** This file holds the fingerprint of the last install. It is missing until that install ends. */
 const RECORD = join("node_modules", ".raftkv-install");
 /** pnpm writes these files once the packages are in place. The second is the part of the lockfile that it installed. */
 const PNPM_RECORD = join("node_modules", ".modules.yaml");
 const PNPM_LOCKFILE = join("node_modules", ".pnpm", "lock.yaml");
-/** Caches and pnpm's own metadata may change freely. */
-const NOT_RECORDED = /node_modules\/\.(?!pnpm(?:\/|$)|bin(?:\/|$))[^/]*$/;
 /** npm and yarn leave these files in a node_modules that they have changed. */
 const FOREIGN_MARKS = [".package-lock.json", ".yarn-integrity"].map((name) => join("node_modules", name));
 /** The parent folders of packages, and the other packages. These must match pnpm-workspace.yaml. */
@@ -110,73 +116,42 @@ function linkCommand() {
   symlinkSync(join("..", "..", manifestOf(".").bin.raftkv), link);
 }
 
-/** Returns the reason why the installed modules cannot be trusted, or null. */
-function damageOf(record) {
-  // Another package manager puts its own versions over pnpm's links, and pnpm does not notice.
-  if (FOREIGN_MARKS.some((mark) => existsSync(mark)))
-    return "another package manager has changed node_modules";
-  if (record?.files === undefined) return "the last install did not come to its end";
-  const damaged = firstDamaged(record.files);
-  return damaged === null ? null : `${damaged} is not as the last install left it`;
-}
-
-/** Returns whether the installed modules are intact. They may still be older than the lockfile. */
-export function isInstallWhole() {
-  return damageOf(readRecord(RECORD)) === null;
-}
-
-const moduleFolders = () => packageFolders().map((folder) => join(folder, "node_modules"));
-
-function recordInstall(fingerprint) {
+function recordInstall() {
   linkCommand();
-  const files = {};
-  for (const folder of moduleFolders().filter((path) => existsSync(path)))
-    inventoryOf(folder, (path) => NOT_RECORDED.test(path), files);
-  writeRecord(RECORD, { fingerprint, files });
+  writeFileSync(RECORD, fingerprint());
 }
 
-function isInKeptLibrary(path) {
-  const folder = /^node_modules\/\.pnpm\/[^/]+@[^/]+/.exec(path)?.[0];
-  return folder !== undefined && !path.includes("/.bin/") && existsSync(folder);
-}
-
-/** Records an install that the user has made with pnpm. A partial one gets no fingerprint, so that it is completed. */
+/** Records a complete install that the user has made with pnpm, so that no second one follows. */
 function adoptUsersInstall() {
   const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (writtenMs(PNPM_RECORD) <= writtenMs(RECORD) || !existsSync(PNPM_LOCKFILE)) return;
-  // pnpm does not repair a library that it keeps, so the earlier record must still show its damage.
-  const kept = Object.entries(readRecord(RECORD)?.files ?? {}).filter(([path]) => isInKeptLibrary(path));
-  if (firstDamaged(Object.fromEntries(kept)) !== null) return;
   const isComplete =
     manifests().every((file) => writtenMs(file) <= writtenMs(PNPM_RECORD)) &&
     readFileSync(PNPM_LOCKFILE).equals(readFileSync("pnpm-lock.yaml"));
-  recordInstall(isComplete ? fingerprint() : null);
+  if (isComplete) recordInstall();
+  else if (existsSync(RECORD)) writeFileSync(RECORD, "a partial install");
 }
 
 /** Installs the lockfile's packages if necessary, and resolves with an exit code. The caller holds the lock. */
 export async function install() {
   ifWritable(adoptUsersInstall);
-  const record = readRecord(RECORD);
-  const damage = damageOf(record);
-  const wanted = fingerprint();
-  if (damage === null && record.fingerprint === wanted) return 0;
-  const isAgain = damage !== null && existsSync("node_modules");
-  console.error(
-    isAgain ? `${damage}, so the dependencies are installed anew …` : "installing dependencies …",
-  );
+  // Another package manager puts its own versions over pnpm's links, and pnpm does not notice.
+  const isTrusted = existsSync(RECORD) && !FOREIGN_MARKS.some((mark) => existsSync(mark));
+  if (isTrusted && readFileSync(RECORD, "utf8") === fingerprint()) return 0;
+  console.error("installing dependencies …");
   return withProgress("installing", async () => {
     const pnpm = await findPnpm();
     if (pnpm.code !== 0) return pnpm.code;
-    if (existsSync(RECORD)) writeRecord(RECORD, {});
     // pnpm's record goes first, so that a half-removed install is not taken for the user's.
-    for (const path of damage === null ? [] : [PNPM_RECORD, ...moduleFolders()])
-      rmSync(path, { recursive: true, force: true });
+    const untrusted = [PNPM_RECORD, ...packageFolders().map((folder) => join(folder, "node_modules"))];
+    for (const path of isTrusted ? [] : untrusted) rmSync(path, { recursive: true, force: true });
+    if (isTrusted) rmSync(RECORD);
     // Otherwise pnpm would prompt before it replaces a node_modules from another version or configuration.
     const args = ["install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
     // The root's `prepare` script has nothing to do for pnpm in a checkout.
     const code = await runInstaller(pnpm.program, [...args, "--ignore-scripts"]);
     if (code !== 0) return code;
-    recordInstall(wanted);
+    recordInstall();
     return 0;
   });
 }

@@ -208,6 +208,7 @@ async function compile(folder, mutant) {
     composite: false,
     declaration: false,
     declarationMap: false,
+    emitDeclarationOnly: false,
     types: ["node"],
     // A replacement may leave variables unused.
     noUnusedLocals: false,
@@ -228,9 +229,10 @@ async function compile(folder, mutant) {
   rmSync(join(folder, file));
 }
 
+/** Only the tests of `.ci/run` count, since a bug must be caught before it is merged. */
 function testFilesIn(folder) {
-  return readdirSync(join(folder, "dist-test"), { recursive: true }).filter((file) =>
-    file.endsWith(".test.js"),
+  return readdirSync(join(folder, "dist-test"), { recursive: true }).filter(
+    (file) => file.endsWith(".test.js") && marksOf(file).tier !== "long",
   );
 }
 
@@ -260,6 +262,7 @@ async function failingTest(folder, tests) {
     .map((file) => join("dist-test", file));
   const mocha = join(ROOT, "node_modules/mocha/bin/mocha.js");
   const options = ["--no-config", "--bail", "--exit", "--reporter", "json", "--timeout", "60000"];
+  options.push("--fgrep", " @long", "--invert");
   for (const hook of ["clock-hook", "open-things"])
     options.push("--require", join(folder, `../../tests/kit/dist/${hook}.js`));
   const { code, output } = await run([mocha, ...options, ...files], folder);
@@ -274,10 +277,9 @@ async function failingTest(folder, tests) {
 function run(args, cwd) {
   // A copy of the command has no bundle.
   const env = basename(cwd) === "cli" ? { ...process.env, RAFTKV_TEST_UNBUNDLED: "1" } : process.env;
-  // A fixed seed gives each mutant the same verdict in every run.
   const options = {
     cwd,
-    env: { RAFTKV_SEED: "1", ...env },
+    env: { ...env, RAFTKV_TEST_TIERS: undefined },
     maxBuffer: 2 ** 28,
     timeout: MINUTES_MAX * 60_000,
   };

@@ -4,7 +4,9 @@
 
 const check = (path) => `tests/checks/dist/${path}.js`;
 const bench = (path) => `bench/dist/${path}.js`;
-const mutantsOf = (name) => async (args) => (await import("./mutants.mjs")).mutants(name, args);
+/** A mutant is compiled against the declarations of its package. */
+const mutantsOf = (name) =>
+  Object.assign(async (args) => (await import("./mutants.mjs")).mutants(name, args), { types: "declared" });
 
 /** Wraps a check that installs raftkv, so that Ctrl-C still removes its temporary folders and stops its nodes. */
 function installing(path, name) {

@@ -1,5 +1,5 @@
 // Every script starts here, so `npm start` and `npm test` work in a fresh clone that has only Node.js and npm.
-// It waits for other commands in this checkout, installs and builds whatever is outdated or damaged, and runs the task.
+// It waits for other commands in this checkout, installs and builds whatever is outdated, and runs the task.
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,7 +20,9 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
 /** Each task is the path of a compiled file, or a function that takes the arguments and resolves with an exit code. */
 const TASKS = {
-  build: () => 0,
+  build: Object.assign(() => 0, { types: "checked" }),
+  // The few tests that read the packages' declarations run this task first.
+  declarations: Object.assign(() => 0, { productOnly: true, types: "declared" }),
   demo: Object.assign((args) => compiled("packages/cli/dist/demo.js", args), { productOnly: true }),
   sim: (args) =>
     compiled(
@@ -32,9 +34,15 @@ const TASKS = {
     args[0] === "disk"
       ? compiled("tests/power-loss/dist/disk-main.js", args.slice(1))
       : compiled(TASKS.jepsen, ["--rounds", "20", ...args]),
-  test: async (args) => (await import("./test.mjs")).test(args),
-  "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
-  lint: async () => (await import("./lint.mjs")).lint(),
+  test: async (args) => (await import("./test.mjs")).test(["quick"], args),
+  "test:ci": async (args) => (await import("./test.mjs")).test(["ci"], args),
+  "test:long": async (args) => (await import("./test.mjs")).test(["quick", "ci", "long"], args),
+  "package:test": async (args) => {
+    const { inPackage, test } = await import("./test.mjs");
+    const folder = relative(".", startedIn);
+    return test(["quick"], inPackage(folder, args), `${folder}/`);
+  },
+  lint: Object.assign(async () => (await import("./lint.mjs")).lint(), { types: "checked" }),
   format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),
 };
 
@@ -44,12 +52,7 @@ const SELF_BUILDING = {
   pack: async (args) => (await import("./package/pack.mjs")).packPackages(args),
   "package:build": () => {
     const productOnly = dirname(relative(".", startedIn)) === "packages";
-    return withLock("`pnpm build`", () => makeReady({ productOnly }));
-  },
-  "package:test": async (args) => {
-    const { packageTests } = await import("./test.mjs");
-    const { needed, runTests } = packageTests(relative(".", startedIn), args);
-    return buildAndRun("test", runTests, needed);
+    return withLock("`pnpm build`", () => makeReady({ productOnly, types: "checked" }));
   },
 };
 
@@ -59,13 +62,11 @@ function compiled(path, args) {
   return 2;
 }
 
-/** Builds, then runs the program. A program marked `productOnly` needs no compiled tests. */
+/** Builds, then runs the program. A program may carry the options of `build`, if it needs less or more than usual. */
 async function buildAndRun(task, program, args) {
   const command = task === "test" ? "`npm test`" : `\`npm run ${task}\``;
-  const projects = task === "test" ? (await import("./suite/needs.mjs")).projectsFor(args) : null;
-  const code = await withLock(command, () =>
-    makeReady({ productOnly: program.productOnly === true, projects }),
-  );
+  const { productOnly, types } = program;
+  const code = await withLock(command, () => makeReady({ productOnly, types }));
   // Lint also runs after a failed build, because it explains a forbidden import better than the compiler does.
   const isRun =
     code === 0 || (task === "lint" && code < 127 && existsSync(join("node_modules", ".bin", "oxlint")));

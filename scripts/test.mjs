@@ -1,33 +1,20 @@
-// `npm test` runs the files in several parallel processes, or in a single mocha if it is given arguments.
-import { existsSync } from "node:fs";
+// Runs the tests of some tiers in parallel, or those that the arguments select in a single mocha.
+import { randomInt } from "node:crypto";
+import { existsSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { relative, resolve } from "node:path";
 import { run } from "./child.mjs";
-import { MOCHA } from "./suite/batch.mjs";
-import { isInBriefForm } from "./suite/brief.mjs";
-import { engineFlags } from "./suite/engine-flags.mjs";
-import { marksOf } from "./suite/marks.mjs";
-import {
-  batchesOf,
-  compiledPath,
-  everydayFiles,
-  longFiles,
-  recordTimes,
-  recordedTimes,
-  sourcePath,
-  testFiles,
-} from "./suite/plan.mjs";
-import { runPool } from "./suite/pool.mjs";
+import { compiledPath, filesOf, sourcePath, testFiles } from "./suite/files.mjs";
+import { TIERS } from "./suite/marks.mjs";
+import { MOCHA, runMocha } from "./suite/mocha.mjs";
 
-/** Half of the tests wait for nodes and timers, so a processor has room for more than one process. */
+/** Many tests wait for nodes and timers, so a processor has room for more than one worker. */
 const WORKERS_PER_PROCESSOR = 2;
-/** The long tests keep nodes and loads running while they wait, so more of them at once would only cost more. */
-const LONG_WORKERS_PER_PROCESSOR = 1.5;
-const LONG_SPARE_WORKERS = 2;
 /** Each worker, and some of its children, takes one of the 24 port blocks of `freePorts`. */
 const WORKERS_MAX = 8;
-/** This exceeds the longest mocha timeout of any test. */
-const SILENCE_SECONDS = 660;
+/** No test file takes this long, even at the sizes of the long run. */
+const SILENCE_MS = 30 * 60_000;
+const PROGRESS_EVERY_MS = 5_000;
 
 /** These mocha options take their value as a separate argument, which must not be mistaken for a file. */
 const TAKES_VALUE =
@@ -35,7 +22,7 @@ const TAKES_VALUE =
 const LOOKS_LIKE_PATH = /\/|\.[cm]?[jt]s$/;
 const IS_PATTERN = /[*?{[]/;
 
-export function isPath(argument, index, args) {
+function isPath(argument, index, args) {
   return (
     !argument.startsWith("-") && LOOKS_LIKE_PATH.test(argument) && !TAKES_VALUE.test(args[index - 1] ?? "")
   );
@@ -65,99 +52,98 @@ export function mochaArguments(args) {
   return args.some(isPath) ? given : [...given, ...testFiles()];
 }
 
-function wholeNumber(env, name, otherwise) {
-  const text = env[name]?.trim() ?? "";
+/** @throws {Error} the variable is set to something else. */
+function wholeNumber(name, otherwise) {
+  const text = process.env[name]?.trim() ?? "";
   if (text === "") return otherwise;
-  if (!/^[1-9]\d*$/.test(text)) throw new Error(`${name} is "${text}", but must be a whole number from 1`);
+  if (text === "fresh" && name === "RAFTKV_SEED") return freshSeed();
+  if (!/^[1-9]\d{0,14}$/.test(text))
+    throw new Error(`${name} is "${text}", but must be a whole number from 1`);
   return Number(text);
 }
 
-/** Reads the variables that docs/internals/testing.md lists. */
-export function poolSettings(env, tier = "quick") {
-  const perProcessor = tier === "quick" ? WORKERS_PER_PROCESSOR : LONG_WORKERS_PER_PROCESSOR;
-  const usual = Math.min(WORKERS_MAX, Math.ceil(availableParallelism() * perProcessor));
-  const workers = wholeNumber(env, "RAFTKV_TEST_WORKERS", usual);
-  return {
-    workers,
-    spareWorkers:
-      tier === "quick" || env.RAFTKV_TEST_WORKERS ? 0 : Math.min(LONG_SPARE_WORKERS, WORKERS_MAX - workers),
-    processWorkers: Math.ceil(workers / WORKERS_PER_PROCESSOR),
-    silenceMs: 1000 * wholeNumber(env, "RAFTKV_TEST_SILENCE_SECONDS", SILENCE_SECONDS),
+const freshSeed = () => randomInt(1, 2 ** 30);
+
+function progressOf(files) {
+  const startMs = performance.now();
+  let shownMs = startMs;
+  return (done, { passed, failed }) => {
+    if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
+    shownMs = performance.now();
+    const seconds = Math.round((shownMs - startMs) / 1000);
+    console.log(
+      `  ${done} of ${files.length} files, ${passed} passed, ${failed.length} failed, ${seconds} s`,
+    );
   };
 }
 
-/** `tier` is "quick", "brief" or "long". */
-async function runFiles(files, settings, tier) {
-  const isQuick = tier === "quick";
-  console.log(`${files.length} test files, in ${settings.workers} processes at a time`);
-  const totals = await runPool(batchesOf(files, recordedTimes()), {
-    ...settings,
-    nodeArgs: engineFlags(),
-    args: ["--forbid-only", ...(isQuick ? [] : ["--require", "./scripts/suite/only-long.mjs"])],
-    // Node.js 20 spends 0.1 s reading the extra certificates at each start, and no test needs them.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: "", RAFTKV_TEST_TIER: tier },
-    say: console.log,
-  });
-  if (process.env.RAFTKV_TEST_RECORD_TIMES === "1" && totals.failed.length === 0)
-    recordTimes(isQuick ? totals.seconds : onlyLong(totals.seconds));
-  return totals;
-}
-
-/** A file that runs in both tiers keeps its time from the quick tier, which is the one that people wait for. */
-function onlyLong(secondsByFile) {
-  return Object.fromEntries(Object.entries(secondsByFile).filter(([file]) => marksOf(file).isLong));
-}
-
 /**
- * Prints the totals and returns the exit code. Failures are repeated here, since some logs keep only the last lines.
+ * Prints the totals and returns the exit code. Failures stand at the end, since some logs keep only the last lines.
+ * `.ci/run` reads the totals from the file that `RAFTKV_TEST_TOTALS` names.
  */
-export function sumUp({ passed, skipped, failed }) {
+export function sumUp(totals, note = null) {
+  const { passed, skipped, failed } = totals;
+  if (totalsPath !== undefined) writeFileSync(totalsPath, JSON.stringify(totals));
   for (const { title, error, again = "" } of failed) console.log(`\nfailed: ${title}\n${error}\n${again}\n`);
+  if (note !== null) console.log(note);
   if (skipped > 0) console.log(`${skipped} skipped`);
   console.log(`${passed} passed, ${failed.length} failed`);
   return failed.length === 0 ? 0 : 1;
 }
 
+const totalsPath = process.env.RAFTKV_TEST_TOTALS;
+// The commands that tests start must not write to that file.
+delete process.env.RAFTKV_TEST_TOTALS;
+
+function leftToOthers() {
+  return `Left to .ci/run: lint, types, the README's commands, and more tests in ${filesOf(["ci"]).length} files.
+Left to npm run test:long: large sizes, fresh seeds, and more tests in ${filesOf(["long"]).length} files.`;
+}
+
 /**
- * Runs the quick tier, or the tests of either tier that the arguments select. Arguments are test files (source or
- * compiled) and mocha options. Resolves with 0 if all passed, and with 2 for a wrong argument or variable.
+ * Runs the tests of `tiers` below `folder`. Arguments are test files (source or compiled) and mocha options, and select
+ * among the tests of all tiers. Resolves with 0 if all passed, and with 2 for a wrong argument or variable.
  */
-export async function test(args, files = everydayFiles(), tier = "quick") {
-  let given, settings;
+export async function test(tiers, args, folder = "") {
+  let given, seed, workers;
   try {
     given = mochaArguments(args);
-    settings = poolSettings(process.env, tier);
+    seed = wholeNumber("RAFTKV_SEED", tiers.includes("long") ? freshSeed() : 1);
+    workers = wholeNumber(
+      "RAFTKV_TEST_WORKERS",
+      Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR),
+    );
   } catch (error) {
     console.error(`error: ${error.message}`);
     return 2;
   }
-  return args.length === 0
-    ? sumUp(await runFiles(files, settings, tier))
-    : run(process.execPath, [MOCHA, ...given]);
-}
-
-/**
- * Narrows `npm test` to the package in `folder`, from which the paths in `args` count. `needed` holds the arguments
- * that decide what must be compiled.
- */
-export function packageTests(folder, args) {
-  const isOwn = (file) => file.startsWith(`${folder}/`);
+  const env = { ...process.env, RAFTKV_SEED: String(seed), RAFTKV_TEST_TIERS: tiers.join(",") };
+  console.log(`RAFTKV_SEED=${seed}`);
   if (args.length > 0) {
-    const needed = args.map((word, at) =>
-      isPath(word, at, args) ? relative(".", resolve(folder, word)) : word,
-    );
-    if (!args.some(isPath)) needed.push(...testFiles().filter(isOwn).map(sourcePath));
-    return { needed, runTests: () => test(needed) };
+    if (tiers.length < TIERS.length) delete env.RAFTKV_TEST_TIERS;
+    return run(process.execPath, [MOCHA, ...given], { env });
   }
-  const files = everydayFiles().filter(isOwn);
-  if (files.length === 0)
-    console.log(`${folder} has no quick tests; \`npm run test:tools\` runs its long ones`);
-  return { needed: files.map(sourcePath), runTests: () => test([], files) };
+  const files = filesOf(tiers).filter((file) => file.startsWith(folder));
+  console.log(`${files.length} test files, in ${workers} processes`);
+  const options = {
+    args: ["--parallel", "--jobs", String(workers), "--forbid-only"],
+    env,
+    silenceMs: SILENCE_MS,
+  };
+  const totals = await runMocha(files, { ...options, onFile: progressOf(files) });
+  return sumUp(totals, tiers.join() === "quick" ? leftToOthers() : null);
 }
 
-export function testTools(args) {
-  if (!args.includes("--brief")) return test(args, longFiles(), "long");
-  if (args.length === 1) return test([], longFiles("brief").filter(isInBriefForm), "brief");
-  console.error("error: --brief takes no other argument");
-  return 2;
+/** Narrows the arguments of `npm test` to the package in `folder`, from which their paths count. */
+export function inPackage(folder, args) {
+  const given = args.map((word, at) =>
+    isPath(word, at, args) ? relative(".", resolve(folder, word)) : word,
+  );
+  if (args.length === 0 || args.some(isPath)) return given;
+  return [
+    ...given,
+    ...testFiles()
+      .filter((file) => file.startsWith(`${folder}/`))
+      .map(sourcePath),
+  ];
 }

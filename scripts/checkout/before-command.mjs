@@ -1,20 +1,21 @@
-// In a checkout, `raftkv` runs this file first. Changed sources are not recompiled, since that would slow every call.
+// In a checkout, `raftkv` runs this file first if its bundle is outdated, or if another command builds or starts.
 import { accessSync, constants } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { isProductBuilt } from "../build.mjs";
-import { isInstallWhole } from "../install.mjs";
 import { waitForOthers, withLock } from "./lock.mjs";
 import { makeReady } from "./ready.mjs";
+import { isBundled } from "./stamp.cjs";
 
 process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
 try {
   accessSync(".", constants.W_OK);
 } catch {
   // The checkout is read-only for this user, for example after root has run `npm link`.
+  if (!isBundled())
+    console.error(`warning: ${process.cwd()} has changed since its owner ran \`npm run build\``);
   process.exit(0);
 }
 await waitForOthers(["start", "lock", "group"]);
-if (!isInstallWhole() || !isProductBuilt()) {
+if (!isBundled()) {
   process.exitCode = await withLock("`raftkv`", () => makeReady({ productOnly: true }));
   if (process.exitCode === 0) await waitForOthers(["start"]);
 }

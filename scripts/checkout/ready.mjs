@@ -5,7 +5,7 @@ import { claim, release, withLock } from "./lock.mjs";
 
 const CLUSTER_IS_UP = "The cluster is up";
 
-/** Installs and builds whatever is missing or damaged, and resolves with an exit code. The caller holds the lock. */
+/** Installs and builds whatever is missing or outdated, and resolves with an exit code. The caller holds the lock. */
 export async function makeReady(options) {
   return (await install()) || (await build(options));
 }

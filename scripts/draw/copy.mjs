@@ -2,15 +2,13 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { runBatch } from "../suite/batch.mjs";
-import { engineFlags } from "../suite/engine-flags.mjs";
+import { runMocha } from "../suite/mocha.mjs";
 import { probe, reprobe } from "./sites.mjs";
 
 /** These folders are large, and hold nothing that gets a probe. */
 const LINKED = [".checkout/pnpm", ".checkout/released", "node_modules/.pnpm"];
 /** The simulator bundles the sources after it has patched them, and its patches quote their text. */
 const SIMULATOR = { file: "tests/kit/dist/sim/bundle.js", original: "return PER_PROCESS.includes(file)" };
-const NODE_ARGS = engineFlags();
 
 /** Copies the built checkout to `top`, and puts probes into its compiled modules, its command and its simulator. */
 export function makeCopy(root, top, sites) {
@@ -38,18 +36,22 @@ export function makeCopy(root, top, sites) {
 }
 
 /** Runs test files in a copy, with the site numbered `mutant` switched on. Resolves with the failures and the probe's notes. */
-export async function runIn(top, files, { mutant = null, titles = null, isNoting = false, ...limits }) {
+export async function runIn(top, files, { mutant = null, titles = null, isNoting = false, silenceMs }) {
   const temporary = `${top}-tmp`;
   mkdirSync(temporary);
   writeFileSync(join(top, "order.json"), JSON.stringify({ mutant, titles, isNoting }));
   writeFileSync(join(top, "notes.jsonl"), "");
-  const env = { ...process.env, TMPDIR: temporary, NODE_EXTRA_CA_CERTS: "", RAFTKV_SEED: "1" };
-  const { failed } = await runBatch(files, {
-    ...limits,
+  const { failed } = await runMocha(files, {
+    silenceMs,
     cwd: top,
-    nodeArgs: NODE_ARGS,
+    output: "ignore",
     args: ["--reporter", "./scripts/draw/reporter.mjs", ...(isNoting ? [] : ["--bail"])],
-    env: { ...env, RAFTKV_TEST_TIER: limits.isLong ? "" : "quick", RAFTKV_TEST_EXIT_GRACE_MS: "3000" },
+    env: {
+      ...process.env,
+      TMPDIR: temporary,
+      RAFTKV_TEST_TIERS: "quick,ci",
+      RAFTKV_TEST_EXIT_GRACE_MS: "3000",
+    },
   });
   rmSync(temporary, { recursive: true, force: true, maxRetries: 3 });
   const lines = readFileSync(join(top, "notes.jsonl"), "utf8").split("\n").slice(0, -1);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { Random, UsageError, atExit, log, option, runProgram } from "../../tests/kit/dist/index.js";
-import { everydayFiles, testFiles } from "../suite/plan.mjs";
+import { filesOf } from "../suite/files.mjs";
 import { makeCopy } from "./copy.mjs";
 import { sitesOf } from "./sites.mjs";
 import { keyOf, survey } from "./survey.mjs";
@@ -18,7 +18,6 @@ const OPTIONS = {
   seed: option.seed(),
   at: option.list("instead, try the mutants at these places, such as node.ts:12 or fsm/src/", []),
   seconds: option.integer("a mutant survives once it has passed tests that usually take this long", 60),
-  long: option.flag("use the long tier too"),
   survey: option.text(
     "keep in this file which tests reach which mutants, and run only changed tests to update it",
     null,
@@ -64,7 +63,7 @@ async function run(options) {
   atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   const copies = Array.from({ length: options.jobs }, (_, job) => join(folder, `${job}`));
   for (const top of copies) makeCopy(root, top, sites);
-  const files = (options.long ? testFiles() : everydayFiles()).filter((file) => !UNRELATED.test(file));
+  const files = filesOf(["quick", "ci"]).filter((file) => !UNRELATED.test(file));
   const path = options.survey ?? join(folder, "survey.json");
   const reach = await survey(files, { copies, keys: sites.map(keyOf), path, say });
   const waiting = chosen.filter((site) => !isHarmless(site));

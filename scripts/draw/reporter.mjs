@@ -1,9 +1,9 @@
 // Mocha's reporter in a probed copy. It runs only the ordered tests, and tells the probe which of them is running.
 import { relative } from "node:path";
-import SpecWithEvents from "../../tests/support/reporter.mjs";
+import EventReporter from "../../tests/support/reporter.mjs";
 import { probe } from "./probe.mjs";
 
-export default class ProbingReporter extends SpecWithEvents {
+export default class ProbingReporter extends EventReporter {
   constructor(runner, options) {
     super(runner, options);
     const { begin, titles } = probe;

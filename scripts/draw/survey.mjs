@@ -1,9 +1,7 @@
 // Finds out which tests could catch which mutants, by running every test once without a mutant.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
-import { marksOf } from "../suite/marks.mjs";
-import { batchesOf, recordedTimes } from "../suite/plan.mjs";
+import { basename, dirname, join } from "node:path";
 import { runIn } from "./copy.mjs";
 
 /**
@@ -16,8 +14,6 @@ const SILENCE_MS = 300_000;
 const digestOf = (text) => createHash("sha1").update(text).digest("base64url").slice(0, 8);
 /** A site keeps its key when its lines or its file move, so an earlier survey stays useful. */
 export const keyOf = ({ change, file }) => digestOf(`${basename(file)} ${change}`);
-/** The simulator's own test runs all its seeds, since it stands for the simulator. */
-export const isLong = (file) => marksOf(file).isLong || file === "tests/sim/dist/seeds.processes.test.js";
 
 /** Returns the parts of each file. What the modules reach while they load belongs to every file of the process. */
 export function partsOf({ failed, notes }, keys) {
@@ -44,11 +40,8 @@ export async function survey(files, { copies, keys, path, say }) {
   const known = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : {};
   const digest = (file) => digestOf(readFileSync(join(copies[0], file)));
   const due = files.filter((file) => known[file]?.digest !== digest(file));
-  const batches = [false, true].flatMap((long) =>
-    batchesOf(
-      due.filter((file) => isLong(file) === long),
-      recordedTimes(),
-    ),
+  const batches = [...new Set(due.map(dirname))].map((folder) =>
+    due.filter((file) => dirname(file) === folder),
   );
   let done = 0;
   const work = async (top) => {
@@ -56,7 +49,6 @@ export async function survey(files, { copies, keys, path, say }) {
       const batch = batches.shift();
       const result = await runIn(top, batch, {
         isNoting: true,
-        isLong: isLong(batch[0]),
         silenceMs: SILENCE_MS,
       });
       for (const { title } of result.failed)

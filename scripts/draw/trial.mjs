@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { marksOf } from "../suite/marks.mjs";
 import { runIn } from "./copy.mjs";
-import { isLong, keyOf } from "./survey.mjs";
+import { keyOf } from "./survey.mjs";
 
 /** This is roughly what loading a file costs, with the bundle that simulated tests need. */
 const LOAD_MS = { nothing: 100, nodes: 300, sim: 600, processes: 1_000 };
@@ -48,7 +48,7 @@ function run(top, turns, mutant) {
   const slowestMs = Math.max(...tests.map(({ ms }) => ms), ...turns.map(({ hooksMs }) => hooksMs));
   const files = [...new Set(turns.map(({ file }) => file))];
   const [titles, silenceMs] = [tests.map(({ title }) => title), SILENCE_MS + SLOWNESS * slowestMs];
-  return runIn(top, files, { mutant, titles, silenceMs, isLong: isLong(files[0]) });
+  return runIn(top, files, { mutant, titles, silenceMs });
 }
 
 /** A busy machine, or a test that needs the one before it, must not count as a catch. */
@@ -69,10 +69,7 @@ export async function tryMutant(top, mutant, turns, budgetMs) {
   // The rounds grow, because most mutants fall to the first tests, and each process takes a second to start.
   for (let [spentMs, roundMs] = [0, 500]; left.length > 0 && spentMs < budgetMs; roundMs *= 3) {
     const round = [left.shift()];
-    const fits = ({ file, ms }) =>
-      !isLong(file) &&
-      !isLong(round[0].file) &&
-      ms + sum(round.map((turn) => turn.ms)) <= Math.min(roundMs, budgetMs - spentMs);
+    const fits = ({ ms }) => ms + sum(round.map((turn) => turn.ms)) <= Math.min(roundMs, budgetMs - spentMs);
     while (left.length > 0 && fits(left[0])) round.push(left.shift());
     spentMs += sum(round.map(({ ms }) => ms));
     const [failure] = (await run(top, round, mutant)).failed;

@@ -4,6 +4,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { BUNDLER, TSC } from "../build.mjs";
 import { run } from "../child.mjs";
 import { withProgress } from "../progress.mjs";
+import { stripAll } from "../strip-types.mjs";
 import { isCloneOfNpm } from "./global-link.mjs";
 import { makeImportsRelative, partsIn } from "./parts.mjs";
 
@@ -46,10 +47,11 @@ function compile(parts) {
     symlinkSync(resolve(folder), link);
   }
   // npm ignores the lockfile, and type errors from a newer library must not fail an install.
-  const args = [TSC, "-b", "--noCheck", ...parts.map(({ folder }) => folder)];
+  const folders = parts.map(({ folder }) => folder);
+  const declare = () => run(process.execPath, [TSC, "-b", "--noCheck", ...folders]);
   return withProgress(
     "compiling",
-    async () => (await run(process.execPath, args)) || run(process.execPath, [BUNDLER]),
+    async () => (await stripAll(folders, ["src"])) || (await declare()) || run(process.execPath, [BUNDLER]),
   );
 }
 

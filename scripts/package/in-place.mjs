@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { compilerRecords } from "../build.mjs";
 import { STATE, acquire, release } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { makeImportsRelative } from "./parts.mjs";
@@ -15,12 +16,14 @@ const NPM_PID = process.ppid;
 async function begin() {
   await import("../node-version.mjs");
   await acquire("`npm pack`", NPM_PID);
-  const code = await makeReady({ productOnly: true });
+  const code = await makeReady({ productOnly: true, types: "declared" });
   if (code !== 0) return code;
   rmSync(ORIGINALS, { recursive: true, force: true });
   mkdirSync(ORIGINALS, { recursive: true });
+  const setAside = (file) => renameSync(file, join(ORIGINALS, encodeURIComponent(file)));
+  for (const file of compilerRecords()) setAside(file);
   makeImportsRelative(".", (file, text) => {
-    renameSync(file, join(ORIGINALS, encodeURIComponent(file)));
+    setAside(file);
     writeFileSync(file, text);
   });
   return 0;

@@ -100,7 +100,7 @@ export async function packPackages(args) {
     mkdirSync(to, { recursive: true });
     refuseOtherVersions(to);
     return await withLock("`npm run pack`", async () => {
-      const code = await makeReady({ productOnly: true });
+      const code = await makeReady({ productOnly: true, types: "declared" });
       if (code !== 0) return code;
       return interruptible(async () => {
         console.log((await withProgress("packing", () => packAll(to))).join("\n"));

@@ -1,25 +1,30 @@
 // Loaded by .mocharc.json into every test run. mocha lets go of a promise that nobody awaited: the run exits 0 (J).
 // Here such a rejection fails the test that it came out of; one that belongs to no test fails the run.
 import { getActiveResourcesInfo } from "node:process";
+import { scheduler } from "node:timers/promises";
 import { config } from "chai";
+import { tierOf } from "../../scripts/suite/marks.mjs";
 import { misnamed } from "./started.mjs";
 
 // chai's proxies catch misspelt assertions, as the compiler does, and they make each assertion several times as dear.
 config.useProxy = false;
 
-/** A run whose tests are done but whose process stays alive holds a handle that a test forgot to close. */
+/** A handle that outlives the tests of its file by this time was not closed. */
 const EXIT_GRACE_MS = Number(process.env.RAFTKV_TEST_EXIT_GRACE_MS ?? 15_000);
+const POLL_MS = 10;
 
 /** By promise, because mocha emits the event a second time for every listener. */
 const strays = new Map();
 const watched = new WeakSet();
-let keptAlive = false;
+const TIERS = process.env.RAFTKV_TEST_TIERS?.split(",") ?? null;
 let files = [];
+let openAtStart = [];
 
-process.on("unhandledRejection", (reason, promise) => strays.set(promise, reason));
+const noteStray = (reason, promise) => strays.set(promise, reason);
+process.on("unhandledRejection", noteStray);
 process.on("exit", () => {
-  if (strays.size > 0) console.error(strayError("outside of any test").message);
-  else if (!keptAlive) return;
+  if (strays.size === 0) return;
+  console.error(strayError("outside of any test").message);
   // Not exitCode: mocha's own listener comes later and would set it back to 0.
   process.exit(1);
 });
@@ -58,10 +63,31 @@ function watch(test) {
   test.fn = checked;
 }
 
+/** Removes the tests of other runs. */
+function select(suite) {
+  suite.tests = suite.tests.filter((test) => TIERS.includes(tierOf(test.file, test.titlePath())));
+  suite.suites.forEach(select);
+}
+
+/** Returns the kinds of the handles that were opened since the tests began, and still keep the process alive. */
+function leftOpen() {
+  const open = getActiveResourcesInfo();
+  for (const kind of openAtStart) if (open.includes(kind)) open.splice(open.indexOf(kind), 1);
+  return open;
+}
+
+// In a parallel run, these hooks run around each file.
 export const mochaHooks = {
   beforeAll() {
-    const { suites, tests } = this.test.parent;
-    files = [...suites, ...tests].map(({ file }) => file);
+    const root = this.test.parent;
+    files = [...root.suites, ...root.tests].map(({ file }) => file);
+    if (TIERS !== null) select(root);
+    // Mocha removes all listeners after each file.
+    process.off("unhandledRejection", noteStray).on("unhandledRejection", noteStray);
+    // The standard streams are opened at their first use.
+    void [process.stdout, process.stderr];
+    this.timeout(0);
+    openAtStart = getActiveResourcesInfo();
   },
 
   beforeEach() {
@@ -69,14 +95,15 @@ export const mochaHooks = {
   },
 
   async afterAll() {
+    this.timeout(0);
     await new Promise(settle);
-    setTimeout(() => {
-      console.error(
-        `the tests are done, but something keeps the process alive: ${getActiveResourcesInfo().join(", ")}`,
-      );
-      keptAlive = true;
-      process.exit();
-    }, EXIT_GRACE_MS).unref();
+    for (let waitedMs = 0; leftOpen().length > 0 && waitedMs < EXIT_GRACE_MS; waitedMs += POLL_MS) {
+      await scheduler.wait(POLL_MS);
+      await new Promise(settle);
+    }
     if (strays.size > 0) throw strayError("outside of any test");
+    const open = leftOpen().join(", ");
+    if (open !== "")
+      throw new Error(`something keeps the process alive after ${[...new Set(files)].join(", ")}: ${open}`);
   },
 };

@@ -7,7 +7,7 @@ import {
   registerModel,
 } from "@raftkv/checker";
 import type { KvOperation, LinearizabilityResult, Operation, RegisterOperation } from "@raftkv/checker";
-import { Random, itLong, seed as firstSeed } from "@raftkv/kit";
+import { Random, seed as firstSeed } from "@raftkv/kit";
 import { generate, kvReference, registerReference } from "./support/generate.js";
 
 const shape = { operations: 100_000, processes: 10, keys: 100, unknown: 0.05, fail: 0.02 };
@@ -21,7 +21,7 @@ function message(result: LinearizabilityResult): string {
 describe("checkLinearizability on 100,000 operations over 100 keys, with 5 % unknown outcomes", () => {
   const seed = firstSeed();
 
-  itLong(`accepts a register's history in few steps (seed ${seed})`, () => {
+  it(`accepts a register's history in few steps (seed ${seed}) @ci`, () => {
     const history = generate(new Random(seed), shape, registerReference(5)) as RegisterOperation[];
     const result = checkLinearizability(history, registerModel);
     assert.isTrue(result.ok, `${message(result)}\nseed ${seed}`);
@@ -30,7 +30,7 @@ describe("checkLinearizability on 100,000 operations over 100 keys, with 5 % unk
     assert.equal(result.keys, 100);
   });
 
-  itLong(`accepts a store's history with revisions in few steps (seed ${seed})`, () => {
+  it(`accepts a store's history with revisions in few steps (seed ${seed}) @ci`, () => {
     const history = generate(new Random(seed), shape, kvReference(null, true)) as KvOperation[];
     const result = checkLinearizability(history, kvModel);
     assert.isTrue(result.ok, `${message(result)}\nseed ${seed}`);

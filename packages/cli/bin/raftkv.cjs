@@ -9,11 +9,10 @@ for (const signal of ["SIGUSR1", "SIGUSR2"]) process.on(signal, () => undefined)
 // A launcher that loads this file must not run a second time.
 if (require.main === module && process.argv[2] === "node" && process.argv[3] === "start")
   require("./node-process.cjs").restartTuned();
-// In a source checkout, an interactive `raftkv` first waits for the build, or repairs it. Programs that run this file
-// by its path skip that step.
-const beforeCommand = `${__dirname}/../../../scripts/checkout/before-command.mjs`;
-if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(beforeCommand))
-  require("node:child_process").spawnSync(process.execPath, [beforeCommand], { stdio: ["ignore", 2, 2] });
+// In a source checkout, `raftkv` first brings the build up to date. Programs that run this file by its path skip that.
+const stamp = `${__dirname}/../../../scripts/checkout/stamp.cjs`;
+if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(stamp))
+  require(stamp).beforeCommand();
 
 /** Reports a missing or broken build. Node.js would exit with 1, which raftkv reserves for a negative answer. */
 async function failToLoad(/** @type {unknown} */ failure) {

@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
-import { closeWithTest, itLong, until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import type { Cluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
@@ -49,7 +49,7 @@ async function withAnn(settings: object): Promise<{ cluster: Cluster; ticket: st
 }
 
 describe("the bodies of the console's calls (C5, C7)", () => {
-  itLong("a body of the wrong shape or size is refused before it is parsed", async () => {
+  it("a body of the wrong shape or size is refused before it is parsed @ci", async () => {
     const cluster = await startConsole();
     const causes: [string, string, RegExp][] = [
       ["put", "[".repeat(MIB), /^INVALID_ARGUMENT: .*not a JSON object/],
@@ -65,18 +65,15 @@ describe("the bodies of the console's calls (C5, C7)", () => {
     expect(await (await visit(cluster))("put", densest)).to.include({ isDone: true });
   });
 
-  itLong(
-    "one user's unfinished bodies get only a share of the memory budget, so another's put succeeds",
-    async () => {
-      const { cluster, ticket } = await withAnn({ maxPartialBytes: "64MiB" });
-      const puts = Array.from({ length: 8 }, () => new Unfinished(cluster, ticket, 9 * MIB));
-      await Promise.all(puts.map(({ sent }) => sent));
-      expect(await (await visit(cluster, { user: "root" }))("put", PUT)).to.include({ isDone: true });
-      const codes = await Promise.all(puts.map((put) => put.finish()));
-      // A body that was kept to its end is parsed, and its value is then found too large.
-      expect(new Set(codes)).to.deep.equal(new Set(["OVERLOADED", "TOO_LARGE"]));
-    },
-  );
+  it("one user's unfinished bodies get only a share of the memory budget, so another's put succeeds @ci", async () => {
+    const { cluster, ticket } = await withAnn({ maxPartialBytes: "64MiB" });
+    const puts = Array.from({ length: 8 }, () => new Unfinished(cluster, ticket, 9 * MIB));
+    await Promise.all(puts.map(({ sent }) => sent));
+    expect(await (await visit(cluster, { user: "root" }))("put", PUT)).to.include({ isDone: true });
+    const codes = await Promise.all(puts.map((put) => put.finish()));
+    // A body that was kept to its end is parsed, and its value is then found too large.
+    expect(new Set(codes)).to.deep.equal(new Set(["OVERLOADED", "TOO_LARGE"]));
+  });
 
   it("one user's stalled calls cannot take all request slots from another user", async () => {
     const { cluster, ticket } = await withAnn({ maxHttpRequests: 16 });

@@ -1,5 +1,5 @@
 import { consoleProtocol } from "@raftkv/console";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { Service } from "@raftkv/node";
 import { expect } from "chai";
@@ -22,31 +22,28 @@ async function ask<Answer = State & { code?: string }>(
 }
 
 describe("the console's call for the cluster", () => {
-  itLong(
-    "polls the members once for many pages, and sends a page only the points that it lacks",
-    async () => {
-      const gatheredMs: number[] = [];
-      const counting = (service: Service) => {
-        const vitals = service.vitals.bind(service);
-        service.vitals = (seconds) => (gatheredMs.push(performance.now()), vitals(seconds));
-        return consoleProtocol(service);
-      };
-      const cluster = await startCluster({ nodes: 1, parts: { protocols: [counting] } });
-      const endpoint = cluster.endpoint("n1");
-      await (await cluster.connect()).get("key");
-      const state = await until("the read is in the curves", async () => {
-        const pages = await Promise.all(
-          Array.from({ length: 10 }, () => ask(endpoint, "cluster", { since: 0 })),
-        );
-        return pages.find(({ points }) => points.some(([, , reads]) => reads === 1)) ?? null;
-      });
-      const pauses = gatheredMs.slice(1).map((atMs, at) => atMs - (gatheredMs[at] ?? 0));
-      expect(Math.min(...pauses)).to.be.above(500);
-      const next = await ask(endpoint, "cluster", { since: state.stampMs });
-      // A slow machine may have gathered again meanwhile.
-      expect(next.points.length === 0).to.equal(next.stampMs === state.stampMs);
-    },
-  );
+  it("polls the members once for many pages, and sends a page only the points that it lacks @ci", async () => {
+    const gatheredMs: number[] = [];
+    const counting = (service: Service) => {
+      const vitals = service.vitals.bind(service);
+      service.vitals = (seconds) => (gatheredMs.push(performance.now()), vitals(seconds));
+      return consoleProtocol(service);
+    };
+    const cluster = await startCluster({ nodes: 1, parts: { protocols: [counting] } });
+    const endpoint = cluster.endpoint("n1");
+    await (await cluster.connect()).get("key");
+    const state = await until("the read is in the curves", async () => {
+      const pages = await Promise.all(
+        Array.from({ length: 10 }, () => ask(endpoint, "cluster", { since: 0 })),
+      );
+      return pages.find(({ points }) => points.some(([, , reads]) => reads === 1)) ?? null;
+    });
+    const pauses = gatheredMs.slice(1).map((atMs, at) => atMs - (gatheredMs[at] ?? 0));
+    expect(Math.min(...pauses)).to.be.above(500);
+    const next = await ask(endpoint, "cluster", { since: state.stampMs });
+    // A slow machine may have gathered again meanwhile.
+    expect(next.points.length === 0).to.equal(next.stampMs === state.stampMs);
+  });
 
   it("gives the members' FSM_SYNC_MODE", async () => {
     const cluster = await startCluster({

@@ -1,11 +1,11 @@
-import { closeWithTest, itLong } from "@raftkv/kit";
+import { closeWithTest } from "@raftkv/kit";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
 import { PASSWORD, addAnn, codeOf, visit } from "./support/visit.js";
 
 describe("the console's holders", () => {
-  itLong("show root the holdings at another member, the quotas, and who nears a limit (A10)", async () => {
+  it("show root the holdings at another member, the quotas, and who nears a limit (A10) @ci", async () => {
     const cluster = await startConsole({ nodes: 3, settings: { maxLeases: 5 } });
     const as = async (user: string) =>
       closeWithTest(await connect({ endpoints: cluster.endpoints, user, password: PASSWORD }));

@@ -1,7 +1,7 @@
 // `addAnn` turns users on. The user ann may read and write `team/`, and may only read `public/` and the key `motd`.
 // In a call, `from: ""` starts a listing, and `revision: 0` reads the latest revision.
 import { request } from "node:http";
-import { Random, closeWithTest, itLong, seed, until } from "@raftkv/kit";
+import { Random, closeWithTest, seed, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
 import { PASSWORD, addAnn, codeOf, visit } from "./support/visit.js";
@@ -58,24 +58,21 @@ function drawKeys(random: Random): string[] {
 }
 
 describe("the console's calls for keys", () => {
-  itLong(
-    "lists and counts random keys as a model does, for any prefix and page size, without the records of streams",
-    async () => {
-      const random = new Random(seed());
-      const { client, call } = await setUp();
-      const keys = drawKeys(random);
-      await Promise.all(keys.map((key) => client.put(Buffer.from(key, "latin1"), "v")));
-      for (const name of ["a/stream", "only-a-stream/s"])
-        await Promise.all(Array.from({ length: 300 }, () => client.stream(name).append([{ body: "r" }])));
-      for (const prefix of ["", "a", "a/", "/", "\xff", "\xff\xff", "none/"]) {
-        const pageSize = 7 + random.below(100);
-        const rows = await browseAll(call, prefix, pageSize);
-        expect(rows, JSON.stringify(prefix)).to.deep.equal(expectedRows(keys, prefix));
-      }
-    },
-  );
+  it("lists and counts random keys as a model does, for any prefix and page size, without the records of streams @ci", async () => {
+    const random = new Random(seed());
+    const { client, call } = await setUp();
+    const keys = drawKeys(random);
+    await Promise.all(keys.map((key) => client.put(Buffer.from(key, "latin1"), "v")));
+    for (const name of ["a/stream", "only-a-stream/s"])
+      await Promise.all(Array.from({ length: 300 }, () => client.stream(name).append([{ body: "r" }])));
+    for (const prefix of ["", "a", "a/", "/", "\xff", "\xff\xff", "none/"]) {
+      const pageSize = 7 + random.below(100);
+      const rows = await browseAll(call, prefix, pageSize);
+      expect(rows, JSON.stringify(prefix)).to.deep.equal(expectedRows(keys, prefix));
+    }
+  });
 
-  itLong("reaches the keys behind many deleted ones, and pages large values without a gap", async () => {
+  it("reaches the keys behind many deleted ones, and pages large values without a gap @ci", async () => {
     const { client, call } = await setUp();
     await Promise.all(Array.from({ length: 20_000 }, (_, at) => client.put(`a/${at}`, "")));
     await client.delete({ prefix: "a/" });
@@ -139,37 +136,34 @@ describe("the console's calls for keys", () => {
     expect(rest.next).to.equal(null);
   });
 
-  itLong(
-    "puts through a follower only if modRevision matches, and keeps the key's expiry or lease",
-    async () => {
-      const cluster = await startConsole({ nodes: 3 });
-      const { name: leader } = await cluster.leader();
-      const client = await cluster.connect();
-      const call = await visit(cluster, { node: leader === "n1" ? "n2" : "n1" });
-      const lease = await client.lease({ ttlSeconds: 600 });
-      await client.put("leased", "1", { lease });
-      await call("put", { key: "expiring", value: "1", modRevision: 0, ttlMs: 3_600_000 });
+  it("puts through a follower only if modRevision matches, and keeps the key's expiry or lease @ci", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const { name: leader } = await cluster.leader();
+    const client = await cluster.connect();
+    const call = await visit(cluster, { node: leader === "n1" ? "n2" : "n1" });
+    const lease = await client.lease({ ttlSeconds: 600 });
+    await client.put("leased", "1", { lease });
+    await call("put", { key: "expiring", value: "1", modRevision: 0, ttlMs: 3_600_000 });
 
-      for (const key of ["leased", "expiring"]) {
-        // Of two puts with the same modRevision one wins, which makes that modRevision stale.
-        const modRevision = (await client.get(key))?.modRevision ?? 0;
-        const answers = await Promise.all(
-          ["2", "3"].map((value) => call("put", { key, value, modRevision, ttlMs: 0 })),
-        );
-        expect(answers.filter(({ isDone }) => isDone)).to.have.length(1);
-        expect(await call("put", { key, value: "4", ...NEW })).to.deep.equal({ isDone: false });
-        expect(await call("remove", { key, modRevision })).to.deep.equal({ isDone: false });
-        const { entry } = await call("get", { key, revision: 0, known: 0 });
-        expect(entry).to.include({ version: 2, expires: true, lease: key === "leased" ? lease.id : 0 });
-        expect(entry?.remainingMs).to.be.above(0);
-      }
+    for (const key of ["leased", "expiring"]) {
+      // Of two puts with the same modRevision one wins, which makes that modRevision stale.
+      const modRevision = (await client.get(key))?.modRevision ?? 0;
+      const answers = await Promise.all(
+        ["2", "3"].map((value) => call("put", { key, value, modRevision, ttlMs: 0 })),
+      );
+      expect(answers.filter(({ isDone }) => isDone)).to.have.length(1);
+      expect(await call("put", { key, value: "4", ...NEW })).to.deep.equal({ isDone: false });
+      expect(await call("remove", { key, modRevision })).to.deep.equal({ isDone: false });
+      const { entry } = await call("get", { key, revision: 0, known: 0 });
+      expect(entry).to.include({ version: 2, expires: true, lease: key === "leased" ? lease.id : 0 });
+      expect(entry?.remainingMs).to.be.above(0);
+    }
 
-      const { entries } = await call("exportPage", { prefix: "", from: "", revision: 0 });
-      const [expiring, leased] = entries;
-      expect(expiring?.ttlMs).to.be.within(600_001, 3_600_000);
-      expect(leased).to.include({ lease: lease.id, ttlMs: 0 });
-    },
-  );
+    const { entries } = await call("exportPage", { prefix: "", from: "", revision: 0 });
+    const [expiring, leased] = entries;
+    expect(expiring?.ttlMs).to.be.within(600_001, 3_600_000);
+    expect(leased).to.include({ lease: lease.id, ttlMs: 0 });
+  });
 
   it("deletes a prefix only if nothing under it was written since the count", async () => {
     const { client, call } = await setUp();

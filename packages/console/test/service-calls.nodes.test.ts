@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { Client } from "@raftkv/client";
-import { PATIENT, itLong, until } from "@raftkv/kit";
+import { PATIENT, until } from "@raftkv/kit";
 import type { LocalNodesOptions } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
@@ -255,7 +255,7 @@ describe("the console's calls for queues", () => {
 });
 
 describe("the console's calls for members, locks and leases", () => {
-  itLong("promotes a learner", async () => {
+  it("promotes a learner @ci", async () => {
     const { cluster, client, call } = await setUp({ settings: PATIENT });
     const { listenPeer } = await cluster.prepareToJoin("n2");
     await client.members.add("n2", { peer: `127.0.0.1:${listenPeer.port}`, learner: true });

@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import type { Command, Delete, OpResult } from "@raftkv/fsm";
-import { itLong } from "@raftkv/kit";
 import type { Store } from "@raftkv/store";
 import { TestLog } from "./support/log.js";
 import {
@@ -91,7 +90,7 @@ describe("An entry that deletes many keys", () => {
     return { keysPerTurnMax, states };
   }
 
-  itLong("C5: yields to the event loop while it works, but takes effect atomically", async () => {
+  it("C5: yields to the event loop while it works, but takes effect atomically @ci", async () => {
     const cases: { commandFor: (lease: number) => Command; leasesAfter: number }[] = [
       { commandFor: () => delRange("k", "l"), leasesAfter: 1 },
       { commandFor: () => txn([], [put("a", "v"), delRange("k", "l")]), leasesAfter: 1 },
@@ -112,7 +111,7 @@ describe("An entry that deletes many keys", () => {
     }
   });
 
-  itLong("C5: yields even if its transaction has already written in the range", async () => {
+  it("C5: yields even if its transaction has already written in the range @ci", async () => {
     await putAll(KEYS, 0);
     const counting = await applyObserved(txn([], [put("a", "v"), get("a", "z", { countOnly: true })]));
     expect(counting.keysPerTurnMax).to.be.within(1, KEYS / 2);

@@ -7,7 +7,7 @@
 import { expect } from "chai";
 import { RaftKvError, Txn } from "@raftkv/client";
 import type { Client, ErrorCode } from "@raftkv/client";
-import { closeWithTest, itLong, until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import {
   APPEND_BYTES_MAX,
@@ -133,22 +133,17 @@ describe("durableStreams: writes", () => {
 
   // A request is far ahead from number 5 on, which a client's default pipeline cannot explain. Up to 64 requests wait,
   // and get 400 if their epoch never starts. The others get 409 without waiting that long.
-  itLong(
-    "lets a limited number of far-ahead requests wait for their epoch to start, then answers 400",
-    async () => {
-      const site = new Site(node.client);
-      await site.send("PUT", "log", TEXT);
-      await site.send("POST", "log", producer(0, 0), "old ");
-      const early = failureOf(site.send("POST", "log", producer(1, 5), "x"));
-      await site.send("POST", "log", producer(1, 0), "0");
-      expect(await early).to.equal("409 PRODUCER_GAP");
-      const many = Array.from({ length: 200 }, (_, at) =>
-        site.status("POST", "log", producer(2, 5 + at), "x"),
-      );
-      expect(await Promise.all(many)).to.include.members([400, 409]);
-      expect(await site.text("log")).to.equal("old 0");
-    },
-  );
+  it("lets a limited number of far-ahead requests wait for their epoch to start, then answers 400 @ci", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT);
+    await site.send("POST", "log", producer(0, 0), "old ");
+    const early = failureOf(site.send("POST", "log", producer(1, 5), "x"));
+    await site.send("POST", "log", producer(1, 0), "0");
+    expect(await early).to.equal("409 PRODUCER_GAP");
+    const many = Array.from({ length: 200 }, (_, at) => site.status("POST", "log", producer(2, 5 + at), "x"));
+    expect(await Promise.all(many)).to.include.members([400, 409]);
+    expect(await site.text("log")).to.equal("old 0");
+  });
 
   it("serves a producer while it shuts down, and waits for the appends in progress", async () => {
     const [leaving, staying] = [new Site(node.client), new Site(node.client)];

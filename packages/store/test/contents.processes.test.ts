@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { Store, StoreError, StoreOpenError } from "@raftkv/store";
-import { byTier, itLong } from "@raftkv/kit";
+import { byTier } from "@raftkv/kit";
 import { isPack } from "../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../dist/record/change-ref.js";
 import { isNote } from "../dist/disk/pack-notes.js";
@@ -146,7 +146,7 @@ describe("Store's contents", () => {
     expect(lastRevision).to.equal(store.revision);
   });
 
-  itLong("stay within the memory limits for cached values and for unwritten changes", async () => {
+  it("stay within the memory limits for cached values and for unwritten changes @ci", async () => {
     const options = { cacheBytes: 2_000_000, unwrittenBytesMax: 500_000, memtableBytesMax: 300_000 };
     const store = await openWithGroup(await makeDirectory(), options);
     const cachedBytesMax = options.cacheBytes + 3 * options.memtableBytesMax;

@@ -4,7 +4,6 @@ import { promisify } from "node:util";
 import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
-import { itLong } from "@raftkv/kit";
 
 const run = promisify(execFile);
 
@@ -33,14 +32,13 @@ describe("the examples", () => {
     ["outbox", /crashes behind mail 4\nmail 4 was sent before\n10 orders paid, 10 mails sent, 10 counted\n$/],
   ];
   for (const [name, said] of examples) {
-    const itOfExample = name === "hello" ? it : itLong;
-    itOfExample(`${name} runs against a cluster and does what it says`, async () => {
+    it(`${name} runs against a cluster and does what it says${name === "hello" ? "" : " @ci"}`, async () => {
       const { stdout } = await run(process.execPath, [programOf(name), cluster.endpoints.join(",")]);
       expect(stdout).to.match(said);
     });
   }
 
-  itLong("counter.test passes without a cluster that runs", async () => {
+  it("counter.test passes without a cluster that runs @ci", async () => {
     // With this variable set, Node's test runner assumes that it is nested and changes its output format.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await run(process.execPath, ["--test", programOf("counter.test")], { env });

@@ -16,7 +16,7 @@ import { complaintOf, runTool } from "./run-tool.js";
 
 /** The cache is outside node_modules, because a release's bundler takes every file in there for a library. */
 const CACHE = join(ROOT, ".checkout", "released");
-const TSC = join(ROOT, "node_modules", "typescript", "bin", "tsc");
+const STRIP_TYPES = join(ROOT, "scripts", "strip-types.mjs");
 
 /** Returns the reason why the release cannot be built on this machine, or null. */
 export function whyNoReleasedBuild({ commit, version }: Release): string | null {
@@ -29,8 +29,8 @@ export function whyNoReleasedBuild({ commit, version }: Release): string | null 
 }
 
 /**
- * Compiles a release from git history, using the libraries installed in this checkout. It is built in a temporary
- * directory and then renamed, so a concurrent caller never sees a partial build.
+ * Compiles a release from git history, with the libraries of this checkout and no declarations. It is built in a
+ * temporary directory and then renamed, so a concurrent caller never sees a partial build.
  */
 export async function releasedBuild(release: Release): Promise<Build> {
   const place = join(CACHE, cacheKey(release));
@@ -75,8 +75,7 @@ async function compileInto(draft: string, { commit }: Release): Promise<void> {
       symlinkSync(relative(dirname(link), target), link);
     }
   }
-  // The release was type-checked at the time, and a newer compiler might report new errors.
-  await runTool(process.execPath, [TSC, "-b", "--noCheck", ...packages.map(({ folder }) => folder)], draft);
+  await runTool(process.execPath, [STRIP_TYPES, ...packages.map(({ folder }) => folder)], draft);
   // Since 0.3.0 the command runs from a bundle.
   const bundler = join(draft, "scripts", "bundle.mjs");
   if (existsSync(bundler)) await runTool(process.execPath, [bundler], draft);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
@@ -203,7 +203,7 @@ function storedTests(release: Release): void {
     it("gives a retry the first answer, from a session in its log (F3)", () =>
       expectRetryAnsweredAsBefore(expected.directory.unconfirmed.inLog));
 
-    itLong("takes writes and a checkpoint, and has old and new after another kill", async () => {
+    it("takes writes and a checkpoint, and has old and new after another kill @ci", async () => {
       const endpoint = await ensureRunning();
       const { revision, hashes } = expected.directory.contents;
       await withClient(endpoint, (client) => client.put("key/0001", "in today's checkpoint"));
@@ -230,9 +230,8 @@ function storedTests(release: Release): void {
     });
 
     if (release.queueLayout !== null)
-      itLong("has its jobs in every state, and a worker runs each once", async () =>
-        withClient(await ensureRunning(), expectJobsGoOn),
-      );
+      it("has its jobs in every state, and a worker runs each once @ci", async () =>
+        withClient(await ensureRunning(), expectJobsGoOn));
   });
 
   describe("a saved snapshot", () => {

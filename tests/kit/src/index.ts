@@ -20,6 +20,7 @@ export { stopClock, stoppedClock } from "./stopped-clock.js";
 export type { StoppedClock } from "./stopped-clock.js";
 export { standIn } from "./stand-in.js";
 export type { SomeOf } from "./stand-in.js";
-export { byTier, itLong } from "./tier.js";
+export { writeDeclarations } from "./declarations.js";
+export { byTier } from "./tier.js";
 export { PATIENCE_MS, PATIENT } from "./timings.js";
 export { until } from "./until.js";

@@ -1,7 +1,6 @@
 import { Worker } from "node:worker_threads";
 import { expect } from "chai";
 import { runSeedPool } from "./seed-pool.js";
-import { itLong } from "./tier.js";
 
 const WORKER = `
   const { parentPort } = require("node:worker_threads");
@@ -12,7 +11,7 @@ const WORKER = `
   });`;
 
 describe("runSeedPool", () => {
-  itLong("goes on in a new thread after a seed has crashed or hung", async () => {
+  it("goes on in a new thread after a seed has crashed or hung @ci", async () => {
     const seeds = [1, 2, 3, 4];
     const outcomes: string[] = [];
     await runSeedPool<string>({

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { hasReleasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
-import { byTier, itLong, seed } from "@raftkv/kit";
+import { byTier, seed } from "@raftkv/kit";
 import { expect } from "chai";
 
 /** The long tier runs for about a minute. */
@@ -33,8 +33,7 @@ const tracesOf = ({ output }: Run): string[] => output.match(/(?<=^seed \d+ trac
 describe("The simulator of whole nodes", function () {
   // Each run computes for up to two minutes, and gets only a part of a processor beside the other tests.
   this.timeout(600_000);
-  // CI's seeds are fixed, so a failure there comes from a change of the code.
-  const from = byTier(seed(), seed(), 1);
+  const from = seed();
   let first: Run;
 
   before(async () => {
@@ -50,7 +49,7 @@ describe("The simulator of whole nodes", function () {
     expect(new Set(tracesOf(first)).size).to.equal(SEEDS);
   });
 
-  itLong("gives a seed the same trace when another process replays it alone and with its log", async () => {
+  it("gives a seed the same trace when another process replays it alone and with its log @ci", async () => {
     const { output } = await run("main.js", "--whole", "--seed", from + SEEDS - 1, "--log");
     expect(output).to.include("the faults are over");
     expect(/^trace (\w+)$/m.exec(output)?.[1])
@@ -58,29 +57,26 @@ describe("The simulator of whole nodes", function () {
       .and.equal(tracesOf(first).at(-1));
   });
 
-  itLong("finds no fault in a queue that it shares with 0.3.0 (C17 to C19)", async function () {
+  it("finds no fault in a queue that it shares with 0.3.0 (C17 to C19) @ci", async function () {
     if (!hasReleasedClient()) this.skip();
     const seeds = ["--from", from, "--seeds", 3, "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "queue", "--released", ...seeds);
     expect(code, output).to.equal(0);
   });
 
-  itLong("finds that deleting and compacting frees full disks of unequal size (W12, W14, W15)", async () => {
+  it("finds that deleting and compacting frees full disks of unequal size (W12, W14, W15) @ci", async () => {
     const seeds = ["--from", from, "--seeds", byTier(2, 4), "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "space", ...seeds);
     expect(code, output).to.equal(0);
   });
 
-  itLong(
-    "finds that a bad release takes down one of five copies, and that status knows (C26, C27)",
-    async () => {
-      const seeds = ["--from", from, "--seeds", byTier(1, 2), "--jobs", 1];
-      const { code, output } = await run("main.js", "--whole", "--workloads", "releases", ...seeds);
-      expect(code, output).to.equal(0);
-    },
-  );
+  it("finds that a bad release takes down one of five copies, and that status knows (C26, C27) @ci", async () => {
+    const seeds = ["--from", from, "--seeds", byTier(1, 2), "--jobs", 1];
+    const { code, output } = await run("main.js", "--whole", "--workloads", "releases", ...seeds);
+    expect(code, output).to.equal(0);
+  });
 
-  itLong("gives seeds the same traces after other earlier seeds", async () => {
+  it("gives seeds the same traces after other earlier seeds @ci", async () => {
     const again = tracesOf(await runSeeds(from + SEEDS - REPEATED, REPEATED));
     expect(again).to.have.length(REPEATED).and.deep.equal(tracesOf(first).slice(-REPEATED));
   });

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { closeWithTest, itLong, until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { backupPlace, shipped } from "../support/backed-up.js";
@@ -73,26 +73,23 @@ describe("the commands on a continuous backup", () => {
     }
   });
 
-  itLong(
-    "`backup changes` names who deleted keys, and `export --snapshot` reads the state just before",
-    async () => {
-      const { backup, ordersInBackup, revisions } = await setUp();
-      const found = await backup("changes", "--prefix", "orders/", "--deleted", "--json");
-      const [change, ...others] = linesOf(found.out);
-      expect(others).to.deep.equal([]);
-      expect(change).to.deep.include({ revision: revisions.deletion, deletes: 2, puts: 0 });
-      expect(change?.["author"]).to.include({ client: "shop" });
+  it("`backup changes` names who deleted keys, and `export --snapshot` reads the state just before @ci", async () => {
+    const { backup, ordersInBackup, revisions } = await setUp();
+    const found = await backup("changes", "--prefix", "orders/", "--deleted", "--json");
+    const [change, ...others] = linesOf(found.out);
+    expect(others).to.deep.equal([]);
+    expect(change).to.deep.include({ revision: revisions.deletion, deletes: 2, puts: 0 });
+    expect(change?.["author"]).to.include({ client: "shop" });
 
-      const deletedAt = change?.["time"] as string;
-      const justBefore = new Date(Date.parse(deletedAt) - 1).toISOString();
-      const [tea, cake] = ["orders/1=tea", "orders/2=secret-cake"];
-      expect(await ordersInBackup("--at", justBefore)).to.deep.equal([tea, cake]);
-      expect(await ordersInBackup("--at", deletedAt)).not.to.include(tea);
-      expect(await ordersInBackup("--revision", `${revisions.secondOrder}`)).to.deep.equal([tea, cake]);
-      expect(await ordersInBackup("--revision", `${revisions.secondOrder - 1}`)).to.deep.equal([tea]);
-      expect(await ordersInBackup()).to.deep.equal(["orders/3=jam"]);
-    },
-  );
+    const deletedAt = change?.["time"] as string;
+    const justBefore = new Date(Date.parse(deletedAt) - 1).toISOString();
+    const [tea, cake] = ["orders/1=tea", "orders/2=secret-cake"];
+    expect(await ordersInBackup("--at", justBefore)).to.deep.equal([tea, cake]);
+    expect(await ordersInBackup("--at", deletedAt)).not.to.include(tea);
+    expect(await ordersInBackup("--revision", `${revisions.secondOrder}`)).to.deep.equal([tea, cake]);
+    expect(await ordersInBackup("--revision", `${revisions.secondOrder - 1}`)).to.deep.equal([tea]);
+    expect(await ordersInBackup()).to.deep.equal(["orders/3=jam"]);
+  });
 
   it("`backup fetch` writes an ordinary snapshot, whose export equals the cluster's", async () => {
     const { backup, cluster, place, revisions } = await setUp();
@@ -123,34 +120,31 @@ describe("the commands on a continuous backup", () => {
     }
   });
 
-  itLong(
-    "`snapshot restore` on each member gives one cluster, whose revisions exceed all earlier ones (B9)",
-    async () => {
-      const { cluster, place, revisions } = await setUp();
-      await cluster.stop("n1");
-      let highest = revisions.last;
-      const beforeDeletion = ["--revision", `${revisions.secondOrder}`];
-      // Each restored cluster backs up to the same location, so the third restore takes the second one's last state.
-      for (const point of [beforeDeletion, beforeDeletion, []]) {
-        const next = await planCluster({ settings: place.settings });
-        const members = next.options
-          .map(({ listenPeer, name }) => `${name}=127.0.0.1:${listenPeer.port}`)
-          .join();
-        for (const name of next.names) {
-          const where = ["--name", name, "--data-dir", next.dataDir(name), "--initial-cluster", members];
-          const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
-          expect(code, err).to.equal(0);
-        }
-        await next.start();
-        const restored = await next.connect();
-        expect((await restored.get("orders/2"))?.text()).to.equal("secret-cake");
-        const { revision } = await restored.put("after", "v");
-        expect(revision).to.be.above(highest + 1e10);
-        highest = await shipped(next);
-        await next.close();
+  it("`snapshot restore` on each member gives one cluster, whose revisions exceed all earlier ones (B9) @ci", async () => {
+    const { cluster, place, revisions } = await setUp();
+    await cluster.stop("n1");
+    let highest = revisions.last;
+    const beforeDeletion = ["--revision", `${revisions.secondOrder}`];
+    // Each restored cluster backs up to the same location, so the third restore takes the second one's last state.
+    for (const point of [beforeDeletion, beforeDeletion, []]) {
+      const next = await planCluster({ settings: place.settings });
+      const members = next.options
+        .map(({ listenPeer, name }) => `${name}=127.0.0.1:${listenPeer.port}`)
+        .join();
+      for (const name of next.names) {
+        const where = ["--name", name, "--data-dir", next.dataDir(name), "--initial-cluster", members];
+        const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
+        expect(code, err).to.equal(0);
       }
-    },
-  );
+      await next.start();
+      const restored = await next.connect();
+      expect((await restored.get("orders/2"))?.text()).to.equal("secret-cake");
+      const { revision } = await restored.put("after", "v");
+      expect(revision).to.be.above(highest + 1e10);
+      highest = await shipped(next);
+      await next.close();
+    }
+  });
 
   it("an older cluster's backup is used only with --cluster, even if the newest one lacks the point", async () => {
     const { backup, cluster, ordersInBackup, place } = await setUp();

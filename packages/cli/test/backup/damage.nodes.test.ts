@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { Random, closeWithTest, itLong, seed, until } from "@raftkv/kit";
+import { Random, closeWithTest, seed, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { backupPlace, shipped } from "../support/backed-up.js";
@@ -121,7 +121,7 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
       expect(await valueAt("--revision", `${revision}`)).to.equal(value);
   });
 
-  itLong("verify detects a flipped bit in any object", async () => {
+  it("verify detects a flipped bit in any object @ci", async () => {
     const random = new Random(seed());
     for (const path of place.objects()) {
       const bytes = readFileSync(path);
@@ -131,7 +131,7 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     }
   });
 
-  itLong("verify detects any truncated object", async () => {
+  it("verify detects any truncated object @ci", async () => {
     const random = new Random(seed());
     for (const path of place.objects()) {
       const bytes = readFileSync(path);
@@ -139,7 +139,7 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     }
   });
 
-  itLong("verify detects two objects that were swapped", async () => {
+  it("verify detects two objects that were swapped @ci", async () => {
     const paths = place.objects();
     for (const [at, path] of paths.slice(1).entries()) {
       const previous = paths[at] ?? "";
@@ -150,22 +150,19 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     }
   });
 
-  itLong(
-    "verify detects a missing snapshot part, and a missing log object before the last (B2)",
-    async () => {
-      for (const path of place.objects("parts")) await expectDetected({ [path]: null }, "BACKUP_DAMAGED");
-      // The objects overlap each other and the first snapshot, so one without an entry of its own can be spared.
-      const logs = place.objects("log");
-      const start = indexesOf(place.objects("snapshots")[0] ?? "").last;
-      const isNeeded = (path: string): boolean => {
-        const elsewhere = logs.filter((other) => other !== path).flatMap(entriesOf);
-        return entriesOf(path).some((index) => index > start && !elsewhere.includes(index));
-      };
-      const needed = logs.slice(0, -1).filter(isNeeded);
-      expect(needed).not.to.deep.equal([]);
-      for (const path of needed) await expectDetected({ [path]: null }, "BACKUP_GAP");
-    },
-  );
+  it("verify detects a missing snapshot part, and a missing log object before the last (B2) @ci", async () => {
+    for (const path of place.objects("parts")) await expectDetected({ [path]: null }, "BACKUP_DAMAGED");
+    // The objects overlap each other and the first snapshot, so one without an entry of its own can be spared.
+    const logs = place.objects("log");
+    const start = indexesOf(place.objects("snapshots")[0] ?? "").last;
+    const isNeeded = (path: string): boolean => {
+      const elsewhere = logs.filter((other) => other !== path).flatMap(entriesOf);
+      return entriesOf(path).some((index) => index > start && !elsewhere.includes(index));
+    };
+    const needed = logs.slice(0, -1).filter(isNeeded);
+    expect(needed).not.to.deep.equal([]);
+    for (const path of needed) await expectDetected({ [path]: null }, "BACKUP_GAP");
+  });
 
   it("export replays from the older snapshot to the end, if only the newer snapshot is damaged", async () => {
     const [, newerPart = ""] = place.objects("parts").sort((a, b) => indexesOf(a).last - indexesOf(b).last);

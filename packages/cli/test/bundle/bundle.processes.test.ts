@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { itLong, temporaryDirectory } from "@raftkv/kit";
+import { temporaryDirectory } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { startCommand } from "../support/process.js";
 
@@ -29,7 +29,7 @@ describe("the bundled command", () => {
     readdirSync(join(home, "raftkv")).map((name) => join(home, "raftkv", name));
 
   for (const line of ["kv get --help", "node start --help", "kv get a b c", "node --version"]) {
-    itLong(`prints what the separate modules print: ${line}`, async () => {
+    it(`prints what the separate modules print: ${line} @ci`, async () => {
       const expected = await run(line, UNBUNDLED);
       expect(expected[1]).to.not.equal("");
       expect(await run(line)).to.deep.equal(expected);
@@ -113,7 +113,7 @@ describe("the bundled command", () => {
     expect(entry).to.contain("class LogWriter").and.contain("/etcdserverpb.KV/");
   });
 
-  itLong("writes its cache once, even concurrently, and replaces damaged files", async () => {
+  it("writes its cache once, even concurrently, and replaces damaged files @ci", async () => {
     const [first, ...others] = await Promise.all([1, 2, 3].map(() => run("kv --help")));
     expect([first?.[0], ...others]).to.deep.equal([0, first, first]);
     const inodes = (): number[] => cacheFiles().map((file) => statSync(file).ino);

@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -120,27 +119,24 @@ describe("cluster.json", () => {
     );
   });
 
-  itLong(
-    "withClusterLock admits one caller at a time, even if all find a dead process's lock file",
-    async () => {
-      const gone = spawn(process.execPath, ["-e", ""]);
-      await new Promise((resolve) => gone.once("exit", resolve));
-      let inside = 0;
-      let most = 0;
-      const body = async (): Promise<void> => {
-        inside++;
-        most = Math.max(most, inside);
-        await new Promise((resolve) => setImmediate(resolve));
-        inside--;
-      };
-      for (let round = 0; round < 20; round++) {
-        writeFileSync(join(directory(), "cluster.lock"), String(gone.pid));
-        await Promise.all([1, 2, 3, 4].map(() => withClusterLock(directory(), body)));
-      }
-      expect(most).to.equal(1);
-      expect(readdirSync(directory())).to.deep.equal([]);
-    },
-  );
+  it("withClusterLock admits one caller at a time, even if all find a dead process's lock file @ci", async () => {
+    const gone = spawn(process.execPath, ["-e", ""]);
+    await new Promise((resolve) => gone.once("exit", resolve));
+    let inside = 0;
+    let most = 0;
+    const body = async (): Promise<void> => {
+      inside++;
+      most = Math.max(most, inside);
+      await new Promise((resolve) => setImmediate(resolve));
+      inside--;
+    };
+    for (let round = 0; round < 20; round++) {
+      writeFileSync(join(directory(), "cluster.lock"), String(gone.pid));
+      await Promise.all([1, 2, 3, 4].map(() => withClusterLock(directory(), body)));
+    }
+    expect(most).to.equal(1);
+    expect(readdirSync(directory())).to.deep.equal([]);
+  });
 
   it("withClusterLock waits while another process has the lock, and gets it when that one is killed", async () => {
     const script = `import { withClusterLock } from ${JSON.stringify(new URL("../../dist/cluster-dir/lock.js", import.meta.url).href)};

@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
-import { byTier, closeWithTest, httpGet, itLong, until } from "@raftkv/kit";
+import { byTier, closeWithTest, httpGet, until } from "@raftkv/kit";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 // Each test goes on with the cluster as the one before has left it.
@@ -156,7 +156,7 @@ describe("a new cluster of real processes", () => {
 });
 
 describe("a local cluster's console", () => {
-  itLong("stays off when a node is started again, and is back after a start without the flag", async () => {
+  it("stays off when a node is started again, and is back after a start without the flag @ci", async () => {
     const here = closeWithTest(new ClusterFolder());
     const start = async (flags: string): Promise<unknown> => {
       const { out } = await here.must(`cluster start --detach --json --nodes 1${flags}`);

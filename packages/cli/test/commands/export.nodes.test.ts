@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import type { World } from "../support/captured.js";
@@ -27,24 +27,21 @@ describe("an export that takes long", () => {
     await run(["import"], { input: Buffer.from(text) });
   }
 
-  itLong(
-    "contains the state at its revision, even if that revision is compacted meanwhile (S8)",
-    async () => {
-      const old = "old".padEnd(100, ".");
-      await putAll(old);
-      const atFirstOutput = async (): Promise<void> => {
-        await putAll("new");
-        const put = JSON.parse(await run(["kv", "put", "other", "1", "--json"])) as { revision: number };
-        await run(["admin", "compact", String(put.revision)]);
-        await run(["admin", "checkpoint"]);
-      };
-      const out = await run(["export", "k", "--prefix"], { atFirstOutput });
-      const entries = out.trimEnd().split("\n").slice(1, -1);
-      expect(entries).to.have.length(KEYS);
-      const values = new Set(entries.map((line) => (JSON.parse(line) as { value: string }).value));
-      expect([...values]).to.deep.equal([old]);
-    },
-  );
+  it("contains the state at its revision, even if that revision is compacted meanwhile (S8) @ci", async () => {
+    const old = "old".padEnd(100, ".");
+    await putAll(old);
+    const atFirstOutput = async (): Promise<void> => {
+      await putAll("new");
+      const put = JSON.parse(await run(["kv", "put", "other", "1", "--json"])) as { revision: number };
+      await run(["admin", "compact", String(put.revision)]);
+      await run(["admin", "checkpoint"]);
+    };
+    const out = await run(["export", "k", "--prefix"], { atFirstOutput });
+    const entries = out.trimEnd().split("\n").slice(1, -1);
+    expect(entries).to.have.length(KEYS);
+    const values = new Set(entries.map((line) => (JSON.parse(line) as { value: string }).value));
+    expect([...values]).to.deep.equal([old]);
+  });
 });
 
 describe("raftkv export", () => {
@@ -78,7 +75,7 @@ describe("raftkv export", () => {
       expect(await warning(line)).to.equal("");
   });
 
-  itLong("--revision exports the times to live of that revision, on every page", async () => {
+  it("--revision exports the times to live of that revision, on every page @ci", async () => {
     const many = Array.from({ length: 12_000 }, (_, at) => ({
       key: `s/many/${at}`,
       value: "",

@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, metricOf, temporaryDirectory, until } from "@raftkv/kit";
+import { metricOf, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { EXIT } from "../../dist/base/exit-codes.js";
 import { raftkv } from "../support/captured.js";
@@ -15,42 +15,39 @@ async function history(endpoint: string, ...words: string[]): Promise<string> {
 }
 
 describe("raftkv admin history", () => {
-  itLong(
-    "sets a limit that ends the warning about too much history, and that survives a restore",
-    async () => {
-      const cluster = await startCluster({ nodes: 1 });
-      const endpoint = cluster.endpoint("n1");
-      const world = { env: { RAFTKV_ENDPOINTS: endpoint } };
-      const client = await cluster.connect();
-      for (let count = 0; count < 40; count++) await client.put("key", "x".repeat(500_000));
-      await client.close();
-      await raftkv(["admin", "checkpoint"], world);
-      expect(await history(endpoint)).to.match(
-        /^history is kept forever, by the settings of n1; it is about 9\d %/,
-      );
-      expect((await raftkv(["status"], world)).err).to.include(REMEDY);
-      expect(await metricOf(endpoint, "raftkv_history_alarm")).to.equal(1);
-      expect(await metricOf(endpoint, "raftkv_history_ratio")).to.be.within(0.9, 1);
+  it("sets a limit that ends the warning about too much history, and that survives a restore @ci", async () => {
+    const cluster = await startCluster({ nodes: 1 });
+    const endpoint = cluster.endpoint("n1");
+    const world = { env: { RAFTKV_ENDPOINTS: endpoint } };
+    const client = await cluster.connect();
+    for (let count = 0; count < 40; count++) await client.put("key", "x".repeat(500_000));
+    await client.close();
+    await raftkv(["admin", "checkpoint"], world);
+    expect(await history(endpoint)).to.match(
+      /^history is kept forever, by the settings of n1; it is about 9\d %/,
+    );
+    expect((await raftkv(["status"], world)).err).to.include(REMEDY);
+    expect(await metricOf(endpoint, "raftkv_history_alarm")).to.equal(1);
+    expect(await metricOf(endpoint, "raftkv_history_ratio")).to.be.within(0.9, 1);
 
-      expect(await history(endpoint, "1h")).to.include("is kept for 1h, as set for the cluster");
-      expect((await raftkv(["status"], world)).err).not.to.include(REMEDY);
-      expect(await metricOf(endpoint, "raftkv_history_alarm")).to.equal(0);
-      expect(await metricOf(endpoint, "raftkv_history_keep_seconds")).to.equal(3_600);
+    expect(await history(endpoint, "1h")).to.include("is kept for 1h, as set for the cluster");
+    expect((await raftkv(["status"], world)).err).not.to.include(REMEDY);
+    expect(await metricOf(endpoint, "raftkv_history_alarm")).to.equal(0);
+    expect(await metricOf(endpoint, "raftkv_history_keep_seconds")).to.equal(3_600);
 
-      const file = join(temporaryDirectory(), "backup.snap");
-      expect(await raftkv(["snapshot", "save", file], world)).to.include({ code: 0 });
-      const [{ peer } = { peer: "" }] = (await cluster.status("n1")).members;
-      await cluster.stop("n1");
-      rmSync(cluster.dataDir("n1"), { recursive: true });
-      const member = ["--name", "n1", "--data-dir", cluster.dataDir("n1"), "--initial-cluster", `n1=${peer}`];
-      expect(await raftkv(["snapshot", "restore", file, ...member])).to.include({ code: 0 });
-      await cluster.start();
-      expect(JSON.parse(await history(endpoint, "--json"))).to.include({
-        keepMs: 3_600_000,
-        source: "cluster",
-      });
-    },
-  );
+    const file = join(temporaryDirectory(), "backup.snap");
+    expect(await raftkv(["snapshot", "save", file], world)).to.include({ code: 0 });
+    const [{ peer } = { peer: "" }] = (await cluster.status("n1")).members;
+    await cluster.stop("n1");
+    rmSync(cluster.dataDir("n1"), { recursive: true });
+    const member = ["--name", "n1", "--data-dir", cluster.dataDir("n1"), "--initial-cluster", `n1=${peer}`];
+    expect(await raftkv(["snapshot", "restore", file, ...member])).to.include({ code: 0 });
+    await cluster.start();
+    expect(JSON.parse(await history(endpoint, "--json"))).to.include({
+      keepMs: 3_600_000,
+      source: "cluster",
+    });
+  });
 
   it("needs root when authentication is enabled, and works through a follower", async () => {
     const cluster = await startCluster({ settings: { authWithoutPeerTls: true } });

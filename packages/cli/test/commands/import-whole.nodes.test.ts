@@ -1,6 +1,6 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS, closeWithTest, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
@@ -16,7 +16,7 @@ describe("raftkv import of queues and streams, which span several keys", () => {
     input: Buffer.from((await must(`export ${from} --prefix`)).replaceAll(`"${from}`, `"${to}`)),
   });
 
-  itLong("gives running workers each job once with its data, and frees the ids (C15)", async () => {
+  it("gives running workers each job once with its data, and frees the ids (C15) @ci", async () => {
     const client = await connected();
     const source = client.namespace("a/").queue("sync");
     const target = client.namespace("b/").queue("sync");

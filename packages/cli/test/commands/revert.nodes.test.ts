@@ -1,6 +1,6 @@
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS, itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
@@ -167,7 +167,7 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     expect(await contents("own/")).to.equal("a=1 b=2");
   });
 
-  itLong("reverts large values in several steps, and shows where they differ", async () => {
+  it("reverts large values in several steps, and shows where they differ @ci", async () => {
     const value = (end: string): string => "é".repeat(450_000) + end;
     for (let at = 0; at < 12; at++) {
       await good.put(`large/${at}`, value("old"));
@@ -292,28 +292,25 @@ describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
     expect((await queue.get(dead.id))?.data).to.equal(large);
   });
 
-  itLong(
-    "queue unpurge brings back no job that finished during the purge or after an earlier unpurge",
-    async () => {
-      const queue = good.queue("busy");
-      const ids = Array.from({ length: 500 }, (_, at) => at);
-      await Promise.all(ids.map((at) => queue.add(at, { keepMs: at % 9 === 0 ? 600_000 : 0 })));
-      const worker = queue.work(async ({ data }, tx) => tx.increment(`effects/${String(data)}`), {
-        onError: () => {},
-      });
-      await queue.add("keeps the purge from being empty", { delayMs: 600_000 });
-      const wayBack = suggestion("jobs back", await shell("queue purge busy --all --yes"));
-      expect((await shell(wayBack.replace("busy", "bussy"))).code).to.equal(EXIT_NOTHING_FOUND);
-      await Promise.all([shell(wayBack), shell(wayBack)]);
-      await until("all have run", async () => (await good.count({ prefix: "effects/" })) === ids.length);
-      expect((await shell(wayBack)).out).to.equal("0 jobs brought back\n");
-      await worker.close();
-      expect(await queue.counts()).to.deep.equal({ waiting: 0, delayed: 1, active: 0, dead: 0 });
-      const effects = (await good.getRange({ prefix: "effects/" })).entries;
-      const ranTwice = effects.filter((kv) => kv.text() !== "1");
-      expect(ranTwice).to.deep.equal([]);
-    },
-  );
+  it("queue unpurge brings back no job that finished during the purge or after an earlier unpurge @ci", async () => {
+    const queue = good.queue("busy");
+    const ids = Array.from({ length: 500 }, (_, at) => at);
+    await Promise.all(ids.map((at) => queue.add(at, { keepMs: at % 9 === 0 ? 600_000 : 0 })));
+    const worker = queue.work(async ({ data }, tx) => tx.increment(`effects/${String(data)}`), {
+      onError: () => {},
+    });
+    await queue.add("keeps the purge from being empty", { delayMs: 600_000 });
+    const wayBack = suggestion("jobs back", await shell("queue purge busy --all --yes"));
+    expect((await shell(wayBack.replace("busy", "bussy"))).code).to.equal(EXIT_NOTHING_FOUND);
+    await Promise.all([shell(wayBack), shell(wayBack)]);
+    await until("all have run", async () => (await good.count({ prefix: "effects/" })) === ids.length);
+    expect((await shell(wayBack)).out).to.equal("0 jobs brought back\n");
+    await worker.close();
+    expect(await queue.counts()).to.deep.equal({ waiting: 0, delayed: 1, active: 0, dead: 0 });
+    const effects = (await good.getRange({ prefix: "effects/" })).entries;
+    const ranTwice = effects.filter((kv) => kv.text() !== "1");
+    expect(ranTwice).to.deep.equal([]);
+  });
 
   it("passes over touches, and names a key in which an earlier change may remain", async () => {
     await good.put("mixed/session", "good", { ttlSeconds: 600 });

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { etcdApi } from "@raftkv/etcd";
-import { closeWithTest, itLong, standIn, until } from "@raftkv/kit";
+import { closeWithTest, standIn, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { clientFiguresOf, clientLines } from "../../dist/top/clients.js";
 import type { NodeSample } from "../../dist/top/sample.js";
@@ -49,68 +49,59 @@ describe("raftkv kv usage", () => {
 });
 
 describe("raftkv top --clients", () => {
-  itLong(
-    "counts requests per client, for both protocols and every member, even after a client has closed",
-    async () => {
-      const cluster = await startCluster({ parts: { protocols: [etcdApi] } });
-      const shop = await cluster.connect({ clientName: "shop" });
-      for (let at = 0; at < 20; at++) await shop.put("key", "v".repeat(1_000));
-      for (let at = 0; at < 30; at++) await shop.get("key");
-      await shop.close();
-      const leader = (await cluster.leader()).name;
-      const follower = leader === "n1" ? "n2" : "n1";
-      for (const call of ["put", "range", "range"])
-        await fetch(`http://${cluster.endpoint(follower)}/v3/kv/${call}`, {
-          method: "POST",
-          body: '{"key":"YQ=="}',
-        });
-      const { clients, missing } = await (await cluster.connect()).clients();
-      expect(missing).to.deep.equal([]);
-      expect(clients[0]).to.include({ member: leader, user: null, name: "shop", address: "127.0.0.1" });
-      // The client also opens and closes its session.
-      expect(clients[0]?.writes).to.be.within(20, 25);
-      expect(clients[0]?.reads).to.equal(30);
-      expect(clients[0]?.bytesIn).to.be.within(20_000, 23_000);
-      expect(clients[0]?.bytesOut).to.be.within(30_000, 33_000);
-      const etcd = clients.filter(({ name }) => name === "etcd");
-      expect(etcd).to.have.length(1);
-      expect(etcd[0]).to.include({ member: follower, writes: 1, reads: 2 });
-    },
-  );
-
-  itLong(
-    "names the user, and keeps a hostile name as text; only root sees clients and usage (A10)",
-    async () => {
-      const cluster = await startCluster({ nodes: 3, witnesses: 1 });
-      const { auth } = await cluster.connect();
-      for (const user of ["root", "ann"]) await auth.addUser(user, PASSWORD);
-      await auth.grant("root", "root");
-      await auth.enable();
-      const ann = await cluster.connect({ clientName: HOSTILE, user: "ann", password: PASSWORD });
-      const as = (user: string, line: string) =>
-        run(cluster.endpoint("n1"), `${line} --user ${user} --password-file -`, PASSWORD);
-      const top = "top --clients --interval 200ms";
-      const shown = await until("ann is active within an interval", async () => {
-        const showing = { isOver: false };
-        const result = as("root", top).finally(() => (showing.isOver = true));
-        while (!showing.isOver) await ann.leases();
-        const { out } = await result;
-        return out.includes("ann") ? out : null;
+  it("counts requests per client, for both protocols and every member, even after a client has closed @ci", async () => {
+    const cluster = await startCluster({ parts: { protocols: [etcdApi] } });
+    const shop = await cluster.connect({ clientName: "shop" });
+    for (let at = 0; at < 20; at++) await shop.put("key", "v".repeat(1_000));
+    for (let at = 0; at < 30; at++) await shop.get("key");
+    await shop.close();
+    const leader = (await cluster.leader()).name;
+    const follower = leader === "n1" ? "n2" : "n1";
+    for (const call of ["put", "range", "range"])
+      await fetch(`http://${cluster.endpoint(follower)}/v3/kv/${call}`, {
+        method: "POST",
+        body: '{"key":"YQ=="}',
       });
-      expect(shown)
-        .to.match(/^CLIENT .*\n<b>\\x1b\[2J\\n\\u\{202e\} +\d+ +[\d,]+ +127\.0\.0\.1 +ann /)
-        .and.not.match(UNSEEN);
-      for (const line of [top, "kv usage"])
-        expect((await as("ann", line)).err).to.contain("PERMISSION_DENIED");
-      expect(await ann.clients().catch((error: { code: string }) => error.code)).to.equal(
-        "PERMISSION_DENIED",
-      );
-      const statusAt = async (name: string) =>
-        (await fetch(`http://${cluster.endpoint(name)}/v1/clients`)).status;
-      // A witness cannot check a login.
-      expect([await statusAt("n1"), await statusAt("n3")]).to.deep.equal([401, 503]);
-    },
-  );
+    const { clients, missing } = await (await cluster.connect()).clients();
+    expect(missing).to.deep.equal([]);
+    expect(clients[0]).to.include({ member: leader, user: null, name: "shop", address: "127.0.0.1" });
+    // The client also opens and closes its session.
+    expect(clients[0]?.writes).to.be.within(20, 25);
+    expect(clients[0]?.reads).to.equal(30);
+    expect(clients[0]?.bytesIn).to.be.within(20_000, 23_000);
+    expect(clients[0]?.bytesOut).to.be.within(30_000, 33_000);
+    const etcd = clients.filter(({ name }) => name === "etcd");
+    expect(etcd).to.have.length(1);
+    expect(etcd[0]).to.include({ member: follower, writes: 1, reads: 2 });
+  });
+
+  it("names the user, and keeps a hostile name as text; only root sees clients and usage (A10) @ci", async () => {
+    const cluster = await startCluster({ nodes: 3, witnesses: 1 });
+    const { auth } = await cluster.connect();
+    for (const user of ["root", "ann"]) await auth.addUser(user, PASSWORD);
+    await auth.grant("root", "root");
+    await auth.enable();
+    const ann = await cluster.connect({ clientName: HOSTILE, user: "ann", password: PASSWORD });
+    const as = (user: string, line: string) =>
+      run(cluster.endpoint("n1"), `${line} --user ${user} --password-file -`, PASSWORD);
+    const top = "top --clients --interval 200ms";
+    const shown = await until("ann is active within an interval", async () => {
+      const showing = { isOver: false };
+      const result = as("root", top).finally(() => (showing.isOver = true));
+      while (!showing.isOver) await ann.leases();
+      const { out } = await result;
+      return out.includes("ann") ? out : null;
+    });
+    expect(shown)
+      .to.match(/^CLIENT .*\n<b>\\x1b\[2J\\n\\u\{202e\} +\d+ +[\d,]+ +127\.0\.0\.1 +ann /)
+      .and.not.match(UNSEEN);
+    for (const line of [top, "kv usage"]) expect((await as("ann", line)).err).to.contain("PERMISSION_DENIED");
+    expect(await ann.clients().catch((error: { code: string }) => error.code)).to.equal("PERMISSION_DENIED");
+    const statusAt = async (name: string) =>
+      (await fetch(`http://${cluster.endpoint(name)}/v1/clients`)).status;
+    // A witness cannot check a login.
+    expect([await statusAt("n1"), await statusAt("n3")]).to.deep.equal([401, 503]);
+  });
 
   it("says that an older node counts no clients", async () => {
     const old = closeWithTest(

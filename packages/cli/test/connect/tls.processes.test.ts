@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, pemFile, temporaryDirectory, until } from "@raftkv/kit";
+import { pemFile, temporaryDirectory, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { startLine } from "../../dist/commands/member-start.js";
@@ -157,7 +157,7 @@ describe("raftkv cluster start with certificates in its variables", () => {
     expect(code).to.equal(2);
   });
 
-  itLong("passes the certificates to its nodes, which other commands then reach over TLS", async () => {
+  it("passes the certificates to its nodes, which other commands then reach over TLS @ci", async () => {
     const env = { ...node, ...VARIABLES, ...PATIENT_NODES };
     const started = await raftkv(start, { cwd, env });
     expect(started.code, started.err).to.equal(0);

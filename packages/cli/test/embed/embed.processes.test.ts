@@ -6,7 +6,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { expect } from "chai";
 import { rolldown } from "rolldown";
-import { PATIENCE_MS, closeWithTest, httpGet, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, httpGet, until } from "@raftkv/kit";
 import { probeStatus } from "../../dist/connect/probe.js";
 import { embedNode } from "../../dist/server/embed.js";
 import type { EmbedLogger, EmbedOptions, EmbedState } from "../../dist/server/embed.js";
@@ -64,7 +64,7 @@ describe("embedNode (C14)", () => {
     expect(await response.json()).to.include({ state: "admitted", isReadOnly: true });
   });
 
-  itLong("does not wait for the other members, and hands leadership over when it is closed", async () => {
+  it("does not wait for the other members, and hands leadership over when it is closed @ci", async () => {
     const all = await planMembers(3);
     const first = await embed(all[0]);
     const early = await first.node.client(PATIENTLY);
@@ -86,7 +86,7 @@ describe("embedNode (C14)", () => {
     expect(lastRole(leader)).to.equal("follower");
   });
 
-  itLong("reports a removed member, whose clients go on with the others", async () => {
+  it("reports a removed member, whose clients go on with the others @ci", async () => {
     const all = await planMembers(3);
     const [a, b] = await Promise.all([embed(all[0]), ...all.slice(1).map(embed)]);
     const client = await a.node.client(PATIENTLY);
@@ -107,28 +107,25 @@ describe("embedNode (C14)", () => {
     expect(error.message).to.contain("ENOTDIR");
   });
 
-  itLong(
-    "client() does not connect to another service's cluster that has the same ports and member name",
-    async () => {
-      const [shop] = await planMembers(1);
-      const [{ dataDir }] = await planMembers(1);
-      // A second service, the blog, tries the shop's ports: first with data of its own, then with an empty directory.
-      const earlier = await embed({ ...shop, dataDir });
-      await earlier.node.ready(PATIENTLY);
-      await earlier.node.close();
-      const { node } = await embed(shop);
-      await node.ready(PATIENTLY);
-      for (const directory of [dataDir, `${dataDir}-new`]) {
-        const blog = await embed({ ...shop, dataDir: directory });
-        expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({
-          code: "UNAVAILABLE",
-        });
-        await blog.node.close();
-      }
-    },
-  );
+  it("client() does not connect to another service's cluster that has the same ports and member name @ci", async () => {
+    const [shop] = await planMembers(1);
+    const [{ dataDir }] = await planMembers(1);
+    // A second service, the blog, tries the shop's ports: first with data of its own, then with an empty directory.
+    const earlier = await embed({ ...shop, dataDir });
+    await earlier.node.ready(PATIENTLY);
+    await earlier.node.close();
+    const { node } = await embed(shop);
+    await node.ready(PATIENTLY);
+    for (const directory of [dataDir, `${dataDir}-new`]) {
+      const blog = await embed({ ...shop, dataDir: directory });
+      expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({
+        code: "UNAVAILABLE",
+      });
+      await blog.node.close();
+    }
+  });
 
-  itLong("gives a member that has lost its disk a client of its cluster before it is replaced", async () => {
+  it("gives a member that has lost its disk a client of its cluster before it is replaced @ci", async () => {
     const all = await planMembers(3);
     const [first, ...others] = await Promise.all(all.map(embed));
     await Promise.all([first, ...others].map(async (copy) => copy?.node.ready(PATIENTLY)));
@@ -149,19 +146,16 @@ describe("embedNode (C14)", () => {
     expect(lines.map(({ message }) => message).join()).to.contain("give each a directory of its own");
   });
 
-  itLong(
-    "close() resolves only once the standby worker's node is voting, which a rolling reload needs",
-    async () => {
-      const [a] = await planMembers(1);
-      const [old, fresh] = [await embed(a), await embed(a)];
-      await fresh.node.ready(PATIENTLY);
-      expect(fresh.node.state).to.equal("standby");
-      await old.node.close();
-      expect((await httpGet(a.members["a"]?.client ?? "", "/voting")).ok).to.equal(true);
-    },
-  );
+  it("close() resolves only once the standby worker's node is voting, which a rolling reload needs @ci", async () => {
+    const [a] = await planMembers(1);
+    const [old, fresh] = [await embed(a), await embed(a)];
+    await fresh.node.ready(PATIENTLY);
+    expect(fresh.node.state).to.equal("standby");
+    await old.node.close();
+    expect((await httpGet(a.members["a"]?.client ?? "", "/voting")).ok).to.equal(true);
+  });
 
-  itLong("waits longer and longer for a port that is in use", async () => {
+  it("waits longer and longer for a port that is in use @ci", async () => {
     const [a] = await planMembers(1);
     const blocker = closeWithTest(
       createServer().listen(Number(a.members["a"]?.peer.split(":")[1]), "127.0.0.1"),
@@ -176,7 +170,7 @@ describe("embedNode (C14)", () => {
     await node.ready(PATIENTLY);
   });
 
-  itLong("secures both addresses and its clients with one certificate", async () => {
+  it("secures both addresses and its clients with one certificate @ci", async () => {
     const pem = (name: string) =>
       fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
     const tls = { caFile: pem("ca"), certFile: pem("server"), keyFile: pem("server-key") };
@@ -221,7 +215,7 @@ describe("embedNode (C14)", () => {
     expect(existsSync(a.dataDir)).to.equal(false);
   });
 
-  itLong("loads no part of the server into the service", async () => {
+  it("loads no part of the server into the service @ci", async () => {
     const [a] = await planMembers(1);
     const { stdout } = await runNodeJs(
       "--eval",

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
-import { PATIENCE_MS, closeWithTest, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
 import { tuning } from "../../dist/cluster/node-environment.js";
 import { commandLineOf, sendSignal } from "../../dist/cluster-dir/process.js";
 import type { EmbedOptions } from "../../dist/server/embed.js";
@@ -50,7 +50,7 @@ async function write({ members, name }: EmbedOptions): Promise<void> {
 }
 
 describe("a service with an embedded node (C14)", () => {
-  itLong("leaves no node behind when it is killed, even while the node starts", async () => {
+  it("leaves no node behind when it is killed, even while the node starts @ci", async () => {
     const [a] = await planMembers(1);
     for (const moment of ["starting", "running"]) {
       const service = startService(a);
@@ -61,7 +61,7 @@ describe("a service with an embedded node (C14)", () => {
     }
   });
 
-  itLong("runs one node for four workers, and again one after its owner is killed", async () => {
+  it("runs one node for four workers, and again one after its owner is killed @ci", async () => {
     const [a] = await planMembers(1);
     const service = startService(a, { workers: 4 });
     await service.printed("wrote", 4);
@@ -81,7 +81,7 @@ describe("a service with an embedded node (C14)", () => {
     );
   });
 
-  itLong("keeps its node through signals until it calls close(), and then exits by itself", async () => {
+  it("keeps its node through signals until it calls close(), and then exits by itself @ci", async () => {
     const [a] = await planMembers(1);
     const service = startService(a);
     await service.printed("wrote");

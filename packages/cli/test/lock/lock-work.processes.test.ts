@@ -9,7 +9,7 @@ import type { Client, Lock } from "@raftkv/client";
 import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
-import { PATIENCE_MS, itLong, standIn } from "@raftkv/kit";
+import { PATIENCE_MS, standIn } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
@@ -81,8 +81,7 @@ describe("raftkv lock and what its command starts", () => {
     ["SIGHUP", 129],
     ["SIGQUIT", 131],
   ] as const) {
-    const itOfSignal = signal === "SIGTERM" ? it : itLong;
-    itOfSignal(`${signal} reaches all of the work, and the lock is then released`, async () => {
+    it(`${signal} reaches all of the work, and the lock is then released${signal === "SIGTERM" ? "" : " @ci"}`, async () => {
       // Bash ignores SIGQUIT unless the script traps it.
       const run = lock(`trap 'exit 131' QUIT; ${WORK}; echo went on`, "--grace", "1h");
       const work = await run.pid("work");
@@ -93,7 +92,7 @@ describe("raftkv lock and what its command starts", () => {
     });
   }
 
-  itLong("holds the lock while a child cleans up after the script has ended", async () => {
+  it("holds the lock while a child cleans up after the script has ended @ci", async () => {
     const run = lock(
       `sh -c 'trap "echo tidying; ${UNTIL_GO}; exit" TERM; echo work=$$; while :; do sleep 0.05; done'; true`,
       "--grace",
@@ -121,7 +120,7 @@ describe("raftkv lock and what its command starts", () => {
     ["SIGTERM", `trap "" TERM; ${STUBBORN}; true`, 137],
     ["SIGHUP", `${STUBBORN}; true`, 129],
   ] as const) {
-    itLong(`kills what ignores ${signal} when the grace is over`, async () => {
+    it(`kills what ignores ${signal} when the grace is over @ci`, async () => {
       const run = lock(script, "--grace", "100ms");
       const work = await run.pid("work");
       run.child.kill(signal);
@@ -129,7 +128,7 @@ describe("raftkv lock and what its command starts", () => {
     });
   }
 
-  itLong("does not kill a command that handles SIGHUP and keeps running", async () => {
+  it("does not kill a command that handles SIGHUP and keeps running @ci", async () => {
     const run = lock(`trap "sleep 0.3; echo reloaded" HUP; echo work=$$; ${UNTIL_GO}`, "--grace", "1ms");
     await run.pid("work");
     run.child.kill("SIGHUP");
@@ -138,7 +137,7 @@ describe("raftkv lock and what its command starts", () => {
     expect(await run.ended()).to.equal(0);
   });
 
-  itLong("ends all of the work when the lock is lost", async () => {
+  it("ends all of the work when the lock is lost @ci", async () => {
     const run = lock(`${STUBBORN}; true`, "--ttl", "5s", "--grace", "100ms");
     const work = await run.pid("work");
     await revoke();
@@ -146,20 +145,17 @@ describe("raftkv lock and what its command starts", () => {
     await run.printed(/LOCK_LOST/);
   });
 
-  itLong(
-    "reaches a group that the script made, as timeout does, and leaves a daemon alone",
-    async function () {
-      skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
-      const run = lock(
-        `(setsid ${WORK.replace("work", "daemon")} &); timeout 300 ${WORK}; true`,
-        "--grace",
-        "1h",
-      );
-      const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
-      run.child.kill("SIGTERM");
-      expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
-    },
-  );
+  it("reaches a group that the script made, as timeout does, and leaves a daemon alone @ci", async function () {
+    skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
+    const run = lock(
+      `(setsid ${WORK.replace("work", "daemon")} &); timeout 300 ${WORK}; true`,
+      "--grace",
+      "1h",
+    );
+    const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
+    run.child.kill("SIGTERM");
+    expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
+  });
 
   describe("a child in another session", () => {
     before(function () {
@@ -174,14 +170,14 @@ describe("raftkv lock and what its command starts", () => {
       await run.printed(new RegExp(`sending SIGKILL to .*${work}`));
     });
 
-    itLong("is stopped by the guard", async () => {
+    it("is stopped by the guard @ci", async () => {
       const run = lock(`setsid ${STUBBORN}; true`, "--grace", "100ms");
       const work = await run.pid("work");
       run.child.kill("SIGKILL");
       await run.until("the work ends", () => !isRunning(work));
     });
 
-    itLong("is stopped by the guard after its parent has died of SIGTERM", async () => {
+    it("is stopped by the guard after its parent has died of SIGTERM @ci", async () => {
       const run = lock(`setsid ${STUBBORN}; true`, "--grace", "1h", "--ttl", "5s");
       const work = await run.pid("work");
       run.child.kill("SIGTERM");
@@ -192,13 +188,13 @@ describe("raftkv lock and what its command starts", () => {
     });
 
     for (const code of [1, 124, 141])
-      itLong(`becomes a daemon when the script ends by itself with ${code}`, async () => {
+      it(`becomes a daemon when the script ends by itself with ${code} @ci`, async () => {
         const run = lock(`setsid ${WORK} & sleep 1; exit ${code}`);
         const daemon = await run.pid("work");
         expect([await run.ended(), isRunning(daemon), await isHeld()]).to.deep.equal([code, true, false]);
       });
 
-    itLong("becomes a daemon together with a detached su", async function () {
+    it("becomes a daemon together with a detached su @ci", async function () {
       skipUnless(this, works("su", "nobody", "-s", "/bin/sh", "-c", "true"), "su needs a password");
       const run = lock(`setsid su nobody -s /bin/sh -c 'echo work=$$; exec sleep 600' & sleep 1`);
       const daemon = await run.pid("work");
@@ -209,7 +205,7 @@ describe("raftkv lock and what its command starts", () => {
       ["stays in the work when the script kills su", `${WORK}; true`, false],
       ["becomes a daemon if su has run it in the background", `nohup ${WORK} | cat & wait`, true],
     ] as const)
-      itLong(what, async function () {
+      it(`${what} @ci`, async function () {
         skipUnless(this, works("su", "nobody", "-s", "/bin/sh", "-c", "true"), "su needs a password");
         const run = start(["sh", "-c", 'echo su=$$; exec su nobody -s /bin/sh -c "$0"', script], {});
         const [su, job] = [await run.pid("su"), await run.pid("work")];
@@ -234,18 +230,15 @@ describe("raftkv lock and what its command starts", () => {
     expect(await isHeld()).to.equal(true);
   });
 
-  itLong(
-    "kill -9: work that ignores SIGTERM is killed by the lock's TTL, however long --grace is",
-    async () => {
-      const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
-      const work = await run.pid("work");
-      run.child.kill("SIGKILL");
-      await run.until("the work ends", () => !isRunning(work));
-      await run.printed(/raftkv lock has exited/);
-    },
-  );
+  it("kill -9: work that ignores SIGTERM is killed by the lock's TTL, however long --grace is @ci", async () => {
+    const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
+    const work = await run.pid("work");
+    run.child.kill("SIGKILL");
+    await run.until("the work ends", () => !isRunning(work));
+    await run.printed(/raftkv lock has exited/);
+  });
 
-  itLong("kill -STOP: the work does not go on without the lock", async () => {
+  it("kill -STOP: the work does not go on without the lock @ci", async () => {
     const run = lock(`${WORK}; true`, "--ttl", "3s");
     const work = await run.pid("work");
     run.child.kill("SIGSTOP");
@@ -269,7 +262,7 @@ describe("raftkv lock and what its command starts", () => {
     expect((await held).wasStalled).to.equal(true);
   });
 
-  itLong("the guard leaves standard error blocking, which the command shares with it", async function () {
+  it("the guard leaves standard error blocking, which the command shares with it @ci", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
     // Once the guard has printed its message, it does nothing more with stderr.
     const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
@@ -322,7 +315,7 @@ describe("raftkv lock and what its command starts", () => {
       await run.printed(/ended with 0\./);
     });
 
-    itLong("kill reaches children and orphans, and nobody else in the group", async () => {
+    it("kill reaches children and orphans, and nobody else in the group @ci", async () => {
       const run = atTerminal(`(${WORK.replace("work", "orphan")} &); env -i PATH="$PATH" ${WORK}; true`);
       const pids = [await run.pid("orphan"), await run.pid("work"), await run.pid("bystander")];
       process.kill(await run.pid("raftkv"), "SIGTERM");
@@ -330,7 +323,7 @@ describe("raftkv lock and what its command starts", () => {
       expect(pids.map(isRunning)).to.deep.equal([false, false, true]);
     });
 
-    itLong("kill -9 ends the work, and nobody else in the group", async () => {
+    it("kill -9 ends the work, and nobody else in the group @ci", async () => {
       const run = atTerminal(`${WORK}; true`);
       const [work, bystander] = [await run.pid("work"), await run.pid("bystander")];
       process.kill(await run.pid("raftkv"), "SIGKILL");
@@ -338,7 +331,7 @@ describe("raftkv lock and what its command starts", () => {
       expect(isRunning(bystander)).to.equal(true);
     });
 
-    itLong("Ctrl-C reaches the command once, and so does kill -INT", async () => {
+    it("Ctrl-C reaches the command once, and so does kill -INT @ci", async () => {
       const counter = `let heard = 0;
         process.on("SIGINT", () => console.log("heard " + ++heard));
         process.on("SIGTERM", () => setImmediate(() => process.exit(heard)));

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { processRow } from "../../dist/child/process-table.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { startCommand } from "../support/process.js";
@@ -38,7 +38,7 @@ describe("raftkv register (C24)", () => {
     }
   });
 
-  itLong("withdraws the key at SIGTERM, while its command is still ending", async () => {
+  it("withdraws the key at SIGTERM, while its command is still ending @ci", async () => {
     const script =
       "trap 'echo ending; until [ -e go ]; do sleep 0.05; done; exit 3' TERM; trap 'echo rotated' USR1; echo up; while :; do sleep 0.05; done";
     const registrar = start("b", "2", "--ttl", "1h", "--grace", "1h", "--", "sh", "-c", script);
@@ -53,7 +53,7 @@ describe("raftkv register (C24)", () => {
     expect(await registrar.ended()).to.equal(3);
   });
 
-  itLong("takes its command with it when it is killed", async () => {
+  it("takes its command with it when it is killed @ci", async () => {
     const registrar = start("c", "3", "--ttl", "1s", "--", "sh", "-c", "echo pid $$; exec sleep 600");
     await registrar.printed(/pid \d+\n/);
     const pid = Number(/pid (\d+)/.exec(registrar.output())?.[1]);
@@ -62,7 +62,7 @@ describe("raftkv register (C24)", () => {
     await becomes("c", undefined);
   });
 
-  itLong("has the key only while --check passes, and without a command until Ctrl-C", async () => {
+  it("has the key only while --check passes, and without a command until Ctrl-C @ci", async () => {
     let status = 503;
     const server = createServer((_request, response) => response.writeHead(status).end()).listen(
       0,

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Command } from "./running.js";
@@ -15,52 +15,46 @@ async function linesIn(client: Client, name: string): Promise<string[]> {
 }
 
 describe("stream append from a pipe that stays open", () => {
-  itLong(
-    "waits out a lost majority and appends each line exactly once (F3), unless --timeout is given",
-    async () => {
-      const cluster = await startCluster({ nodes: 2 });
-      const client = await cluster.connect();
-      const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
-      const patient = new Command("stream append log", env);
-      const limited = new Command("stream append other --timeout 4s", env);
-      const lines: string[] = [];
-      const writeToPatient = (count: number): void => {
-        for (let left = count; left > 0; left -= 1) {
-          const line = `line ${lines.length + 1}`;
-          lines.push(line);
-          patient.input.write(`${line}\n`);
-        }
-      };
-      writeToPatient(1);
-      limited.input.write("one\n");
-      for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
-
-      // With the follower dead, the next lines reach the leader's log but are not acknowledged.
-      const { name: leader } = await cluster.leader();
-      await cluster.kill(leader === "n1" ? "n2" : "n1");
-      for (let batches = 0; batches < 20; batches += 1) {
-        writeToPatient(50);
-        await nextTurn();
+  it("waits out a lost majority and appends each line exactly once (F3), unless --timeout is given @ci", async () => {
+    const cluster = await startCluster({ nodes: 2 });
+    const client = await cluster.connect();
+    const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
+    const patient = new Command("stream append log", env);
+    const limited = new Command("stream append other --timeout 4s", env);
+    const lines: string[] = [];
+    const writeToPatient = (count: number): void => {
+      for (let left = count; left > 0; left -= 1) {
+        const line = `line ${lines.length + 1}`;
+        lines.push(line);
+        patient.input.write(`${line}\n`);
       }
-      limited.input.write("two\n");
-      await patient.printed(/the cluster is unavailable or overloaded; waiting to append \d+ lines/);
-      expect(await limited.ended()).to.be.oneOf(OUTAGE_EXIT_CODES);
-      expect(limited.said).to.include("the first line was appended");
+    };
+    writeToPatient(1);
+    limited.input.write("one\n");
+    for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
 
-      writeToPatient(100);
-      await cluster.restart();
-      await until(
-        "all lines are there",
-        async () => (await client.stream("log").tail()).next === lines.length,
-      );
-      patient.input.end();
+    // With the follower dead, the next lines reach the leader's log but are not acknowledged.
+    const { name: leader } = await cluster.leader();
+    await cluster.kill(leader === "n1" ? "n2" : "n1");
+    for (let batches = 0; batches < 20; batches += 1) {
+      writeToPatient(50);
+      await nextTurn();
+    }
+    limited.input.write("two\n");
+    await patient.printed(/the cluster is unavailable or overloaded; waiting to append \d+ lines/);
+    expect(await limited.ended()).to.be.oneOf(OUTAGE_EXIT_CODES);
+    expect(limited.said).to.include("the first line was appended");
 
-      expect(await patient.ended(), patient.said).to.equal(0);
-      expect(await linesIn(client, "log")).to.deep.equal(lines);
-    },
-  );
+    writeToPatient(100);
+    await cluster.restart();
+    await until("all lines are there", async () => (await client.stream("log").tail()).next === lines.length);
+    patient.input.end();
 
-  itLong("gives up in an outage once its producer has ended, even with megabytes unread", async () => {
+    expect(await patient.ended(), patient.said).to.equal(0);
+    expect(await linesIn(client, "log")).to.deep.equal(lines);
+  });
+
+  it("gives up in an outage once its producer has ended, even with megabytes unread @ci", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const client = await cluster.connect();
     const append = new Command("stream append log", { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });

@@ -6,7 +6,7 @@ import { rmSync, statfsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import { probeReady } from "../../dist/connect/probe.js";
 import { oneNodeArguments } from "../support/one-node.js";
 
@@ -78,7 +78,7 @@ describe("free space on a disk whose blocks are not counted in f_bsize (W12)", (
       expect(freeBytesOfStore({ ...on(disk), PATH: dir }), JSON.stringify(disk)).to.equal(8 * MIB);
   });
 
-  itLong("a node reports the true free space, and that its disk is full", async () => {
+  it("a node reports the true free space, and that its disk is full @ci", async () => {
     const { endpoint, start } = await oneNodeArguments();
     const node = spawn(process.execPath, [BIN, ...start], {
       cwd: dir,

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { probeHealth, probeReady } from "../../dist/connect/probe.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
@@ -49,20 +49,17 @@ describe("a node whose log lines cannot be written", () => {
     expect(node.code()).to.equal(0);
   });
 
-  itLong(
-    "reports its quarantine on /health, and does not block on logging the fatal line",
-    async function () {
-      if (process.platform !== "linux") this.skip();
-      const { endpoint, start: args, startHere } = await oneNodeArguments();
-      await (await startHere(cwd())).close();
-      writeFileSync(join(cwd(), "d", "quarantine.json"), "{}");
-      const node = start(args);
-      const says = async (): Promise<boolean> => {
-        const health = await probeHealth(endpoint, PATIENCE_MS);
-        return !health.ok && health.reason.includes("it must be replaced");
-      };
-      await node.comes("it says so", says);
-      expect(node.code(), "it runs").to.equal(null);
-    },
-  );
+  it("reports its quarantine on /health, and does not block on logging the fatal line @ci", async function () {
+    if (process.platform !== "linux") this.skip();
+    const { endpoint, start: args, startHere } = await oneNodeArguments();
+    await (await startHere(cwd())).close();
+    writeFileSync(join(cwd(), "d", "quarantine.json"), "{}");
+    const node = start(args);
+    const says = async (): Promise<boolean> => {
+      const health = await probeHealth(endpoint, PATIENCE_MS);
+      return !health.ok && health.reason.includes("it must be replaced");
+    };
+    await node.comes("it says so", says);
+    expect(node.code(), "it runs").to.equal(null);
+  });
 });

@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { spawnSync, execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import {
@@ -94,7 +93,7 @@ describe("raftkv setup", () => {
     expect(allFiles()).to.deep.equal(before);
   }
 
-  itLong("writes an install.sh that omits backup-verify-ms on a machine with raftkv 0.4", async () => {
+  it("writes an install.sh that omits backup-verify-ms on a machine with raftkv 0.4 @ci", async () => {
     await setup("n1=192.0.2.1 --backup-to /mnt/backups");
     const folder = at("nodes/n1");
     const [placed] = /^placed\(\)[^]*?^}/m.exec(readFileSync(join(folder, "install.sh"), "utf8")) ?? [];

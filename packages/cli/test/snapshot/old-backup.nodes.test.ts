@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { append } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { raftkv } from "../support/captured.js";
 
@@ -40,26 +40,23 @@ describe("time that passes while no node runs (F11)", () => {
   const settings = { historyKeepMs: 7 * DAY_MS };
   afterEach(() => void (Date.now = trueNow));
 
-  itLong(
-    "overdue keys, records and history expire at the restart, but leases and new writes do not",
-    async () => {
-      const cluster = await startCluster({ settings });
-      const client = await cluster.connect();
-      const revision = await fill(client);
-      await client.put("leased", "v", { lease: await client.lease({ ttlSeconds: 3_600 }) });
-      for (const name of cluster.names) await cluster.kill(name);
-      moveCalendar(30 * DAY_MS);
-      const early = client.put("early", "v", { ttlSeconds: 3_600 });
-      await Promise.all([cluster.start(), early]);
-      await until("all that is overdue is gone", async () => (await left(client, revision)).length === 0);
-      for (const key of ["year", "leased", "early"]) expect(await client.get(key), key).not.to.equal(null);
-      const days = [];
-      for await (const { remainingMs } of client.expiringKeys()) days.push(Math.round(remainingMs / DAY_MS));
-      // The key "early" has an hour left, and "year" has lost 30 of its 365 days.
-      expect(days).to.deep.equal([0, 335]);
-      expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
-    },
-  );
+  it("overdue keys, records and history expire at the restart, but leases and new writes do not @ci", async () => {
+    const cluster = await startCluster({ settings });
+    const client = await cluster.connect();
+    const revision = await fill(client);
+    await client.put("leased", "v", { lease: await client.lease({ ttlSeconds: 3_600 }) });
+    for (const name of cluster.names) await cluster.kill(name);
+    moveCalendar(30 * DAY_MS);
+    const early = client.put("early", "v", { ttlSeconds: 3_600 });
+    await Promise.all([cluster.start(), early]);
+    await until("all that is overdue is gone", async () => (await left(client, revision)).length === 0);
+    for (const key of ["year", "leased", "early"]) expect(await client.get(key), key).not.to.equal(null);
+    const days = [];
+    for await (const { remainingMs } of client.expiringKeys()) days.push(Math.round(remainingMs / DAY_MS));
+    // The key "early" has an hour left, and "year" has lost 30 of its 365 days.
+    expect(days).to.deep.equal([0, 335]);
+    expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
+  });
 
   it("nothing expires after a restore with --hold-expiry, until `admin resume-expiry`", async () => {
     const cluster = await startCluster({ nodes: 1, settings });

@@ -1,6 +1,5 @@
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import { PATIENTLY } from "../support/captured.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
@@ -33,7 +32,7 @@ describe("a backup through pipes", () => {
     `{ ${SAVE} >(raftkv snapshot inspect - >&3) >&2; } 3>&1`,
     `mkfifo pipe; ${SAVE} pipe >&2 & raftkv snapshot inspect pipe; wait; rm pipe`,
   ])
-    itLong(`arrives whole, and leaves no file: ${script}`, async () => {
+    it(`arrives whole, and leaves no file: ${script} @ci`, async () => {
       await must("kv put large -", { input: Buffer.alloc(900_000, "x") });
       const { err, out } = await bash(script);
       expect(out, err).to.match(/^sound /);

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { PATIENTLY, raftkv } from "../support/captured.js";
@@ -59,7 +59,7 @@ describe("snapshot restore --config", () => {
   });
   afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 
-  itLong("keeps the quotas, their counts and the owners of leases (F18, F19)", async () => {
+  it("keeps the quotas, their counts and the owners of leases (F18, F19) @ci", async () => {
     const run = async (line: string): Promise<string> => {
       const { code, err, out } = await raftkv([...line.split(" "), "--endpoints", endpoint, PATIENTLY], {
         cwd,
@@ -92,41 +92,35 @@ describe("snapshot restore --config", () => {
     });
   });
 
-  itLong(
-    "repeats no lease id, even after two restores of one backup or force-new-cluster (F12)",
-    async () => {
-      expect((await restore()).err).to.not.contain("fencing");
-      const once = await serve();
-      expect(once.token).to.be.above(original.token);
-      expect((await restore()).err).to.match(/last belonged to [^]*--bump-revision 200000000000/);
-      expect((await restore("--bump-revision", "200000000000")).err).to.not.contain("fencing");
-      const twice = await serve();
-      expect(twice.token).to.be.above(once.token);
-      await raftkv(["admin", "force-new-cluster", "--data-dir", dataDir(), "--yes"]);
-      const all = [original, once, twice, await serve()].map(({ ids }) => ids);
-      // The ids of one cluster are close together, so each cluster has a base of its own.
-      expect(new Set(all.map(([first = 0]) => Math.floor(first / 1e6))).size).to.equal(4);
-      expect(new Set(all.flat()).size).to.equal(80);
-    },
-  );
+  it("repeats no lease id, even after two restores of one backup or force-new-cluster (F12) @ci", async () => {
+    expect((await restore()).err).to.not.contain("fencing");
+    const once = await serve();
+    expect(once.token).to.be.above(original.token);
+    expect((await restore()).err).to.match(/last belonged to [^]*--bump-revision 200000000000/);
+    expect((await restore("--bump-revision", "200000000000")).err).to.not.contain("fencing");
+    const twice = await serve();
+    expect(twice.token).to.be.above(once.token);
+    await raftkv(["admin", "force-new-cluster", "--data-dir", dataDir(), "--yes"]);
+    const all = [original, once, twice, await serve()].map(({ ids }) => ids);
+    // The ids of one cluster are close together, so each cluster has a base of its own.
+    expect(new Set(all.map(([first = 0]) => Math.floor(first / 1e6))).size).to.equal(4);
+    expect(new Set(all.flat()).size).to.equal(80);
+  });
 
-  itLong(
-    "after an unfinished restore, a node starts with its earlier data but refuses to start empty",
-    async () => {
-      mkdirSync(join(dataDir(), "restoring"));
-      expect(await check()).to.include({ code: 0 });
-      rmSync(dataDir(), { recursive: true });
-      mkdirSync(join(dataDir(), "restoring"), { recursive: true });
-      writeFileSync(join(cwd, "cut.snap"), readFileSync(join(cwd, "backup.snap")).subarray(0, -10));
-      expect(await raftkv(["snapshot", "restore", "cut.snap", "--config", config()], { cwd })).to.include({
-        code: 1,
-      });
-      expect((await check()).err).to.match(/snapshot restore` has not finished.*UNFINISHED/);
-      expect(await serve().catch((error: unknown) => error)).to.have.property("code", "UNFINISHED");
-      expect(await restore()).to.include({ code: 0 });
-      await serve();
-    },
-  );
+  it("after an unfinished restore, a node starts with its earlier data but refuses to start empty @ci", async () => {
+    mkdirSync(join(dataDir(), "restoring"));
+    expect(await check()).to.include({ code: 0 });
+    rmSync(dataDir(), { recursive: true });
+    mkdirSync(join(dataDir(), "restoring"), { recursive: true });
+    writeFileSync(join(cwd, "cut.snap"), readFileSync(join(cwd, "backup.snap")).subarray(0, -10));
+    expect(await raftkv(["snapshot", "restore", "cut.snap", "--config", config()], { cwd })).to.include({
+      code: 1,
+    });
+    expect((await check()).err).to.match(/snapshot restore` has not finished.*UNFINISHED/);
+    expect(await serve().catch((error: unknown) => error)).to.have.property("code", "UNFINISHED");
+    expect(await restore()).to.include({ code: 0 });
+    await serve();
+  });
 
   it("warns about fencing tokens with --bump-revision 0", async () => {
     expect((await restore("--bump-revision", "0")).out.toString()).to.contain("Fencing tokens above");
@@ -134,7 +128,7 @@ describe("snapshot restore --config", () => {
     expect((await restore()).out.toString()).to.not.contain("Fencing");
   });
 
-  itLong("replaces cluster-id with join in the settings, and refuses a start with the old id", async () => {
+  it("replaces cluster-id with join in the settings, and refuses a start with the old id @ci", async () => {
     writeFileSync(config(), `${settings}auto: true\ncluster-id: "${OLD_ID}"\n`);
     expect((await restore()).err).to.contain('"join: true" in place of the old cluster-id');
     expect(readFileSync(config(), "utf8")).to.equal(`${settings}auto: true\njoin: true\n`);
@@ -171,7 +165,7 @@ describe("snapshot restore --config", () => {
     expect(err).to.contain("was restored for a cluster of n1, without n2");
   });
 
-  itLong("leaves the data alone if the backup is damaged, or the directory is another node's", async () => {
+  it("leaves the data alone if the backup is damaged, or the directory is another node's @ci", async () => {
     const before = readdirSync(dataDir());
     const other = await restore(
       "--name",

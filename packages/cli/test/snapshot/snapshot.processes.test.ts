@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { restoreSnapshot } from "@raftkv/node";
 import type { RestoreOptions } from "@raftkv/node";
-import { PATIENCE_MS, itLong } from "@raftkv/kit";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode } from "../support/fake-node.js";
 import { oneNode } from "../support/one-node.js";
@@ -151,32 +151,29 @@ describe("raftkv snapshot", () => {
     expect(readdirSync(dataDir)).to.deep.equal(["of somebody else"]);
   });
 
-  itLong(
-    "restore --dir creates a cluster that `cluster start` resumes (R25), and refuses a directory in use",
-    async () => {
-      await run("save", "file");
-      const ports = ["--client-port", "0", "--peer-port", "0"];
-      const done = await run("restore", "file", "--dir", "made", "--nodes", "2", ...ports, "--control");
-      expect(done, done.err).to.include({ code: 0 });
-      expect(done.out.toString()).to.contain("cluster start --dir made").and.to.contain("controlled");
-      const one = await run("restore", "file", "--dir", "one", "--nodes", "1", ...ports);
-      expect(one.out.toString()).to.match(/^restored 1 node in /);
-      for (const place of ["made", "."]) {
-        const again = await run("restore", "file", "--dir", place, ...ports);
-        expect(again).to.include({ code: 2 });
-        expect(again.err).to.contain("NOT_EMPTY");
-      }
-      const cluster = (...args: readonly string[]) =>
-        raftkv(["cluster", ...args], { cwd: directory(), env: PATIENT_NODES });
-      const started = await cluster("start", "--dir", "made", "--detach", PATIENTLY);
-      expect(started, started.err).to.include({ code: 0 });
-      expect(await cluster("stop", "--dir", "made")).to.include({ code: 0 });
-      const member = ["--name", "n1", "--data-dir", "made/n1", "--initial-cluster", "n1=127.0.0.1:7501"];
-      const inUse = await run("restore", "file", ...member);
-      expect(inUse).to.include({ code: 2 });
-      expect(inUse.err).to.contain("FOREIGN_DATA");
-    },
-  );
+  it("restore --dir creates a cluster that `cluster start` resumes (R25), and refuses a directory in use @ci", async () => {
+    await run("save", "file");
+    const ports = ["--client-port", "0", "--peer-port", "0"];
+    const done = await run("restore", "file", "--dir", "made", "--nodes", "2", ...ports, "--control");
+    expect(done, done.err).to.include({ code: 0 });
+    expect(done.out.toString()).to.contain("cluster start --dir made").and.to.contain("controlled");
+    const one = await run("restore", "file", "--dir", "one", "--nodes", "1", ...ports);
+    expect(one.out.toString()).to.match(/^restored 1 node in /);
+    for (const place of ["made", "."]) {
+      const again = await run("restore", "file", "--dir", place, ...ports);
+      expect(again).to.include({ code: 2 });
+      expect(again.err).to.contain("NOT_EMPTY");
+    }
+    const cluster = (...args: readonly string[]) =>
+      raftkv(["cluster", ...args], { cwd: directory(), env: PATIENT_NODES });
+    const started = await cluster("start", "--dir", "made", "--detach", PATIENTLY);
+    expect(started, started.err).to.include({ code: 0 });
+    expect(await cluster("stop", "--dir", "made")).to.include({ code: 0 });
+    const member = ["--name", "n1", "--data-dir", "made/n1", "--initial-cluster", "n1=127.0.0.1:7501"];
+    const inUse = await run("restore", "file", ...member);
+    expect(inUse).to.include({ code: 2 });
+    expect(inUse.err).to.contain("FOREIGN_DATA");
+  });
 
   it("restore --control prints the same hash as inspect, whatever the other options", async () => {
     await run("save", "file");

@@ -1,6 +1,6 @@
 import { del, put } from "@raftkv/client";
 import type { Client, UndoProgress } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { failure } from "../support/help.js";
 import { realCluster } from "../support/real-cluster.js";
@@ -140,7 +140,7 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
     await lease.revoke();
   });
 
-  itLong("counts and reverts a deletion that takes several pages and steps", async () => {
+  it("counts and reverts a deletion that takes several pages and steps @ci", async () => {
     const total = 21_000;
     await fill(total);
     const { revision } = await client.delete(ALL);

@@ -1,6 +1,6 @@
 import { PermanentError } from "@raftkv/client";
 import type { Job, Queue, RaftKvError } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
@@ -24,8 +24,8 @@ async function removeHungJob(jobs: Queue, { timeLimitMs }: { timeLimitMs?: numbe
 }
 
 describe("a queue's Worker, ending an attempt (C18)", () => {
-  itLong(
-    "fails an attempt at timeLimitMs, frees its slot, and discards the writes of a handler that continues",
+  it(
+    "fails an attempt at timeLimitMs, frees its slot, and discards the writes of a handler that continues @ci",
     onOneNode(async ({ client, jobs }) => {
       await jobs.add("hangs", { id: "hangs", attempts: 2, backoffMs: 0 });
       await jobs.add("late", { id: "late", attempts: 1 });

@@ -1,7 +1,7 @@
 // A job whose worker has died is a "suspect", since it may have caused the crash. Workers run a suspect's last attempt
 // alone, so that a poison job does not use up the attempts of healthy ones. See src/queue/worker/isolation.ts.
 import type { Client, Job, Queue, Stm } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -51,7 +51,7 @@ describe("a job that crashes its workers (C15)", () => {
     { programs: 3, workers: 1 },
     { programs: 1, workers: 2 },
   ])
-    itLong(`is the only one of 1,001 to die, with ${programs} × ${workers} workers`, () =>
+    it(`is the only one of 1,001 to die, with ${programs} × ${workers} workers @ci`, () =>
       simulate({ nodes: 1 }, async (cluster) => {
         const random = cluster.world.random.fork();
         const client = await cluster.connect();
@@ -77,8 +77,7 @@ describe("a job that crashes its workers (C15)", () => {
         await onlyDeadAreLeft(jobs);
         expect((await all(jobs.dead())).map(({ data }) => data)).to.deep.equal(["poison"]);
         expect((await client.get("done"))?.text()).to.equal(String(HEALTHY_JOBS));
-      }),
-    );
+      }));
 
   it(
     "does not kill a neighbour that has failed before",
@@ -100,8 +99,8 @@ describe("a job that crashes its workers (C15)", () => {
   /** A stored job that has used 2 of its 3 attempts and has no error, which means that both ended in crashes. */
   const LAST_ATTEMPT = '[null,2,3,0,null,null]\n"suspect"';
 
-  itLong(
-    "lets other jobs run beside a suspect that never returns, even behind a page of further suspects",
+  it(
+    "lets other jobs run beside a suspect that never returns, even behind a page of further suspects @ci",
     onOneNode(async ({ client, jobs }) => {
       await Promise.all(Array.from({ length: 600 }, (_, at) => client.put(suspect(at), LAST_ATTEMPT)));
       await jobs.add("would die with the suspect", { attempts: 1 });
@@ -114,8 +113,8 @@ describe("a job that crashes its workers (C15)", () => {
     }),
   );
 
-  itLong(
-    "does not block a worker for ever that cannot run it alone because another handler never returns",
+  it(
+    "does not block a worker for ever that cannot run it alone because another handler never returns @ci",
     onOneNode(async ({ client, jobs }) => {
       await jobs.add("hangs");
       const runs = startWorkerWhoseFirstJobHangs(jobs);

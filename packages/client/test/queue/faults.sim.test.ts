@@ -1,5 +1,5 @@
 import type { Client, RaftKvError } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { addBalancer, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
@@ -128,7 +128,7 @@ describe("a work queue under faults (C15)", () => {
     }),
   );
 
-  itLong("ends a job and closes its worker on a full disk", () => {
+  it("ends a job and closes its worker on a full disk @ci", () => {
     // On a disk of 100 MiB, a node needs 50 MiB free for puts and 38 MiB for deletes.
     let freeMib = 90;
     const statfs = async () => ({ bsize: 4_096, blocks: 100 * 256, bavail: freeMib * 256 });

@@ -3,7 +3,7 @@
 // those counts, and without counts until it is empty. `QUIET` silences a worker's errors, and the handler `forEver`
 // never returns.
 import type { Client, RaftKvError } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause as letTimePass, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
@@ -78,8 +78,8 @@ describe("the priorities of a queue (C17)", () => {
     }),
   );
 
-  itLong(
-    "apply across many pages of jobs, and among workers that choose at random",
+  it(
+    "apply across many pages of jobs, and among workers that choose at random @ci",
     onOneNode(async ({ cluster, jobs }) => {
       for (const priority of ["low", "high"] as const)
         await Promise.all(Array.from({ length: 1_500 }, () => jobs.add(priority, { priority })));
@@ -230,7 +230,7 @@ describe("Queue.pause (C18)", () => {
 
 // A rate limit gives out `max` "permits" to begin a job in each window of `perMs`.
 describe("the rate limit of a queue (C20)", () => {
-  itLong("is kept in every window by three workers across a leader's death, and is nearly reached", () =>
+  it("is kept in every window by three workers across a leader's death, and is nearly reached @ci", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const client = await cluster.connect();
       await addJobs(client, 3_200);
@@ -252,8 +252,7 @@ describe("the rate limit of a queue (C20)", () => {
       expect(mostInOneSecond(starts)).to.equal(50);
       // The workers have run for 10 + 50 s and a fraction, which is about 61 windows.
       expect(starts.length / 61).to.be.at.least(45);
-    }),
-  );
+    }));
 
   it(
     "does not add permits that an outage has delayed to those of a later window",
@@ -278,7 +277,7 @@ describe("the rate limit of a queue (C20)", () => {
     }),
   );
 
-  itLong("keeps a job whose permit ends during a slow claim, instead of passing it between the workers", () =>
+  it("keeps a job whose permit ends during a slow claim, instead of passing it between the workers @ci", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       await addJobs(client, 50);
@@ -297,8 +296,7 @@ describe("the rate limit of a queue (C20)", () => {
         (await cluster.connect()).queue("jobs").work(() => (begun += 1), { rate: { max: 1, perMs: 100 } });
       await until("all jobs have begun", () => begun === 50, LONG);
       expect(rewritten).to.deep.equal([]);
-    }),
-  );
+    }));
 
   it(
     "gives no permits to a worker while it runs a job alone that is suspected of causing crashes",

@@ -1,7 +1,7 @@
 // `reaches(jobs, counts)` waits for these counts, with all others 0, so `reaches(jobs)` waits for an empty queue. The
 // "driver" is the simulated machine of the clients, and `QUIET` silences a worker's error reports.
 import type { Client, Job, Queue, RaftKvError, Schema } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -206,8 +206,8 @@ describe("a work queue (C15)", () => {
       }),
     );
 
-    itLong(
-      "seldom compete for the same job among sixteen workers",
+    it(
+      "seldom compete for the same job among sixteen workers @ci",
       onOneNode(async ({ client, cluster, jobs }) => {
         await fill(client, jobs, 300);
         const clients = await Promise.all(Array.from({ length: 16 }, () => cluster.connect()));

@@ -1,5 +1,5 @@
 import type { Client, Queue, Stm } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, onOneNode, reaches, storedKeys } from "./scene.js";
@@ -131,8 +131,8 @@ describe("a job's handler (C21)", () => {
 });
 
 describe("a rate limit with a very long window (C20)", () => {
-  itLong(
-    "is used up exactly while workers compete, close, crash and get a higher limit",
+  it(
+    "is used up exactly while workers compete, close, crash and get a higher limit @ci",
     onOneNode(async ({ cluster, jobs }) => {
       let runs = 0;
       const perMs = 100 * MONTH_MS;

@@ -1,5 +1,5 @@
 import type { Queue } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, all, codeOf, onOneNode } from "./scene.js";
@@ -32,7 +32,7 @@ function expectGapless(runs: readonly Run[]): void {
 }
 
 describe("a schedule (C19)", () => {
-  itLong("adds one job for each time, never early, with three workers and a killed leader", () =>
+  it("adds one job for each time, never early, with three workers and a killed leader @ci", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const client = await cluster.connect();
       await client.queue("jobs").schedule("tick", { cron: EVERY_10_S });
@@ -51,8 +51,7 @@ describe("a schedule (C19)", () => {
       const timesMs = entries.map(({ key }) => Number(key.slice("ran/".length)));
       expectGapless(timesMs.map((atMs) => ({ atMs, missed: 0, data: null })));
       expect(earlyMs).to.be.at.most(5);
-    }),
-  );
+    }));
 
   it(
     "runs once after a downtime or a pause, and reports how many times were missed",

@@ -1,6 +1,6 @@
 // This program stands for a user's test that fakes time. Its arguments are the fake-timer library, whether that is
 // installed "before" or "after" the import of the client, and an endpoint. It prints the completed steps, and must exit
-// by itself. transport/fake-timers.long.processes.test.ts runs it and provides the node.
+// by itself. transport/fake-timers.ci.processes.test.ts runs it and provides the node.
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { mock } from "node:test";

@@ -1,6 +1,6 @@
 // A member can relay a client's connection to the leader. Most tests force that by advertising a useless address.
 import type { Client } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { addBalancer, deadAddress, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster, Socket } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -72,7 +72,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect(await stranger.put("k", "w").catch((error) => error.code)).to.equal("UNAUTHENTICATED");
     }));
 
-  itLong("writes each record once behind a round-robin balancer while leaders are killed", () =>
+  it("writes each record once behind a round-robin balancer while leaders are killed @ci", () =>
     simulate({}, async (cluster) => {
       await advertise(cluster, deadAddress(cluster, true));
       const client = await cluster.connect({ endpoints: [addBalancer(cluster)], timeoutMs: 30_000 });
@@ -89,8 +89,7 @@ describe("a client that cannot reach the leader (C13)", () => {
         await cluster.start(name);
       }
       for (const found of [await following, await seqs(stream)]) expect(found).to.deep.equal(numbers(0, 120));
-    }),
-  );
+    }));
 
   it("asks a balancer for another node when its own node is cut off from the cluster", () =>
     simulate({}, async (cluster) => {
@@ -151,7 +150,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect(error.message).to.contain(`as a relay: node ${follower} knows of no leader`);
     }));
 
-  itLong("is relayed beside 39 others, and the relay buffers little for it when it stops reading (C7)", () =>
+  it("is relayed beside 39 others, and the relay buffers little for it when it stops reading (C7) @ci", () =>
     simulate({ settings: { clientSilenceMs: 3_000 } }, async (cluster) => {
       const [follower] = cluster.others(await advertise(cluster, deadAddress(cluster, false)));
       const options = { endpoints: [cluster.endpoint(follower!)], silenceTimeoutMs: 600_000 };
@@ -172,6 +171,5 @@ describe("a client that cannot reach the leader (C13)", () => {
       const ofFollower = sockets.filter(({ owner }) => owner.machine.name === follower);
       expect(Math.max(...ofFollower.map(({ writableLength }) => writableLength))).to.be.within(1, 500_000);
       await until("the relay is dropped", () => relays(cluster).length === 0);
-    }),
-  );
+    }));
 });

@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { bytes, etcdOf, failureOf, simulatedClient } from "../support/served.js";
@@ -8,7 +8,7 @@ const HASLEADER = { metadata: { hasleader: "true" } };
 const NO_LEADER = "14: etcdserver: no leader";
 
 describe("etcd's API at the only surviving member of three (E4)", () => {
-  itLong("ends a stream that requires a leader once there is none, and keeps other streams open", () =>
+  it("ends a stream that requires a leader once there is none, and keeps other streams open @ci", () =>
     simulate({}, async (cluster) => {
       const { KV, Maintenance, Watch } = etcdOf(cluster);
       const client = simulatedClient(cluster, "n1");
@@ -27,8 +27,7 @@ describe("etcd's API at the only surviving member of three (E4)", () => {
       );
       other.send(create);
       expect(await other.next()).to.include({ created: true, watch_id: 1 });
-    }),
-  );
+    }));
 
   it("is alive and not ready after a planned stop of the two others", () =>
     simulate({}, async (cluster, { name: leader }) => {

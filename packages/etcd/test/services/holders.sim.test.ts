@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -27,7 +26,7 @@ async function withTeams(cluster: SimulatedCluster) {
 }
 
 describe("etcd's clients as holders (F18)", () => {
-  itLong("get the reserve of connections only if their user holds few, and lose them with their user", () =>
+  it("get the reserve of connections only if their user holds few, and lose them with their user @ci", () =>
     simulate({ nodes: 1, settings: { maxConnections: 8 } }, async (cluster) => {
       const { logIn, root } = await withTeams(cluster);
       for (let at = 0; at < 7; at += 1) await logIn("reports");
@@ -38,10 +37,9 @@ describe("etcd's clients as holders (F18)", () => {
       await root.auth.deleteUser("reports");
       await pause(1_000);
       expect(await cluster.metric("n1", "raftkv_client_connections")).to.equal(2);
-    }),
-  );
+    }));
 
-  itLong("are held to their user's connections and rate", () =>
+  it("are held to their user's connections and rate @ci", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { logIn, root } = await withTeams(cluster);
       await root.quotas.set({ user: "reports" }, { connections: 1, requestsPerSecond: 2 });
@@ -50,8 +48,7 @@ describe("etcd's clients as holders (F18)", () => {
       const answers = await Promise.all(Array.from({ length: 20 }, () => put()));
       expect(answers.filter((answer) => answer === SUCCESS).length).to.be.within(6, 7);
       expect(answers.at(-1)).to.match(/^8: .*quota of 2 requests a second/);
-    }),
-  );
+    }));
 
   it("spend no rate on calls that have passed their deadline or were canceled", () =>
     simulate({ nodes: 1 }, async (cluster) => {

@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import * as wire from "@raftkv/etcd";
 import { Election, GrpcClient, KV, Lock, Watch, encode, etcdApi } from "@raftkv/etcd";
 import type { MessageType, Method } from "@raftkv/etcd";
-import { closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
+import { closeWithTest, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { bytes, failureOf } from "../support/served.js";
@@ -103,23 +103,20 @@ describe("the limits on the memory that etcd requests keep (C7)", () => {
     expect(await keptBytes()).to.equal(0);
   });
 
-  itLong(
-    "let a waiting call retain neither its request's buffer nor the values that it has read",
-    async () => {
-      const client = newClient();
-      const session = newSession();
-      const name = bytes("office");
-      await client.call(Election.Campaign, { name, value: Buffer.alloc(MIB) });
-      const before = buffersInUse();
-      // All these calls wait behind that leader. One that kept its request or the leader's value would hold 1 MiB.
-      const body = inflatingBody(name);
-      for (const method of [Election.Observe, Election.Campaign, Lock.Lock])
-        for (let calls = 0; calls < 12; calls += 1)
-          begin(session, method, { "grpc-encoding": "gzip" }).resume().end(body);
-      await until("all wait", async () => (await metricOf(endpoint, "raftkv_watches")) === 3 * 12);
-      await until("the node keeps little", () => buffersInUse() - before < 8 * MIB);
-    },
-  );
+  it("let a waiting call retain neither its request's buffer nor the values that it has read @ci", async () => {
+    const client = newClient();
+    const session = newSession();
+    const name = bytes("office");
+    await client.call(Election.Campaign, { name, value: Buffer.alloc(MIB) });
+    const before = buffersInUse();
+    // All these calls wait behind that leader. One that kept its request or the leader's value would hold 1 MiB.
+    const body = inflatingBody(name);
+    for (const method of [Election.Observe, Election.Campaign, Lock.Lock])
+      for (let calls = 0; calls < 12; calls += 1)
+        begin(session, method, { "grpc-encoding": "gzip" }).resume().end(body);
+    await until("all wait", async () => (await metricOf(endpoint, "raftkv_watches")) === 3 * 12);
+    await until("the node keeps little", () => buffersInUse() - before < 8 * MIB);
+  });
 
   it("allow one connection's watches half of the total, and free it when they end", async () => {
     await until("nothing is kept", async () => (await keptBytes()) === 0);

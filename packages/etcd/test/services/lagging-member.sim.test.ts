@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { bytes, etcdOf, failureOf, simulatedClient } from "../support/served.js";
@@ -7,7 +7,7 @@ const BEHIND = "14: raftkv: this node is behind its leader, and may not know the
 
 // Cutting the "bulk" connection from the leader stops log entries, while heartbeats still arrive.
 describe("etcd's API at a follower that gets heartbeats but no entries", () => {
-  itLong("starts a watch after the writes that the follower acknowledged before it was killed (C10)", () =>
+  it("starts a watch after the writes that the follower acknowledged before it was killed (C10) @ci", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const { KV, Watch } = etcdOf(cluster);
       const [follower = ""] = cluster.others(leader);
@@ -29,8 +29,7 @@ describe("etcd's API at a follower that gets heartbeats but no entries", () => {
       }
       await simulatedClient(cluster, leader).call(KV.Put, { key, value: bytes("new") });
       expect((await stream.next())?.events.map(({ kv }) => String(kv?.value))).to.deep.equal(["new"]);
-    }),
-  );
+    }));
 
   it("answers UNAVAILABLE instead of denying a permission that may have been granted meanwhile (A2)", () =>
     simulate({}, async (cluster, { name: leader }) => {

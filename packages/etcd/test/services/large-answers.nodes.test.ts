@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import { KV, Lease } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
@@ -102,7 +101,7 @@ describe("etcd's API, beyond the limits of the native protocol", () => {
     expect(pieces.map((piece) => json.next(piece)).join("")).to.equal(toJson(RangeResponse, { kvs }));
   });
 
-  itLong("attaches more than 10,000 keys to a lease, and deletes them all when it is revoked", async () => {
+  it("attaches more than 10,000 keys to a lease, and deletes them all when it is revoked @ci", async () => {
     const { ID: lease } = await served.client.call(Lease.LeaseGrant, { TTL: 600 });
     for (let from = 0; from <= 10_000; from += 1_000) {
       const success = Array.from({ length: from < 10_000 ? 1_000 : 1 }, (_, at) => ({

@@ -1,6 +1,6 @@
 import { SORT_ORDER, SORT_TARGET } from "@raftkv/etcd";
 import type { Init, RangeRequest, RangeResponse } from "@raftkv/etcd";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -25,53 +25,49 @@ function connectTo(cluster: SimulatedCluster) {
 }
 
 describe("KV.RangeStream", () => {
-  itLong(
-    "returns the result of Range in pages, with the header and totals beside the last key, while the keys change",
-    () =>
-      simulate({ nodes: 1 }, async (cluster) => {
-        const { KV, client, openRangeStream } = connectTo(cluster);
-        // A page has room for three of these values.
-        for (const at of [3, 1, 4, 0, 2, 5])
-          await client.call(KV.Put, { key: bytes(`k${at}`), value: Buffer.alloc(400_000, at) });
+  it("returns the result of Range in pages, with the header and totals beside the last key, while the keys change @ci", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { KV, client, openRangeStream } = connectTo(cluster);
+      // A page has room for three of these values.
+      for (const at of [3, 1, 4, 0, 2, 5])
+        await client.call(KV.Put, { key: bytes(`k${at}`), value: Buffer.alloc(400_000, at) });
 
-        const readPagesWhileWriting = async (request: Init<RangeRequest>): Promise<RangeResponse[]> => {
-          const stream = openRangeStream(request);
-          const pages: RangeResponse[] = [];
-          for (let next = await stream.next(); next !== null; next = await stream.next()) {
-            pages.push(next.range_response as RangeResponse);
-            await client.call(KV.Put, { key: bytes("k5") });
-          }
-          return pages;
-        };
-
-        const options = [
-          {},
-          { limit: 4 },
-          { limit: 6 },
-          { revision: 4 },
-          { keys_only: true },
-          { count_only: true },
-          { sort_target: SORT_TARGET.CREATE },
-          { sort_target: SORT_TARGET.CREATE, limit: 3 },
-          { limit: 3 },
-          { range_end: bytes("a") },
-          { key: bytes("k1"), range_end: bytes("") },
-        ];
-        for (const option of options) {
-          const request = { ...prefix("k"), ...option };
-          const expected = await client.call(KV.Range, request);
-          const pages = await readPagesWhileWriting(request);
-          for (const page of pages.slice(0, -1))
-            expect(page).to.include({ header: null, count: 0, more: false });
-          if (expected.kvs.length > 0)
-            expect(pages.at(-1)?.kvs, JSON.stringify(option)).not.to.have.length(0);
-          for (const { kvs } of pages)
-            expect(kvs.filter(({ value }) => value.length > 0).length).to.be.at.most(3);
-          const merged = { ...(pages.at(-1) as RangeResponse), kvs: pages.flatMap(({ kvs }) => kvs) };
-          expect(abridged(merged), JSON.stringify(option)).to.deep.equal(abridged(expected));
+      const readPagesWhileWriting = async (request: Init<RangeRequest>): Promise<RangeResponse[]> => {
+        const stream = openRangeStream(request);
+        const pages: RangeResponse[] = [];
+        for (let next = await stream.next(); next !== null; next = await stream.next()) {
+          pages.push(next.range_response as RangeResponse);
+          await client.call(KV.Put, { key: bytes("k5") });
         }
-      }),
-  );
+        return pages;
+      };
+
+      const options = [
+        {},
+        { limit: 4 },
+        { limit: 6 },
+        { revision: 4 },
+        { keys_only: true },
+        { count_only: true },
+        { sort_target: SORT_TARGET.CREATE },
+        { sort_target: SORT_TARGET.CREATE, limit: 3 },
+        { limit: 3 },
+        { range_end: bytes("a") },
+        { key: bytes("k1"), range_end: bytes("") },
+      ];
+      for (const option of options) {
+        const request = { ...prefix("k"), ...option };
+        const expected = await client.call(KV.Range, request);
+        const pages = await readPagesWhileWriting(request);
+        for (const page of pages.slice(0, -1))
+          expect(page).to.include({ header: null, count: 0, more: false });
+        if (expected.kvs.length > 0) expect(pages.at(-1)?.kvs, JSON.stringify(option)).not.to.have.length(0);
+        for (const { kvs } of pages)
+          expect(kvs.filter(({ value }) => value.length > 0).length).to.be.at.most(3);
+        const merged = { ...(pages.at(-1) as RangeResponse), kvs: pages.flatMap(({ kvs }) => kvs) };
+        expect(abridged(merged), JSON.stringify(option)).to.deep.equal(abridged(expected));
+      }
+    }));
 
   it("refuses a descending order and a filter by revision", () =>
     simulate({ nodes: 1 }, async (cluster) => {

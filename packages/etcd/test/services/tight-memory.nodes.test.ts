@@ -1,6 +1,6 @@
 import { KV } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
-import { Random, itLong, seed } from "@raftkv/kit";
+import { Random, seed } from "@raftkv/kit";
 import { expect } from "chai";
 import { Served, prefix } from "../support/served.js";
 
@@ -47,7 +47,7 @@ describe("etcd's KV service on a node with little memory", () => {
   }
 
   for (const [sort_target, name] of ["key", "version", "creation", "last change", "value"].entries())
-    itLong(`answers concurrent ranges that are sorted by ${name} (C7)`, () =>
+    it(`answers concurrent ranges that are sorted by ${name} (C7) @ci`, () =>
       expectEqual(({ client }) =>
         Promise.all(
           [
@@ -65,8 +65,7 @@ describe("etcd's KV service on a node with little memory", () => {
             return [count, more, shown(kvs)];
           }),
         ),
-      ),
-    );
+      ));
 
   it("returns everything that a transaction has read and deleted (C7)", () =>
     expectEqual(async ({ client }) => {

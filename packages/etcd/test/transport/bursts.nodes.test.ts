@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import type { ClientHttp2Session } from "node:http2";
 import { KV, Lease } from "@raftkv/etcd";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { call } from "./support/node-http2.js";
 import { ServedNode } from "./support/served-node.js";
@@ -24,7 +24,7 @@ describe("a burst of gRPC requests that exceeds the node's memory (E5)", () => {
 
   // A request fits one frame, fits the usual window, or exceeds it.
   for (const bytes of [12_000, 16_384, 40_000]) {
-    itLong(`is slowed and completed beside renewals, with values of ${bytes} bytes`, async () => {
+    it(`is slowed and completed beside renewals, with values of ${bytes} bytes @ci`, async () => {
       const usualWindow = session.remoteSettings.initialWindowSize as number;
       // On a busy machine the client looks distant, and its long messages may earn it a wide window.
       const hasWindow = (): boolean => (session.remoteSettings.initialWindowSize ?? 0) >= usualWindow;

@@ -1,6 +1,5 @@
 // A message that exceeds HTTP/2's flow-control window costs an extra round trip. After a connection's first long
 // message, the node widens its windows if memory allows. The tests count round trips in simulated time.
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import type * as Etcd from "@raftkv/etcd";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -48,7 +47,7 @@ describe("etcd's API over long links", () => {
       for (let left = 5; left > 0; left -= 1) expect(Math.floor(await put(1e6))).to.equal(1);
     }));
 
-  itLong("gives wide windows to few connections, and passes on those of a closed or idle one (E5)", () =>
+  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5) @ci", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const [first, second, third] = [
         await farClient(cluster),
@@ -65,20 +64,18 @@ describe("etcd's API over long links", () => {
       await pause(80_000);
       expect(await third.twoLongPuts()).to.deep.equal(WIDENED);
       expect(await second.twoLongPuts()).to.deep.equal(STAYED_NARROW);
-    }),
-  );
+    }));
 
-  itLong("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
+  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5) @ci", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put, twoLongPuts } = await farClient(cluster);
       expect(await twoLongPuts()).to.deep.equal(WIDENED);
       await Promise.all(Array.from({ length: 28 }, () => put(1e6)));
       await pause(10_000);
       expect((await twoLongPuts())[1]).to.equal(1);
-    }),
-  );
+    }));
 
-  itLong("answers 256 concurrent writers after one round trip to the leader and one to a follower", () =>
+  it("answers 256 concurrent writers after one round trip to the leader and one to a follower @ci", () =>
     simulate({}, async (cluster) => {
       const { put } = await farClient(cluster);
       const averageOfThreePuts = async (_: unknown, at: number): Promise<number> => {
@@ -87,10 +84,9 @@ describe("etcd's API over long links", () => {
       };
       const trips = await Promise.all(Array.from({ length: 256 }, averageOfThreePuts));
       expect(Math.max(...trips)).to.be.below(2.5);
-    }),
-  );
+    }));
 
-  itLong("sends a restarted follower megabytes in each round trip", () =>
+  it("sends a restarted follower megabytes in each round trip @ci", () =>
     simulate({ settings: { walSegmentBytes: "4MiB" } }, async (cluster) => {
       const { leader, put } = await farClient(cluster);
       const follower = cluster.others(leader)[0] as string;
@@ -102,6 +98,5 @@ describe("etcd's API over long links", () => {
       while ((await cluster.status(follower).catch(() => null))?.revision !== revision) await pause(5);
       // The 24 MiB are three windows. The rest is the start, the handshakes and the probe.
       expect((cluster.world.nowMs - fromMs) / TRIP_MS).to.be.below(16);
-    }),
-  );
+    }));
 });

@@ -1,5 +1,5 @@
 // `PastReads` answers queries about the past: the history of a range, the revision at a time, and an undo's dry run.
-import { failure, itLong, standIn } from "@raftkv/kit";
+import { failure, standIn } from "@raftkv/kit";
 import { PLAIN_PUT } from "@raftkv/protocol";
 import type { HistoryQuery, KeyRange, UndoQuery } from "@raftkv/protocol";
 import { CompactedError, FutureRevisionError } from "@raftkv/store";
@@ -183,53 +183,50 @@ describe("PastReads", () => {
     });
   });
 
-  itLong(
-    "ends a page within a key that has many changes, and finds the same over all pages (C5)",
-    async () => {
-      const log = await openLog();
-      await log.apply(put("busy", "ann's"), BY_ANN);
-      const deletion = await write(log, del("busy"), BY_ANN);
-      for (let count = 0; count < 25_000; count += 1) {
-        await log.apply(put("busy", ""), BY_BOB);
-        await log.apply(del("busy"), BY_BOB);
-      }
-      const last = await write(log, put("busy", "ann's again"), BY_ANN);
-      const span = { fromRevision: deletion, toRevision: last };
+  it("ends a page within a key that has many changes, and finds the same over all pages (C5) @ci", async () => {
+    const log = await openLog();
+    await log.apply(put("busy", "ann's"), BY_ANN);
+    const deletion = await write(log, del("busy"), BY_ANN);
+    for (let count = 0; count < 25_000; count += 1) {
+      await log.apply(put("busy", ""), BY_BOB);
+      await log.apply(del("busy"), BY_BOB);
+    }
+    const last = await write(log, put("busy", "ann's again"), BY_ANN);
+    const span = { fromRevision: deletion, toRevision: last };
 
-      /** Follows `next`, and returns the revisions that each page has found. */
-      async function pages(
-        read: (range: KeyRange) => Promise<[Uint8Array | null, readonly { revision: number }[]]>,
-      ) {
-        const found = [];
-        for (let start: Uint8Array | null = ALL_KEYS.start; start !== null;) {
-          const [next, items] = await read({ start, end: null });
-          found.push(items.map(({ revision }) => revision));
-          start = next;
-        }
-        return found;
+    /** Follows `next`, and returns the revisions that each page has found. */
+    async function pages(
+      read: (range: KeyRange) => Promise<[Uint8Array | null, readonly { revision: number }[]]>,
+    ) {
+      const found = [];
+      for (let start: Uint8Array | null = ALL_KEYS.start; start !== null;) {
+        const [next, items] = await read({ start, end: null });
+        found.push(items.map(({ revision }) => revision));
+        start = next;
       }
-      const checking = (query: Partial<UndoQuery>) =>
-        pages(async (part) => {
-          const { changes, next } = await checkUndo(log, { ...span, by: "ann", ...query, range: part });
-          return [next, changes];
-        });
-      expect(await checking(REVERT)).to.deep.equal([[], [], [last, deletion]]);
-      expect(await checking({ ...REVERT, by: "bob" })).to.deep.equal([[], [], [deletion + 1]]);
-      expect(await checking({})).to.deep.equal([[], [], [deletion]]);
-      const listed = await pages(async (part) => {
-        const query = {
-          ...span,
-          range: part,
-          limit: 9,
-          isDeleted: false,
-          filter: { by: "ann", isFolded: false },
-        };
-        const { next, revisions } = await log.machine.past.history(query, VIEWER);
-        return [next, revisions];
+      return found;
+    }
+    const checking = (query: Partial<UndoQuery>) =>
+      pages(async (part) => {
+        const { changes, next } = await checkUndo(log, { ...span, by: "ann", ...query, range: part });
+        return [next, changes];
       });
-      expect(listed).to.deep.equal([[], [], [last, deletion]]);
-    },
-  );
+    expect(await checking(REVERT)).to.deep.equal([[], [], [last, deletion]]);
+    expect(await checking({ ...REVERT, by: "bob" })).to.deep.equal([[], [], [deletion + 1]]);
+    expect(await checking({})).to.deep.equal([[], [], [deletion]]);
+    const listed = await pages(async (part) => {
+      const query = {
+        ...span,
+        range: part,
+        limit: 9,
+        isDeleted: false,
+        filter: { by: "ann", isFolded: false },
+      };
+      const { next, revisions } = await log.machine.past.history(query, VIEWER);
+      return [next, revisions];
+    });
+    expect(listed).to.deep.equal([[], [], [last, deletion]]);
+  });
 
   describe("a page of checkUndo (C7)", () => {
     const DELETED_AT = 2;

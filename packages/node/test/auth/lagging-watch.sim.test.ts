@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -21,7 +21,7 @@ async function annAtFollower(cluster: SimulatedCluster) {
 }
 
 describe("a watch that began after its permission was granted (A2)", () => {
-  itLong("is not denied by a member that has no leader and has missed the grant", () =>
+  it("is not denied by a member that has no leader and has missed the grant @ci", () =>
     simulate({}, async (cluster) => {
       const { ann, follower, leader, other, root } = await annAtFollower(cluster);
       const cuts = [leader, other].map((from) => cluster.cut(from, follower));
@@ -36,8 +36,7 @@ describe("a watch that began after its permission was granted (A2)", () => {
       expect(watch.endReason).to.equal(null);
       for (const end of cuts) end();
       expect((await watch[Symbol.asyncIterator]().next()).value).to.include({ revision });
-    }),
-  );
+    }));
 
   it("outlives an earlier revocation that its member applies late", () =>
     simulate({ settings: { electionTimeoutMs: 2_000 } }, async (cluster) => {

@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { ServiceConnection } from "@raftkv/node";
@@ -81,7 +81,7 @@ const untilOpen = (cluster: SimulatedCluster, name: string) =>
   until(`${name} has its store`, () => cluster.inNode(name, (_node, service) => service.data() !== null));
 
 describe("authentication on three members, some of which lag", () => {
-  itLong("after a revocation, no write succeeds and no watch gets an event, at any member (A2)", () =>
+  it("after a revocation, no write succeeds and no watch gets an event, at any member (A2) @ci", () =>
     simulate({}, async (cluster) => {
       const ticket = await enableWithTicket(cluster);
       const watched: Watched[] = [];
@@ -112,8 +112,7 @@ describe("authentication on three members, some of which lag", () => {
         expect(end?.code).to.equal("PERMISSION_DENIED");
         expect(Math.max(...revisions)).to.be.below(marker);
       }
-    }),
-  );
+    }));
 
   // n1 and n2 are killed so that n3 can neither learn of the change nor confirm that authentication is still off.
   it("a member that has missed `auth enable` gives its snapshot only to root (A6)", () =>
@@ -144,7 +143,7 @@ describe("authentication on three members, some of which lag", () => {
       });
     }));
 
-  itLong("a member without a leader answers UNAVAILABLE to a ticket of a user it may have missed (A5)", () =>
+  it("a member without a leader answers UNAVAILABLE to a ticket of a user it may have missed (A5) @ci", () =>
     simulate({}, async (cluster) => {
       const ticket = Buffer.from(await enableWithTicket(cluster), "base64url");
       // The first byte makes this the ticket of a later user.
@@ -158,6 +157,5 @@ describe("authentication on three members, some of which lag", () => {
       expect(outcome(await ask(cluster, "n1", login))).to.equal("UNAVAILABLE");
       await cluster.start("n2");
       expect(outcome(await ask(cluster, "n1", login))).to.equal("LOGIN_FAILED");
-    }),
-  );
+    }));
 });

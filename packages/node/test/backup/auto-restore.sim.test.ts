@@ -1,6 +1,6 @@
 // `bucket.impair` makes the backup location fail or hang, for the requests that `hits` selects, and returns a function
 // that ends the fault. `linesLike` counts the nodes' log lines that match. `probe` returns a page's status and text.
-import { byTier, itLong, until } from "@raftkv/kit";
+import { byTier, until } from "@raftkv/kit";
 import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster, SimulatedClusterOptions } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -114,7 +114,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     "cluster files": { settings: WITH_FILE },
   };
   for (const [kind, options] of Object.entries(kinds)) {
-    itLong(`is restored twice in a row with ${kind}, and repeats no revision`, () =>
+    it(`is restored twice in a row with ${kind}, and repeats no revision @ci`, () =>
       simulate(options, async (cluster) => {
         for (const value of ["first", "second"]) {
           const seenRevision = await writeAndLoseAll(cluster, value);
@@ -122,10 +122,9 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
           await expectRestored(cluster, value, seenRevision);
         }
         expect(await cluster.backup.catalog(), "the first cluster and two restored ones").to.have.length(3);
-      }),
-    );
+      }));
 
-    itLong(`is restored with ${kind} although the power fails during the restores`, () =>
+    it(`is restored with ${kind} although the power fails during the restores @ci`, () =>
       simulate(options, async (cluster) => {
         const seenRevision = await writeAndLoseAll(cluster, "value");
         cutPowerDuringRestores(cluster, byTier(4, 10));
@@ -135,20 +134,18 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         await pause(100);
         expect(linesLike(cluster, /loses power/), "power losses").to.be.above(0);
         await expectRestored(cluster, "value", seenRevision);
-      }),
-    );
+      }));
   }
 
-  itLong("is restored with cluster files and join: true", () =>
+  it("is restored with cluster files and join: true @ci", () =>
     simulate({ settings: WITH_FILE }, async (cluster) => {
       for (const name of cluster.names) cluster.configure(name, { join: true });
       const seenRevision = await writeAndLoseAll(cluster, "value");
       launchAll(cluster);
       await expectRestored(cluster, "value", seenRevision);
-    }),
-  );
+    }));
 
-  itLong("passes its liveness probes while one founder's restore takes long", () =>
+  it("passes its liveness probes while one founder's restore takes long @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const seenRevision = await writeAndLoseAll(cluster, "value");
       const endFault = cluster.backup.bucket.impair({
@@ -160,19 +157,17 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       for (const name of cluster.names) expect(await probe(cluster, name, "/health")).to.match(/^200/);
       endFault();
       await expectRestored(cluster, "value", seenRevision);
-    }),
-  );
+    }));
 
-  itLong("discards an unfinished restore, and restores again", () =>
+  it("discards an unfinished restore, and restores again @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const seenRevision = await writeAndLoseAll(cluster, "value");
       await crashBeforeRestoreEnds(cluster);
       launchAll(cluster);
       await expectRestored(cluster, "value", seenRevision);
-    }),
-  );
+    }));
 
-  itLong("discards an unfinished restore, and begins empty without the backup", () =>
+  it("discards an unfinished restore, and begins empty without the backup @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       await writeAndLoseAll(cluster, "value");
       await crashBeforeRestoreEnds(cluster);
@@ -180,10 +175,9 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       launchAll(cluster);
       await allVote(cluster);
       expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
-    }),
-  );
+    }));
 
-  itLong("is restored although the location fails some requests for a while", () =>
+  it("is restored although the location fails some requests for a while @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const seenRevision = await writeAndLoseAll(cluster, "value");
       const random = cluster.world.random.fork();
@@ -192,10 +186,9 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await pause(AMPLE_MS);
       endFault();
       await expectRestored(cluster, "value", seenRevision);
-    }),
-  );
+    }));
 
-  itLong("restores nothing if a gap lies before the backup's end", () =>
+  it("restores nothing if a gap lies before the backup's end @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeAndLoseAll(cluster, "value");
@@ -204,11 +197,10 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await pause(AMPLE_MS);
       expect(linesLike(cluster, /restored cluster/)).to.equal(0);
       expect(linesLike(cluster, /BACKUP_GAP/)).to.be.above(0);
-    }),
-  );
+    }));
 
   for (const [kind, settings] of Object.entries({ without: RESTORING, with: WITH_FILE }))
-    itLong(`does not fall back on an older cluster's backup, ${kind} cluster files`, () =>
+    it(`does not fall back on an older cluster's backup, ${kind} cluster files @ci`, () =>
       simulate({ settings }, async (cluster) => {
         const { bucket } = cluster.backup;
         const seenRevision = await writeAndLoseAll(cluster, "first");
@@ -222,8 +214,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         expect(await probe(cluster, "n1", "/ready")).to.contain(
           `no complete snapshot of cluster ${clusterId}`,
         );
-      }),
-    );
+      }));
 
   it("starts over if an object arrives during the replay", () =>
     simulate({ nodes: 1, settings: RESTORING }, async (cluster) => {
@@ -243,14 +234,13 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
 
 describe("empty founders with --backup-to (B10)", () => {
   for (const [flag, settings] of Object.entries({ "--auto": WAITING, "--init": SHORT_PERIODS }))
-    itLong(`form no cluster with ${flag} if the location has a backup, and report BACKUP_EXISTS`, () =>
+    it(`form no cluster with ${flag} if the location has a backup, and report BACKUP_EXISTS @ci`, () =>
       simulate({ settings }, async (cluster) => {
         await writeAndLoseAll(cluster, "value");
         launchAll(cluster);
         await expectNoCluster(cluster, ...cluster.names);
         expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*backup restore.*BACKUP_EXISTS/);
-      }),
-    );
+      }));
 
   it("form no single-node cluster if the location has a backup", () =>
     simulate({ nodes: 1, settings: WAITING }, async (cluster) => {
@@ -299,7 +289,7 @@ describe("an empty node with --auto-restore (B11)", () => {
       expect(linesLike(cluster, RESTORE_BEGINS)).to.equal(0);
     }));
 
-  itLong("restores nothing if two of three disks are lost, whether or not the third member runs", () =>
+  it("restores nothing if two of three disks are lost, whether or not the third member runs @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       await backUpOneKey(cluster);
       cluster.kill("n3");
@@ -307,11 +297,10 @@ describe("an empty node with --auto-restore (B11)", () => {
       await expectNoCluster(cluster, "n1", "n2");
       cluster.launch("n3");
       await expectNoCluster(cluster, "n1", "n2");
-    }),
-  );
+    }));
 
   // With `hasGrown`, n1 has founded the cluster alone, so its list names no other member. n3 stays up and dials it.
-  itLong("restores nothing while a member that is not in its list keeps dialling it", () =>
+  it("restores nothing while a member that is not in its list keeps dialling it @ci", () =>
     simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
       await backUpOneKey(cluster);
       cluster.kill("n2");
@@ -321,10 +310,9 @@ describe("an empty node with --auto-restore (B11)", () => {
       // A restore would begin after fifteen periods, or after thirty if the backup has changed in the first fifteen.
       await pause(30_000);
       await expectNoCluster(cluster, "n1");
-    }),
-  );
+    }));
 
-  itLong("restores only after the old cluster has stopped writing to the location", () =>
+  it("restores only after the old cluster has stopped writing to the location @ci", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const old = cluster.names;
       const client = await cluster.connect();
@@ -338,6 +326,5 @@ describe("an empty node with --auto-restore (B11)", () => {
       for (const name of old) cluster.kill(name);
       await until("the new node leads", async () => (await cluster.status("new")).role === "leader", SLOWLY);
       expect((await cluster.status("new")).revision).to.be.above(BUMP_MIN);
-    }),
-  );
+    }));
 });

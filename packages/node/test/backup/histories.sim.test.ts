@@ -2,7 +2,7 @@
 // consists of snapshots and of "log objects", each of which holds a range of log entries. Most tests kill all nodes
 // before they tamper with the bucket, so that no leader writes there meanwhile. The point null is the backup's end.
 // `backedUp` waits until the backup has all that the leader has applied.
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -49,7 +49,7 @@ async function putHistory(cluster: SimulatedCluster, value: string, { times = 1 
 
 describe("machines that were rolled back (B3)", () => {
   for (const last of ["log", "snapshot"])
-    itLong(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last}`, () =>
+    it(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last} @ci`, () =>
       simulate({ settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } }, async (cluster) => {
         const { bucket } = cluster.backup;
         await backedUp(cluster);
@@ -80,8 +80,7 @@ describe("machines that were rolled back (B3)", () => {
         expect(backup?.lagMs).to.be.above(2_000);
         expect(bucket.names()).to.deep.equal(namesAtRollback);
         expect(await restoredValue(cluster, null, "history")).to.equal("first");
-      }),
-    );
+      }));
 });
 
 describe("a deposed leader whose listing of the backup is slow (B3)", () => {
@@ -171,7 +170,7 @@ describe("log objects (B2)", () => {
       );
     }));
 
-  itLong("from two clones of a cluster make a restore fail with BACKUP_DIVERGED", () =>
+  it("from two clones of a cluster make a restore fail with BACKUP_DIVERGED @ci", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { objects } = cluster.backup.bucket;
       await putHistory(cluster, "common");
@@ -193,8 +192,7 @@ describe("log objects (B2)", () => {
       expect(error).to.include({ code: "BACKUP_DIVERGED" });
       expect(error.message).to.include("two copies of the cluster");
       expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.include("BACKUP_DIVERGED");
-    }),
-  );
+    }));
 
   it("that are missing make a restore fail with BACKUP_GAP", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
@@ -224,27 +222,23 @@ describe("replaying a backup (B8)", () => {
       expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_DIVERGED" });
     }));
 
-  itLong(
-    "dates a deletion after downtime by the next agreed time, although the clocks disagreed at first",
-    () =>
-      simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
-        await putHistory(cluster, "value");
-        await backedUp(cluster);
-        killAll(cluster);
-        await pause(5 * 60_000);
-        const whileDown = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
-        await pause(5 * 60_000);
-        // The clocks are a day apart from each other while the key is deleted.
-        for (const [at, machine] of [...cluster.machines.values()].entries())
-          machine.wallErrorMs = at * DAY_MS;
-        await cluster.start();
-        await (await cluster.connect()).delete("history");
-        for (const machine of cluster.machines.values()) machine.wallErrorMs = 0;
-        await backedUp(cluster);
-        expect(await restoredValue(cluster, whileDown, "history")).to.equal("value");
-        expect(await restoredValue(cluster, null, "history")).to.equal(null);
-      }),
-  );
+  it("dates a deletion after downtime by the next agreed time, although the clocks disagreed at first @ci", () =>
+    simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
+      await putHistory(cluster, "value");
+      await backedUp(cluster);
+      killAll(cluster);
+      await pause(5 * 60_000);
+      const whileDown = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
+      await pause(5 * 60_000);
+      // The clocks are a day apart from each other while the key is deleted.
+      for (const [at, machine] of [...cluster.machines.values()].entries()) machine.wallErrorMs = at * DAY_MS;
+      await cluster.start();
+      await (await cluster.connect()).delete("history");
+      for (const machine of cluster.machines.values()) machine.wallErrorMs = 0;
+      await backedUp(cluster);
+      expect(await restoredValue(cluster, whileDown, "history")).to.equal("value");
+      expect(await restoredValue(cluster, null, "history")).to.equal(null);
+    }));
 
   it("is not misled by the wall clock of a leader that ships once more after its term", () =>
     simulate({ settings: DEFAULT_PERIODS }, async (cluster, { name }) => {

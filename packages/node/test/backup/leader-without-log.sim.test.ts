@@ -1,5 +1,5 @@
 import type { Client } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -47,7 +47,7 @@ async function electN1(cluster: SimulatedCluster, client: Client): Promise<void>
 }
 
 describe("a member whose log begins beyond the backup's end (B4)", () => {
-  itLong("gets the lead for its priority only once the backup has caught up", () =>
+  it("gets the lead for its priority only once the backup has caught up @ci", () =>
     simulate({ settings }, async (cluster) => {
       const client = await cluster.connect();
       cluster.configure("n1", { leaderPriority: 10 });
@@ -58,8 +58,7 @@ describe("a member whose log begins beyond the backup's end (B4)", () => {
       endOutage();
       await leads(cluster, "n1");
       await expectNoGap(cluster);
-    }),
-  );
+    }));
 
   const ways = {
     "an election": electN1,
@@ -94,16 +93,15 @@ describe("a member whose log begins beyond the backup's end (B4)", () => {
     endOutage();
   }
 
-  itLong("waits for such a member while it restarts", () =>
+  it("waits for such a member while it restarts @ci", () =>
     simulate({ settings }, async (cluster) => {
       await withHolderDown(cluster);
       await pause(15_000);
       await cluster.start("n3");
       await expectNoGap(cluster);
-    }),
-  );
+    }));
 
-  itLong("resumes the backup if that member stays down, and names the cause of the gap", () =>
+  it("resumes the backup if that member stays down, and names the cause of the gap @ci", () =>
     simulate({ settings }, async (cluster) => {
       await withHolderDown(cluster);
       await backedUp(cluster);
@@ -112,6 +110,5 @@ describe("a member whose log begins beyond the backup's end (B4)", () => {
       expect(await until("the loss is reported", loss, SLOWLY)).to.include(
         "because some writes were never copied",
       );
-    }),
-  );
+    }));
 });

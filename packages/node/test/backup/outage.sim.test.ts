@@ -1,6 +1,6 @@
 // `bucket.impair` makes all requests, or those that `hits` selects, hang or fail until its result is called. In the
 // bucket, snapshots/ has the manifests and parts/ their data. `backedUp` waits until the backup has caught up.
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -65,50 +65,47 @@ async function expectGapAfterOutage(cluster: SimulatedCluster, onOutage = (): vo
 
 describe("a cluster whose backup location is unavailable", () => {
   for (const kind of ["hangs", "fails"] as const)
-    itLong(
-      `alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6)`,
-      () =>
-        simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
-          const client = await cluster.connect({ timeoutMs: 20_000 });
-          await writeFor(cluster, client, 30_000);
-          expect(await lagSeconds(cluster)).to.be.below(ALERT_SECONDS);
-          expect(linesLike(cluster, COMPACTED)).to.be.above(0);
+    it(`alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6) @ci`, () =>
+      simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
+        const client = await cluster.connect({ timeoutMs: 20_000 });
+        await writeFor(cluster, client, 30_000);
+        expect(await lagSeconds(cluster)).to.be.below(ALERT_SECONDS);
+        expect(linesLike(cluster, COMPACTED)).to.be.above(0);
 
-          const endOutage = cluster.backup.bucket.impair({ kind });
-          const beganMs = cluster.world.nowMs;
-          const revisionOfMinute = new Map<number, number>();
-          const neverKilled = new Set(cluster.names);
-          for (let minute = 1; minute <= 10; minute += 1) {
-            await writeFor(cluster, client, MINUTE_MS, 3_000);
-            const { revision } = await client.put("minute", String(minute));
-            revisionOfMinute.set(minute, revision);
-            if (minute === 3 || minute === 7) neverKilled.delete(await killAndRestartLeader(cluster));
+        const endOutage = cluster.backup.bucket.impair({ kind });
+        const beganMs = cluster.world.nowMs;
+        const revisionOfMinute = new Map<number, number>();
+        const neverKilled = new Set(cluster.names);
+        for (let minute = 1; minute <= 10; minute += 1) {
+          await writeFor(cluster, client, MINUTE_MS, 3_000);
+          const { revision } = await client.put("minute", String(minute));
+          revisionOfMinute.set(minute, revision);
+          if (minute === 3 || minute === 7) neverKilled.delete(await killAndRestartLeader(cluster));
 
-            const lag = await lagSeconds(cluster);
-            const outSeconds = (cluster.world.nowMs - beganMs) / 1000;
-            // A follower may count from its last listing, a minute before the outage.
-            expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
-            if (minute < 3) continue;
-            for (const name of neverKilled) {
-              const ownLag = await cluster.metric(name, LAG);
-              expect(ownLag, `${name} after ${minute} minutes`).to.be.above(ALERT_SECONDS);
-            }
+          const lag = await lagSeconds(cluster);
+          const outSeconds = (cluster.world.nowMs - beganMs) / 1000;
+          // A follower may count from its last listing, a minute before the outage.
+          expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
+          if (minute < 3) continue;
+          for (const name of neverKilled) {
+            const ownLag = await cluster.metric(name, LAG);
+            expect(ownLag, `${name} after ${minute} minutes`).to.be.above(ALERT_SECONDS);
           }
+        }
 
-          endOutage();
-          await backedUp(cluster);
-          await until("no member has a lag", async () => (await lagSeconds(cluster)) === 0, {
-            ...SLOWLY,
-            limitMs: 70_000,
-          });
-          await expectSound(cluster);
-          expect((await cluster.backup.latest()).snapshots).to.have.length(1);
-          for (const minute of [1, 3, 4, 8, 10]) {
-            const revision = revisionOfMinute.get(minute) ?? 0;
-            expect(await restoredValue(cluster, revision, "minute")).to.equal(String(minute));
-          }
-        }),
-    );
+        endOutage();
+        await backedUp(cluster);
+        await until("no member has a lag", async () => (await lagSeconds(cluster)) === 0, {
+          ...SLOWLY,
+          limitMs: 70_000,
+        });
+        await expectSound(cluster);
+        expect((await cluster.backup.latest()).snapshots).to.have.length(1);
+        for (const minute of [1, 3, 4, 8, 10]) {
+          const revision = revisionOfMinute.get(minute) ?? 0;
+          expect(await restoredValue(cluster, revision, "minute")).to.equal(String(minute));
+        }
+      }));
 
   it("reports the lag while the log is shipped but no snapshot is stored (B6)", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
@@ -126,23 +123,15 @@ describe("a cluster whose backup location is unavailable", () => {
       await backedUp(cluster);
     }));
 
-  itLong(
-    "compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4)",
-    () => {
-      const settings = { ...SHORT_PERIODS, ...SHORT_LOG, logKeepSnapshotBytes: 0 };
-      return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster));
-    },
-  );
+  it("compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4) @ci", () => {
+    const settings = { ...SHORT_PERIODS, ...SHORT_LOG, logKeepSnapshotBytes: 0 };
+    return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster));
+  });
 
-  itLong(
-    "compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4)",
-    () => {
-      const settings = { ...SHORT_PERIODS, ...SHORT_LOG, spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 };
-      return simulate({ settings }, (cluster) =>
-        expectGapAfterOutage(cluster, () => nearlyFillDisks(cluster)),
-      );
-    },
-  );
+  it("compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4) @ci", () => {
+    const settings = { ...SHORT_PERIODS, ...SHORT_LOG, spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 };
+    return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster, () => nearlyFillDisks(cluster)));
+  });
 
   it("replaces a wiped member while its listing hangs, and resumes the backup under it (B5, B10)", () =>
     simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {

@@ -2,7 +2,7 @@
 // that it promises to restore. Members report each deviation as a "finding", until it is repaired or an operator
 // accepts it. The finding "key" is about a member's key file, and "strayKey" means that a leader has encrypted with
 // another key than the recorded one. In the bucket, snapshots/ has the manifests and parts/ their data.
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -167,7 +167,7 @@ describe("the cluster's record of its backup (B12)", () => {
         await untilFindings(cluster, "n1", findingsWithoutOldKey);
       }));
 
-  itLong("is not proposed while a member is older (F10)", () =>
+  it("is not proposed while a member is older (F10) @ci", () =>
     simulate({ settings: VERIFYING, partsOf: { n3: OLD_RELEASE } }, async (cluster) => {
       await writeFor(cluster, await cluster.connect(), 3_000);
       await backedUp(cluster);
@@ -179,8 +179,7 @@ describe("the cluster's record of its backup (B12)", () => {
       upgradeAtNextStart(cluster);
       await restart(cluster, ["n3"], {});
       await untilFindings(cluster, "n3", []);
-    }),
-  );
+    }));
 });
 
 describe("audits and verifications of a backup (B13)", () => {
@@ -238,7 +237,7 @@ describe("audits and verifications of a backup (B13)", () => {
       await untilFindings(cluster, "n1", ["loss"]);
     }));
 
-  itLong("keep reporting more damaged objects than the record can list, until they are repaired", () =>
+  it("keep reporting more damaged objects than the record can list, until they are repaired @ci", () =>
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster, 10_000);
       const names = cluster.backup.bucket.names("/log/").slice(4, 44);
@@ -250,10 +249,9 @@ describe("audits and verifications of a backup (B13)", () => {
       // Flipping the same bits again repairs the objects.
       for (const name of names) flipBit(cluster, name);
       await untilFindings(cluster, "n1", []);
-    }),
-  );
+    }));
 
-  itLong("back off from new snapshots if the location truncates every one", () =>
+  it("back off from new snapshots if the location truncates every one @ci", () =>
     simulate(ALONE, async (cluster) => {
       const { backup } = cluster;
       await fillBackup(cluster);
@@ -262,10 +260,9 @@ describe("audits and verifications of a backup (B13)", () => {
       };
       await writeFor(cluster, await cluster.connect(), 50_000);
       expect(backup.bucket.names("/snapshots/").length).to.be.within(3, 8);
-    }),
-  );
+    }));
 
-  itLong("let pruning delete a damaged snapshot whose loss was accepted", () =>
+  it("let pruning delete a damaged snapshot whose loss was accepted @ci", () =>
     simulate(SHORT_RETENTION, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeSnapshots(cluster, 2);
@@ -276,10 +273,9 @@ describe("audits and verifications of a backup (B13)", () => {
       await writeFor(cluster, await cluster.connect(), 30_000);
       expect(linesLike(cluster, /pruning the backup's snapshots/)).to.equal(0);
       expect(parts.filter((name) => bucket.objects.has(name))).to.deep.equal([]);
-    }),
-  );
+    }));
 
-  itLong("keep reporting a verification that fails, and then that it is overdue", () =>
+  it("keep reporting a verification that fails, and then that it is overdue @ci", () =>
     simulate({ nodes: 1, settings: VERIFYING }, async (cluster) => {
       await fillBackup(cluster);
       const end = cluster.backup.bucket.impair({
@@ -296,12 +292,11 @@ describe("audits and verifications of a backup (B13)", () => {
       end();
       await untilFindings(cluster, "n1", []);
       await leaderReports(cluster, null);
-    }),
-  );
+    }));
 });
 
 describe("the retention (B14)", () => {
-  itLong("is the longest of any member, and falls once all ask for less", () =>
+  it("is the longest of any member, and falls once all ask for less @ci", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const first = await fillBackup(cluster);
       await restart(cluster, ["n1", "n2"], { backupKeepMs: 1_000 });
@@ -316,8 +311,7 @@ describe("the retention (B14)", () => {
       await writeFor(cluster, await cluster.connect(), 6_000);
       await untilFindings(cluster, "n1", []);
       expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);
-    }),
-  );
+    }));
 
   it("falls to the default only if that is set explicitly, not if the setting is omitted", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: "30d" } }, async (cluster) => {
@@ -331,7 +325,7 @@ describe("the retention (B14)", () => {
       await untilFindings(cluster, "n1", []);
     }));
 
-  itLong("costs no listing of old objects while there is nothing to prune (B16)", () =>
+  it("costs no listing of old objects while there is nothing to prune (B16) @ci", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;
       await fillBackup(cluster, 4_000);
@@ -346,8 +340,7 @@ describe("the retention (B14)", () => {
       await pause(10_000);
       // An audit lists the parts too.
       expect(bucket.requests.filter(({ names }) => names[0]?.endsWith("/parts"))).to.have.length.below(3);
-    }),
-  );
+    }));
 });
 
 describe("a restored cluster (B15)", () => {
@@ -360,7 +353,7 @@ describe("a restored cluster (B15)", () => {
       await untilFindings(cluster, "copy", ["shared"]);
     }));
 
-  itLong("rarely lists its predecessor's folder once that has stopped changing (B16)", () =>
+  it("rarely lists its predecessor's folder once that has stopped changing (B16) @ci", () =>
     simulate(ALONE, async (cluster, { clusterId }) => {
       const { requests } = cluster.backup.bucket;
       await fillBackup(cluster);
@@ -369,8 +362,7 @@ describe("a restored cluster (B15)", () => {
       requests.length = 0;
       await pause(80_000);
       expect(requests.filter(({ names }) => names[0] === `${clusterId}/log`).length).to.be.within(1, 2);
-    }),
-  );
+    }));
 
   for (const isAlone of [false, true])
     it(`is never made from a copy of the cluster, even if that ${isAlone ? "alone is left" : "wrote last"}`, () =>
@@ -387,7 +379,7 @@ describe("a restored cluster (B15)", () => {
         expect((await cluster.status("n1")).clusterId).to.equal(null);
       }));
 
-  itLong("keeps a standby as a learner, and is restored although every fifth read fails (B17)", () =>
+  it("keeps a standby as a learner, and is restored although every fifth read fails (B17) @ci", () =>
     simulate(ALONE, async (cluster) => {
       cluster.plan("n2", { join: true, initialCluster: `n1=${cluster.peer("n1")}` });
       const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
@@ -407,6 +399,5 @@ describe("a restored cluster (B15)", () => {
         { role: "voter", willVote: false },
         { role: "learner", willVote: false },
       ]);
-    }),
-  );
+    }));
 });

@@ -1,5 +1,4 @@
 import type { Client } from "@raftkv/client";
-import { itLong } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -29,7 +28,7 @@ async function untilSecondSnapshot(
 }
 
 describe("pruning a backup (B7)", () => {
-  itLong("keeps the retention period restorable, and leaves another cluster's folder alone", () =>
+  it("keeps the retention period restorable, and leaves another cluster's folder alone @ci", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -45,10 +44,9 @@ describe("pruning a backup (B7)", () => {
       expect(bucket.names()).not.to.include(first);
       expect(bucket.names("f".repeat(32))).to.have.length(foreign.length);
       await expectSound(cluster);
-    }),
-  );
+    }));
 
-  itLong("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead", () =>
+  it("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead @ci", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -65,10 +63,9 @@ describe("pruning a backup (B7)", () => {
       await writeFor(cluster, client, 2 * KEEP_MS);
       expect(bucket.names()).not.to.include(first);
       await expectSound(cluster);
-    }),
-  );
+    }));
 
-  itLong("keeps the snapshot before a damaged one, until an intact one is old enough", () =>
+  it("keeps the snapshot before a damaged one, until an intact one is old enough @ci", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first, second } = await untilSecondSnapshot(cluster);
@@ -84,10 +81,9 @@ describe("pruning a backup (B7)", () => {
       expect(bucket.names()).not.to.include(second);
       await leaderReports(cluster, null);
       await expectSound(cluster);
-    }),
-  );
+    }));
 
-  itLong("is not taken for damage by a verification that listed the backup before it", () =>
+  it("is not taken for damage by a verification that listed the backup before it @ci", () =>
     simulate(OPTIONS, async (cluster) => {
       const { backup, product } = cluster;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -101,8 +97,7 @@ describe("pruning a backup (B7)", () => {
         work,
       );
       expect([problems.length, last?.index]).to.deep.equal([0, listed.highestIndex]);
-    }),
-  );
+    }));
 
   it("leaves no snapshot without its parts when a removal breaks off", () =>
     simulate(OPTIONS, async (cluster) => {

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
@@ -63,7 +63,7 @@ describe("a node with a damaged data directory", () => {
     return error as Error;
   }
 
-  itLong("exits if the directory is an older copy that lacks acknowledged entries (R1, R25)", async () => {
+  it("exits if the directory is an older copy that lacks acknowledged entries (R1, R25) @ci", async () => {
     nodes = await startCluster();
     const leader = await nodes.leader();
     const away = leader.name === "n1" ? "n2" : "n1";

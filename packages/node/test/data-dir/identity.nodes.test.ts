@@ -3,7 +3,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
@@ -34,7 +34,7 @@ describe("a node's identity and data directory (R25)", () => {
     expect(await nodes.leader()).to.deep.include({ serverId, clusterId });
   });
 
-  itLong("a mistyped address can be corrected until the cluster has formed", async () => {
+  it("a mistyped address can be corrected until the cluster has formed @ci", async () => {
     nodes = await planCluster({ nodes: 2 });
     const options = nodes.option("n1");
     const [port = 0] = await freePorts(1);
@@ -46,7 +46,7 @@ describe("a node's identity and data directory (R25)", () => {
     await nodes.start();
   });
 
-  itLong("nodes with different member lists form a cluster only once the lists agree", async () => {
+  it("nodes with different member lists form a cluster only once the lists agree @ci", async () => {
     nodes = await planCluster();
     const options = nodes.option("n1");
     const initialCluster = options.initialCluster.filter(({ name }) => name !== "n3");
@@ -153,7 +153,7 @@ describe("a node's identity and data directory (R25)", () => {
     expect(error.message).to.contain(nodes.endpoint("n1"));
   });
 
-  itLong("a cluster forms once every member was reached, and all agree on its id", async () => {
+  it("a cluster forms once every member was reached, and all agree on its id @ci", async () => {
     nodes = await planCluster();
     await nodes.launch("n1");
     await nodes.launch("n2");
@@ -170,25 +170,22 @@ describe("a node's identity and data directory (R25)", () => {
     expect(ids[0]).to.match(/^[0-9a-f]{32}$/);
   });
 
-  itLong(
-    "a wiped member gets a new server id, which the others do not accept under its old name",
-    async () => {
-      nodes = await startCluster();
-      const before = await nodes.leader();
-      const victim = before.name === "n1" ? "n2" : "n1";
-      await nodes.stop(victim);
-      rmSync(nodes.option(victim).dataDir, { recursive: true });
-      const wiped = await nodes.launch(victim);
-      const rest = nodes.options.map((options) => options.name).filter((name) => name !== victim);
-      for (const name of rest) {
-        const record = JSON.parse(readFileSync(join(nodes.option(name).dataDir, "node.json"), "utf8")) as {
-          members: { name: string; serverId: string }[];
-        };
-        const known = record.members.find((member) => member.name === victim)?.serverId;
-        expect(known).to.equal(before.members.find((member) => member.name === victim)?.serverId);
-        expect(known).not.to.equal((await wiped.status()).serverId);
-      }
-      expect(await wiped.status()).to.deep.include({ clusterId: null, role: "forming" });
-    },
-  );
+  it("a wiped member gets a new server id, which the others do not accept under its old name @ci", async () => {
+    nodes = await startCluster();
+    const before = await nodes.leader();
+    const victim = before.name === "n1" ? "n2" : "n1";
+    await nodes.stop(victim);
+    rmSync(nodes.option(victim).dataDir, { recursive: true });
+    const wiped = await nodes.launch(victim);
+    const rest = nodes.options.map((options) => options.name).filter((name) => name !== victim);
+    for (const name of rest) {
+      const record = JSON.parse(readFileSync(join(nodes.option(name).dataDir, "node.json"), "utf8")) as {
+        members: { name: string; serverId: string }[];
+      };
+      const known = record.members.find((member) => member.name === victim)?.serverId;
+      expect(known).to.equal(before.members.find((member) => member.name === victim)?.serverId);
+      expect(known).not.to.equal((await wiped.status()).serverId);
+    }
+    expect(await wiped.status()).to.deep.include({ clusterId: null, role: "forming" });
+  });
 });

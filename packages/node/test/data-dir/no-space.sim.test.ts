@@ -1,4 +1,4 @@
-import { codeOf, itLong, until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { NodeStatus } from "@raftkv/node";
@@ -119,7 +119,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await cluster.start(roomy);
     }));
 
-  itLong("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry", () =>
+  it("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry @ci", () =>
     onSmallDisks(async (cluster, { name, term }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 3 });
@@ -135,10 +135,9 @@ describe("a cluster whose disks are full (W12)", () => {
       expect(await cluster.leader()).to.include({ name, revision, term });
       await setFree(cluster.names, "ample");
       await until("the key expires", async () => (await cluster.leader()).keys === 0);
-    }),
-  );
+    }));
 
-  itLong("lets no lease expire while not even a renewal fits, and advises no compaction then", () =>
+  it("lets no lease expire while not even a renewal fits, and advises no compaction then @ci", () =>
     onSmallDisks(async (cluster, { name }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 10 });
@@ -152,8 +151,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await pause(REPORT_MS);
       expect(await cluster.leader()).to.include({ keys: 1 });
       await until("the abandoned lease ends", async () => (await cluster.leader()).keys === 0);
-    }),
-  );
+    }));
 
   it("refuses range deletes whose history would take the last reserve, and keeps the order of writes", () => {
     const disk = new SmallDisk(100 * MIB);
@@ -241,14 +239,13 @@ describe("a member whose disk is too small for the history (W15)", () => {
     { keys: 1, how: "beside" },
     { keys: 50, how: "only in place of" },
   ])
-    itLong(`recovers after a compaction, if the snapshot fits ${how} its store`, () =>
+    it(`recovers after a compaction, if the snapshot fits ${how} its store @ci`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, { keys });
         await client.compact(revision);
         await until("it has room", async () => !(await cluster.status(small)).diskFull, SLOWLY);
         await expectEqual(cluster, revision);
-      }),
-    );
+      }));
 
   /** Whether the member has given up its store to make room for a snapshot. It marks the store as damaged to do so. */
   const hasGivenUp = (cluster: SimulatedCluster, name: string): boolean =>
@@ -270,7 +267,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
   }
 
   for (const step of [1, 20])
-    itLong(`recovers from a power loss at disk operation ${step} of giving up its store`, () =>
+    it(`recovers from a power loss at disk operation ${step} of giving up its store @ci`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
         losePowerWhileGivingUp(cluster, small, step);
@@ -279,10 +276,9 @@ describe("a member whose disk is too small for the history (W15)", () => {
         await cluster.start(small);
         await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
         await expectEqual(cluster, revision);
-      }),
-    );
+      }));
 
-  itLong("keeps its store while another member is down, since it is the only spare copy", () =>
+  it("keeps its store while another member is down, since it is the only spare copy @ci", () =>
     simulate({ settings }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
       const [, other = ""] = cluster.others(name);
@@ -292,10 +288,9 @@ describe("a member whose disk is too small for the history (W15)", () => {
       expect(await cluster.status(small)).to.include({ diskFull: true, healing: null, keys: 50 });
       await cluster.start(other);
       await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
-    }),
-  );
+    }));
 
-  itLong("loses nothing if two of five give up their stores, and the leader is lost meanwhile", () =>
+  it("loses nothing if two of five give up their stores, and the leader is lost meanwhile @ci", () =>
     simulate(
       { nodes: 5, settings: { ...settings, snapshotBytesPerSecond: "128KiB" } },
       async (cluster, { name }) => {
@@ -312,10 +307,9 @@ describe("a member whose disk is too small for the history (W15)", () => {
         );
         expect(await cluster.settled()).to.include({ keys: 50, revision });
       },
-    ),
-  );
+    ));
 
-  itLong("keeps its store beside a witness, where only one other member has the data", () =>
+  it("keeps its store beside a witness, where only one other member has the data @ci", () =>
     simulate({ settings, witnesses: 1 }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
       await client.compact(revision);
@@ -324,6 +318,5 @@ describe("a member whose disk is too small for the history (W15)", () => {
       const deleted = await client.delete({ prefix: "key/" });
       await client.compact(deleted.revision);
       await until("it is back", async () => (await cluster.status(small)).keys === 0, SLOWLY);
-    }),
-  );
+    }));
 });

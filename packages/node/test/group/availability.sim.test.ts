@@ -1,6 +1,6 @@
 // Writers never pause while members come and go. No setting limits the log or the snapshots, unless a test says so. The
 // defaults are scaled down instead, so that a few megabytes do what gigabytes would. All times are virtual.
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { Patch, SimulatedCluster, SimulatedClusterOptions } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -97,29 +97,26 @@ async function findings(cluster: SimulatedCluster): Promise<string> {
 describe("a member that returns to a busy cluster (R35, R39)", () => {
   for (const nodes of [3, 5])
     for (const second of ["leader", "follower"])
-      (nodes === 3 && second === "leader" ? it : itLong)(
-        `goes on from the log, if a ${second} of ${nodes} members dies at about that time`,
-        () =>
-          underLoad({ nodes }, async (cluster, load) => {
-            const { random } = cluster.world;
-            const [leader, away, other, longDead] = load.names;
-            if (longDead !== undefined) {
-              cluster.kill(longDead);
-              await written(load, 2_500 * KIB);
-            }
-            cluster.kill(away);
-            const missed = await written(load, (400 + random.below(800)) * KIB);
-            cluster.launch(away);
-            await pause(random.below(300));
-            cluster.kill(second === "leader" ? leader : other);
-            await expectBack(cluster, away, boundMs(missed), 0);
-            await written(load, 32 * KIB);
-            expect(load.longestMs, "the longest put").to.be.below(boundMs(missed));
-          }),
-      );
+      it(`goes on from the log, if a ${second} of ${nodes} members dies at about that time${nodes === 3 && second === "leader" ? "" : " @ci"}`, () =>
+        underLoad({ nodes }, async (cluster, load) => {
+          const { random } = cluster.world;
+          const [leader, away, other, longDead] = load.names;
+          if (longDead !== undefined) {
+            cluster.kill(longDead);
+            await written(load, 2_500 * KIB);
+          }
+          cluster.kill(away);
+          const missed = await written(load, (400 + random.below(800)) * KIB);
+          cluster.launch(away);
+          await pause(random.below(300));
+          cluster.kill(second === "leader" ? leader : other);
+          await expectBack(cluster, away, boundMs(missed), 0);
+          await written(load, 32 * KIB);
+          expect(load.longestMs, "the longest put").to.be.below(boundMs(missed));
+        }));
 
   for (const trouble of ["is killed", "cannot write its log"])
-    itLong(`gets its snapshot at full speed once the other follower ${trouble}`, () =>
+    it(`gets its snapshot at full speed once the other follower ${trouble} @ci`, () =>
       underLoad({}, async (cluster, load) => {
         const [leader, away, other] = load.names;
         cluster.kill(away);
@@ -141,10 +138,9 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
         state.reads = false;
         await reading;
         if (trouble !== "is killed") mend();
-      }),
-    );
+      }));
 
-  itLong("votes after one snapshot if it has lost its disk", () =>
+  it("votes after one snapshot if it has lost its disk @ci", () =>
     underLoad({ settings: { auto: true, replaceAfterMs: 1_000 } }, async (cluster, load) => {
       const [, away] = load.names;
       await written(load, 1_200 * KIB);
@@ -154,10 +150,9 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       await expectBack(cluster, away, (512 * KIB) / WRITTEN_BYTES_PER_MS + boundMs(load.bytes), 1);
       await allVote(cluster);
       expect(load.longestMs, "the longest put").to.be.below(OVERHEAD_MS);
-    }),
-  );
+    }));
 
-  itLong("is held to the operator's numbers, even if they equal the defaults, and a finding names them", () =>
+  it("is held to the operator's numbers, even if they equal the defaults, and a finding names them @ci", () =>
     underLoad(
       { settings: { snapshotBytesPerSecond: "64KiB", logKeepBytes: "128KiB" } },
       async (cluster, load) => {
@@ -178,8 +173,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
         cluster.kill(away);
         await until("no limit is named", async () => (await findings(cluster)) === "", { everyMs: 500 });
       },
-    ),
-  );
+    ));
 
   it("says how far it is behind, and whether it gains", () =>
     underLoad({}, async (cluster, load) => {

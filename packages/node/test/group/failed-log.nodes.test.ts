@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { itLong, metricOf, until } from "@raftkv/kit";
+import { metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "@raftkv/node";
@@ -31,7 +31,7 @@ const endOf = (nodes: LocalNodes, name: string): Promise<unknown> =>
   );
 
 describe("a node whose log fails to sync (W1)", () => {
-  itLong("exits with 74 and refuses requests, and the next leader has the acknowledged writes", async () => {
+  it("exits with 74 and refuses requests, and the next leader has the acknowledged writes @ci", async () => {
     const { disk, leader, nodes } = await startOnFailingDisks(3, { walSealAfterMs: "60000" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     await client.ask([putRequest(1, 0, KEY, Buffer.from("kept"))]);

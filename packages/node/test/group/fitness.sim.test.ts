@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -71,7 +71,7 @@ describe("the choice of a leader's successor (R36)", () => {
     // Whichever end of a cut link leads, it reaches no more voters than the other.
     if (what === "reaches fewer voters") continue;
     for (const how of ["is stopped", "is asked to hand over", "has a disk that hangs"])
-      itLong(`passes over a member that ${what}, if the leader ${how}`, () =>
+      it(`passes over a member that ${what}, if the leader ${how} @ci`, () =>
         simulate({ settings: SETTINGS }, async (cluster) => {
           const { client, term } = await arrange(cluster, flaw);
           await writeFor(cluster, client, 2_000);
@@ -84,7 +84,6 @@ describe("the choice of a leader's successor (R36)", () => {
             await pause(8_000);
           }
           expect(await cluster.leader()).to.include({ name: "n3", term: term + 1 });
-        }),
-      );
+        }));
   }
 });

@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { prefixRange } from "@raftkv/protocol";
@@ -33,39 +33,36 @@ async function restartOn(cluster: SimulatedCluster, name: string, mounts: readon
 describe("a member whose disk hangs (R36)", () => {
   for (const role of ["leader", "follower"])
     for (const [mount, place] of Object.entries(DISKS))
-      (role === "leader" && mount === "/data" ? itLong : it)(
-        `is reported with ${place} and holds up no writes for long, if it is the ${role}`,
-        () =>
-          simulate({ settings: SYNCED }, async (cluster) => {
-            await restartOn(cluster, "n1", Object.keys(DISKS));
-            const client = await cluster.connect({ timeoutMs: 15_000 });
-            await client.members.transferLeadership({ to: role === "leader" ? "n1" : "n2" });
-            const { term } = await cluster.settled();
-            const thaw = cluster.machine("n1").disk.freeze(mount);
-            // No write waits for the data directory itself, so its leader stays until the hang has lasted.
-            await writeFor(cluster, client, role === "leader" && mount === "/data" ? 40_000 : 9_000, 1_000);
-            const why = `the disk of ${place} has completed no write for seconds`;
-            expect(await findings(cluster)).to.match(
-              new RegExp(`^n1 has a disk that hangs: ${why}\\. [^\\n]*$`),
-            );
-            const leader = await cluster.leader();
-            expect(leader.name).not.to.equal("n1");
-            expect(leader.term).to.equal(role === "leader" ? term + 1 : term);
-            expect(linesLike(cluster, new RegExp(`handing over to n[23], because ${why}`))).to.equal(
-              leader.term - term,
-            );
-            thaw();
-            await until("it has recovered", async () => (await findings(cluster)) === "");
-            await cluster.converged();
-          }),
-      );
+      it(`is reported with ${place} and holds up no writes for long, if it is the ${role}${role === "leader" && mount === "/data" ? " @ci" : ""}`, () =>
+        simulate({ settings: SYNCED }, async (cluster) => {
+          await restartOn(cluster, "n1", Object.keys(DISKS));
+          const client = await cluster.connect({ timeoutMs: 15_000 });
+          await client.members.transferLeadership({ to: role === "leader" ? "n1" : "n2" });
+          const { term } = await cluster.settled();
+          const thaw = cluster.machine("n1").disk.freeze(mount);
+          // No write waits for the data directory itself, so its leader stays until the hang has lasted.
+          await writeFor(cluster, client, role === "leader" && mount === "/data" ? 40_000 : 9_000, 1_000);
+          const why = `the disk of ${place} has completed no write for seconds`;
+          expect(await findings(cluster)).to.match(
+            new RegExp(`^n1 has a disk that hangs: ${why}\\. [^\\n]*$`),
+          );
+          const leader = await cluster.leader();
+          expect(leader.name).not.to.equal("n1");
+          expect(leader.term).to.equal(role === "leader" ? term + 1 : term);
+          expect(linesLike(cluster, new RegExp(`handing over to n[23], because ${why}`))).to.equal(
+            leader.term - term,
+          );
+          thaw();
+          await until("it has recovered", async () => (await findings(cluster)) === "");
+          await cluster.converged();
+        }));
 
   for (const [mount, handOvers] of [
     ["/data", 0],
     ["/data/groups", 2],
     ["/data/wal", 2],
   ] as const)
-    itLong(`hands over ${handOvers} times if ${DISKS[mount]} keeps hanging on every member in turn`, () =>
+    it(`hands over ${handOvers} times if ${DISKS[mount]} keeps hanging on every member in turn @ci`, () =>
       simulate({ settings: SYNCED }, async (cluster) => {
         for (const name of cluster.names) await restartOn(cluster, name, Object.keys(DISKS));
         const client = await cluster.connect({ timeoutMs: 30_000 });
@@ -79,8 +76,7 @@ describe("a member whose disk hangs (R36)", () => {
         }
         await writing;
         expect((await cluster.leader()).term - term).to.equal(handOvers);
-      }),
-    );
+      }));
 
   it("keeps leading and serving reads while the others could elect nobody without it", () =>
     simulate({}, async (cluster, { name, term }) => {
@@ -107,7 +103,7 @@ describe("a leader that applies nothing although its disks answer (R36)", () => 
       expect(linesLike(cluster, /handing over to n\d, because this node cannot apply entry \d+/)).to.equal(1);
     }));
 
-  itLong("stays through one long entry, even if it needs twice as long as the others", () =>
+  it("stays through one long entry, even if it needs twice as long as the others @ci", () =>
     simulate({}, async (cluster) => {
       for (const name of cluster.names) await restartOn(cluster, name, Object.keys(DISKS));
       const { name: leader, term } = await cluster.leader();
@@ -137,6 +133,5 @@ describe("a leader that applies nothing although its disks answer (R36)", () => 
       );
       expect(cluster.world.nowMs - beganMs).to.be.above(39_000);
       expect(await cluster.leader()).to.deep.include({ name: leader, term, hungDisks: [] });
-    }),
-  );
+    }));
 });

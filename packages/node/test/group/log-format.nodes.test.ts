@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { LOG_FORMAT, NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { Op, putRequest } from "@raftkv/protocol";
@@ -112,19 +112,16 @@ describe("log formats in a rolling upgrade", () => {
       expectNewer(await failureOf("n1"), LOG_FORMAT, 1);
     });
 
-    itLong(
-      "exits with NEWER_FORMAT for an uncommitted entry whose first byte names that format",
-      async () => {
-        nodes = await startCluster({ nodes: 2 });
-        await put(1);
-        await nodes.stop("n1");
-        await nodes.stop("n2");
-        await appendTo("n1", [LOG_FORMAT + 1, 200, 7]);
-        expectNewer(await failureOf("n1"), LOG_FORMAT + 1, LOG_FORMAT);
-      },
-    );
+    it("exits with NEWER_FORMAT for an uncommitted entry whose first byte names that format @ci", async () => {
+      nodes = await startCluster({ nodes: 2 });
+      await put(1);
+      await nodes.stop("n1");
+      await nodes.stop("n2");
+      await appendTo("n1", [LOG_FORMAT + 1, 200, 7]);
+      expectNewer(await failureOf("n1"), LOG_FORMAT + 1, LOG_FORMAT);
+    });
 
-    itLong("exits with NEWER_FORMAT, not a store failure, if the leader sends it such an entry", async () => {
+    it("exits with NEWER_FORMAT, not a store failure, if the leader sends it such an entry @ci", async () => {
       nodes = await planCluster({ nodes: 2 });
       for (const name of ["n1", "n2"]) nodes.parts.set(name, OLDER);
       await nodes.start();

@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { Op, getRequest, putRequest } from "@raftkv/protocol";
@@ -57,7 +57,7 @@ describe("a witness (R24)", () => {
       }
     }));
 
-  itLong("wins the election if only it has the newest entry, replicates that entry, and hands over", () =>
+  it("wins the election if only it has the newest entry, replicates that entry, and hands over @ci", () =>
     simulate(WITH_WITNESS, async (cluster, { name: leader }) => {
       const behind = other(leader);
       await cluster.stop(behind);
@@ -71,8 +71,7 @@ describe("a witness (R24)", () => {
         value: Buffer.from("newest"),
       });
       await expectToServe(cluster, behind, "and on");
-    }),
-  );
+    }));
 
   it("stays a witness without --witness, and a data member refuses to start with that flag", () =>
     simulate(WITH_WITNESS, async (cluster) => {
@@ -87,7 +86,7 @@ describe("a witness (R24)", () => {
       expect(failure.message).to.contain("--witness");
     }));
 
-  itLong("compacts its log only once every data member has the entries", () =>
+  it("compacts its log only once every data member has the entries @ci", () =>
     simulate({ ...WITH_WITNESS, settings: SHORT_LOG }, async (cluster, { name: leader }) => {
       await cluster.stop(other(leader));
       const needed = segmentsOf(cluster, "n3").at(-1);
@@ -103,8 +102,7 @@ describe("a witness (R24)", () => {
       await cluster.stop("n3");
       await cluster.start("n3");
       await expectToServe(cluster, leader, "it starts again on what is left");
-    }),
-  );
+    }));
 });
 
 describe("clusterIdOf (R25)", () => {

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { promisify } from "node:util";
 import { del, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { Protocol } from "@raftkv/node";
@@ -229,7 +229,7 @@ describe("/kv", () => {
       expect(await once(socket, "close")).to.deep.equal([false]);
     });
 
-  itLong("cuts a refused upload that never ends (C7)", async () => {
+  it("cuts a refused upload that never ends (C7) @ci", async () => {
     const socket = connect({ ...address(), allowHalfOpen: true }).on("error", () => undefined);
     socket.resume().write("PUT /kv/big HTTP/1.1\r\nhost: a\r\ncontent-length: 999999999999\r\n\r\n");
     await until("the node has closed it", () => {

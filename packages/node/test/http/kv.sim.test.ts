@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -70,7 +70,7 @@ async function crashLeader(cluster: SimulatedCluster, random: Random): Promise<v
 }
 
 describe("/kv under faults", () => {
-  itLong("applies each acknowledged If-Match update exactly once, and no refused one (C1, C10)", () =>
+  it("applies each acknowledged If-Match update exactly once, and no refused one (C1, C10) @ci", () =>
     simulate({ settings: { requestTimeoutMs: 1_000 } }, async (cluster) => {
       const random = cluster.world.random.fork();
       const client = await cluster.connect({ timeoutMs: 30_000 });
@@ -90,8 +90,7 @@ describe("/kv under faults", () => {
 
       const items = (await client.get("list"))?.text().split(" ");
       expect(items?.filter((item) => !unknown.includes(item))).to.have.members(acknowledged);
-    }),
-  );
+    }));
 
   it("answers 504 for an unknown outcome and 503 for no effect, and lets a read await an election", () =>
     simulate({}, async (cluster, { name }) => {

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "chai";
-import { PATIENT, closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
+import { PATIENT, closeWithTest, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { CLOSE_PROTOCOL_ERROR, CLOSE_TRY_LATER, Op, getRequest, putRequest } from "@raftkv/protocol";
@@ -216,7 +216,7 @@ describe("KeepAlive (C7)", () => {
 });
 
 describe("a client behind a slow link", () => {
-  itLong("is not disconnected for silence while the node's pings queue behind a large reply", async () => {
+  it("is not disconnected for silence while the node's pings queue behind a large reply @ci", async () => {
     const value = Buffer.alloc(24 * 1024 * 1024);
     const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
     const nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });

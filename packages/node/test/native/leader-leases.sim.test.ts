@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import {
@@ -75,7 +75,7 @@ describe("leader leases (R19)", () => {
       expect(await ask(cluster, name, GET)).to.include({ code: "UNAVAILABLE" });
     }));
 
-  itLong("keep their settings across restarts, log compaction and snapshots (R8, R21)", () =>
+  it("keep their settings across restarts, log compaction and snapshots (R8, R21) @ci", () =>
     simulate({ settings: { checkpointEntries: 50, logKeepEntries: 10 } }, async (cluster, { name }) => {
       const [away = ""] = cluster.others(name);
       await switchOn(cluster);
@@ -91,8 +91,7 @@ describe("leader leases (R19)", () => {
       await cluster.start();
       await leaseBegins(cluster);
       for (const { leaderLeases } of await cluster.statuses()) expect(leaderLeases).to.deep.equal(SETTINGS);
-    }),
-  );
+    }));
 
   it("are refused while a member is too old to honour them, or if the margin is too large", () =>
     simulate({ partsOf: { n2: { logFormat: 2 } } }, async (cluster) => {

@@ -1,11 +1,11 @@
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf, itLong } from "@raftkv/kit";
+import { codeOf } from "@raftkv/kit";
 
 const BRIEF = { timeoutMs: 1_000 };
 
 describe("locks and elections during outages", () => {
-  itLong("lock() waits out a lost majority, and a call that timed out leaves no key behind", () =>
+  it("lock() waits out a lost majority, and a call that timed out leaves no key behind @ci", () =>
     simulate({}, async (cluster, { name }) => {
       const [patient, impatient] = [await cluster.connect(BRIEF), await cluster.connect(BRIEF)];
       await patient.put("k", "1");
@@ -20,8 +20,7 @@ describe("locks and elections during outages", () => {
       // This call would time out if the impatient client had left its key in the lock's queue.
       await (await patient.lock("job", BRIEF)).release();
       expect(await patient.count({ prefix: "job/" })).to.equal(0);
-    }),
-  );
+    }));
 
   it("observe() yields every value in order, although the Raft leader is killed", () =>
     simulate({}, async (cluster, { name }) => {

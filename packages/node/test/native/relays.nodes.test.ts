@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { RELAYED_HEADER, RELAY_PATH, encodeRelayed } from "@raftkv/protocol";
@@ -20,30 +20,27 @@ async function hiddenCluster(settings: Readonly<Record<string, string>>) {
 }
 
 describe("a relayed client (C13)", () => {
-  itLong(
-    "acts as its certificate's user, and writes to its own cluster instead of the advertised one",
-    async () => {
-      const { cluster, follower, other } = await hiddenCluster({ ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
-      const options = { endpoints: [cluster.endpoint(follower)], tls: clientTls() };
-      const { auth } = await cluster.connect({ ...options, user: "root", password: "of root" });
-      await auth.addUser("root", "of root");
-      await auth.grant("root", "root");
-      await auth.addRole("own");
-      await auth.allow("own", "readwrite", { prefix: "own/" });
-      await auth.addUser("raftkv test client", null);
-      await auth.grant("raftkv test client", "own");
-      await auth.enable();
-      const client = await cluster.connect(options);
-      const value = Buffer.alloc(1_000_000, 7);
-      await Promise.all([1, 2, 3, 4].map(() => client.put("own/k", value, { previous: true })));
-      expect((await client.get("own/k"))?.version).to.equal(4);
-      expect((await failure(client.put("foreign", "v"))).code).to.equal("PERMISSION_DENIED");
-      expect((await failure(client.members.transferLeadership())).code).to.equal("PERMISSION_DENIED");
-      expect((await other.status("n1")).keys).to.equal(0);
-    },
-  );
+  it("acts as its certificate's user, and writes to its own cluster instead of the advertised one @ci", async () => {
+    const { cluster, follower, other } = await hiddenCluster({ ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
+    const options = { endpoints: [cluster.endpoint(follower)], tls: clientTls() };
+    const { auth } = await cluster.connect({ ...options, user: "root", password: "of root" });
+    await auth.addUser("root", "of root");
+    await auth.grant("root", "root");
+    await auth.addRole("own");
+    await auth.allow("own", "readwrite", { prefix: "own/" });
+    await auth.addUser("raftkv test client", null);
+    await auth.grant("raftkv test client", "own");
+    await auth.enable();
+    const client = await cluster.connect(options);
+    const value = Buffer.alloc(1_000_000, 7);
+    await Promise.all([1, 2, 3, 4].map(() => client.put("own/k", value, { previous: true })));
+    expect((await client.get("own/k"))?.version).to.equal(4);
+    expect((await failure(client.put("foreign", "v"))).code).to.equal("PERMISSION_DENIED");
+    expect((await failure(client.members.transferLeadership())).code).to.equal("PERMISSION_DENIED");
+    expect((await other.status("n1")).keys).to.equal(0);
+  });
 
-  itLong("needs a certificate if the leader wants one, although the relaying node does not", async () => {
+  it("needs a certificate if the leader wants one, although the relaying node does not @ci", async () => {
     const { cluster, follower } = await hiddenCluster({ ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
     const { clientCertificates } = cluster.option(follower);
     cluster.change(follower, { clientCertificates: { ...clientCertificates!, ca: null } });

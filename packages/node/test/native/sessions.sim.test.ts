@@ -2,7 +2,7 @@
 // request. With `answeredBelow`, the client confirms the results of all lower ids. A transaction may name a predecessor
 // as its last argument, which is a request that must be applied first.
 import { expect } from "chai";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import {
@@ -101,7 +101,7 @@ describe("sessions (F3)", () => {
       expect(await client.one(second, { session, answeredBelow: 3 })).to.deep.include(failed);
     }));
 
-  itLong("end when closed or not renewed, and later writes get SESSION_EXPIRED", () =>
+  it("end when closed or not renewed, and later writes get SESSION_EXPIRED @ci", () =>
     withClient(async (client, cluster, leader) => {
       const closed = await openSession(client);
       const place = { session: closed, answeredBelow: 2 };
@@ -119,8 +119,7 @@ describe("sessions (F3)", () => {
       expect(late).to.deep.include(expired);
       expect(await client.one(sessionCloseRequest(6, 0))).to.deep.include({ code: "INVALID_ARGUMENT" });
       expect(await cluster.metric(leader, "raftkv_leases")).to.equal(0);
-    }),
-  );
+    }));
 
   it("do not expire while there is no leader to renew them (F5)", () =>
     withClient(async (client, cluster, leader) => {

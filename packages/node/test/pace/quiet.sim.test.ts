@@ -1,6 +1,6 @@
 // An idle cluster saves CPU by sending fewer heartbeats than the usual 200 in ten seconds. That must not slow its
 // reaction to failures. A lane is one of the connections between two members, and "control" carries the heartbeats.
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { PEER_PORT, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -36,17 +36,16 @@ async function idleLeader(cluster: SimulatedCluster): Promise<{ name: string; te
 }
 
 describe("an idle cluster (R34)", () => {
-  itLong("sends a third of the heartbeats, few pings on unused lanes, and keeps its leader", () =>
+  it("sends a third of the heartbeats, few pings on unused lanes, and keeps its leader @ci", () =>
     simulate({}, async (cluster) => {
       const { name, term } = await idleLeader(cluster);
       expect(await writesOf(cluster, name, "control")).to.be.within(65, 90);
       expect(await writesOf(cluster, name, "bulk")).to.be.within(1, 2);
       await pause(120_000);
       expect(await cluster.settled()).to.include({ name, term });
-    }),
-  );
+    }));
 
-  itLong("keeps the usual heartbeats if any member sets heartbeatMs, even to the default", () =>
+  it("keeps the usual heartbeats if any member sets heartbeatMs, even to the default @ci", () =>
     simulate({}, async (cluster) => {
       const [follower = ""] = cluster.others((await cluster.settled()).name);
       await cluster.stop(follower);
@@ -54,8 +53,7 @@ describe("an idle cluster (R34)", () => {
       await cluster.start(follower);
       const { name } = await idleLeader(cluster);
       expect(await writesOf(cluster, name, "control")).to.be.at.least(190);
-    }),
-  );
+    }));
 
   it("keeps the usual pace while leader leases are on", () =>
     simulate({}, async (cluster) => {
@@ -66,7 +64,7 @@ describe("an idle cluster (R34)", () => {
     }));
 
   // A lane in use is pinged once a second and closed after three missed pings, which takes less than 4,100 ms.
-  itLong("replaces a silent leader as fast as a busy cluster, and closes all lanes to it in time", () =>
+  it("replaces a silent leader as fast as a busy cluster, and closes all lanes to it in time @ci", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;
       for (let round = 0; round < 5; round += 1) {
@@ -95,8 +93,7 @@ describe("an idle cluster (R34)", () => {
         expect(dialled.filter(({ destroyed }) => !destroyed).map(({ lane }) => lane)).to.deep.equal([]);
         for (const mend of mends) mend();
       }
-    }),
-  );
+    }));
 
   it("notices a broken idle lane within four seconds of using it", () =>
     simulate({}, async (cluster) => {

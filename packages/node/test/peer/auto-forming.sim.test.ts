@@ -3,7 +3,7 @@
 //
 // `simulate` hands a test a running cluster of n1, n2 and n3, and the status of its leader. `probe` returns an HTTP
 // status followed by the body.
-import { byTier, codeOf, itLong, until } from "@raftkv/kit";
+import { byTier, codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -101,7 +101,7 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(await probe(cluster, name, "/health")).to.match(/^200 /);
     }));
 
-  itLong("forms none with --cluster-id when all are wiped, until that setting is removed", () =>
+  it("forms none with --cluster-id when all are wiped, until that setting is removed @ci", () =>
     simulate(OPTIONS, async (cluster, { clusterId }) => {
       const setClusterIdOn = (...names: string[]): void => {
         for (const name of cluster.names)
@@ -124,8 +124,7 @@ describe("forming a cluster with --auto (R31)", () => {
       for (const name of cluster.names) cluster.kill(name);
       for (const name of cluster.names) cluster.configure(name, { clusterId: undefined });
       expect((await cluster.start()).clusterId).to.not.equal(clusterId);
-    }),
-  );
+    }));
 
   it("neither resumes nor joins a cluster other than that of --cluster-id", () =>
     simulate(OPTIONS, async (cluster, { members, name }) => {
@@ -156,7 +155,7 @@ describe("forming a cluster with --auto (R31)", () => {
       }
     }));
 
-  itLong("ends with one cluster of three voters, whichever step of forming a wipe interrupts", () =>
+  it("ends with one cluster of three voters, whichever step of forming a wipe interrupts @ci", () =>
     simulate(OPTIONS, async (cluster) => {
       const { world } = cluster;
       const stride = byTier(4, 1);
@@ -174,8 +173,7 @@ describe("forming a cluster with --auto (R31)", () => {
         expect(termsWon, "a term has one leader").to.deep.equal([...new Set(termsWon)]);
         if (wasFormed) break;
       }
-    }),
-  );
+    }));
 
   it("ends with one cluster of the nodes at the listed addresses, if two empty nodes have one name", () =>
     simulate(OPTIONS, async (cluster) => {

@@ -2,7 +2,7 @@ import type { Client } from "@raftkv/client";
 import { PEER_PORT, simulate } from "@raftkv/kit/sim";
 import type { Machine, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf, itLong } from "@raftkv/kit";
+import { codeOf } from "@raftkv/kit";
 import { expectEqual } from "../support/simulated.js";
 
 type Moves = Readonly<Record<string, Machine>>;
@@ -106,15 +106,12 @@ describe("members that come back with their data under other addresses (R25)", (
     await client.close();
   }
 
-  itLong(
-    "find each other by --initial-cluster when all have moved, and need it no more after `member update`",
-    () =>
-      simulate({}, async (cluster) => {
-        await comeBack(cluster, newMachines(cluster, "n1", "n2", "n3"), "new");
-        await updateAll(cluster);
-        await comeBack(cluster, {}, "none");
-      }),
-  );
+  it("find each other by --initial-cluster when all have moved, and need it no more after `member update` @ci", () =>
+    simulate({}, async (cluster) => {
+      await comeBack(cluster, newMachines(cluster, "n1", "n2", "n3"), "new");
+      await updateAll(cluster);
+      await comeBack(cluster, {}, "none");
+    }));
 
   it("find each other without a list if one has not moved, before and after `member update`", () =>
     simulate({}, async (cluster) => {

@@ -2,7 +2,7 @@ import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "chai";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENCE_MS, itLong, metricOf, until } from "@raftkv/kit";
+import { PATIENCE_MS, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
@@ -85,7 +85,7 @@ describe("the peer address before a handshake (C7)", () => {
 
   const untilClosed = (one: Stranger): Promise<boolean> => until("the node has ended it", () => one.isOver);
 
-  itLong("closes a connection that sends nothing, or no hello after its upgrade", async () => {
+  it("closes a connection that sends nothing, or no hello after its upgrade @ci", async () => {
     nodes.change("n1", { handshakeTimeoutMs: 3_000 });
     await nodes.restart();
     const cutBefore = await metric("cut_total");
@@ -121,7 +121,7 @@ describe("the peer address before a handshake (C7)", () => {
     expect(await metric("cut_total")).to.equal(cutBefore + 1);
   });
 
-  itLong("disconnects a refused peer soon, even if the peer does not close", async () => {
+  it("disconnects a refused peer soon, even if the peer does not close @ci", async () => {
     const peer = await stranger().upgraded(PEER_PATH);
     const refusedBefore = await metric("refused_total");
     const hello = {

@@ -3,7 +3,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { forceNewCluster } from "@raftkv/node";
@@ -124,44 +124,41 @@ describe("an older copy of a data directory (R27)", () => {
 
   after(() => nodes.close());
 
-  itLong(
-    "is noticed after all members were stopped, does not start again, and can begin a new cluster",
-    async () => {
-      nodes = await startCluster();
-      const { dataDir } = nodes.option("n1");
-      const older = join(nodes.dir, "older");
-      const floor = await nodes.status("n1");
-      await Promise.all(nodes.names.map((name) => nodes.kill(name)));
-      cpSync(dataDir, older, { recursive: true });
-      // The restart begins a new term, which the copy lacks. Members that return with their own data are accepted.
+  it("is noticed after all members were stopped, does not start again, and can begin a new cluster @ci", async () => {
+    nodes = await startCluster();
+    const { dataDir } = nodes.option("n1");
+    const older = join(nodes.dir, "older");
+    const floor = await nodes.status("n1");
+    await Promise.all(nodes.names.map((name) => nodes.kill(name)));
+    cpSync(dataDir, older, { recursive: true });
+    // The restart begins a new term, which the copy lacks. Members that return with their own data are accepted.
+    await nodes.start();
+    const { term } = await nodes.leader();
+    await nodes.stop("n1");
+    await until("n2 remembers n1 in that term", async () => {
+      const floors = readWatermarks(nodes.option("n2").dataDir);
+      if (floors.some((one) => one.serverId === floor.serverId && one.term >= term)) return true;
       await nodes.start();
-      const { term } = await nodes.leader();
       await nodes.stop("n1");
-      await until("n2 remembers n1 in that term", async () => {
-        const floors = readWatermarks(nodes.option("n2").dataDir);
-        if (floors.some((one) => one.serverId === floor.serverId && one.term >= term)) return true;
-        await nodes.start();
-        await nodes.stop("n1");
-        return null;
-      });
-      await Promise.all(nodes.names.map((name) => nodes.stop(name)));
-      rmSync(dataDir, { recursive: true });
-      cpSync(older, dataDir, { recursive: true });
+      return null;
+    });
+    await Promise.all(nodes.names.map((name) => nodes.stop(name)));
+    rmSync(dataDir, { recursive: true });
+    cpSync(older, dataDir, { recursive: true });
 
-      await nodes.launch("n2");
-      const error = await (await nodes.launch("n1")).ended.catch((failure: unknown) => failure);
-      expect(error).to.have.property("code", "OLDER_COPY");
-      expect(exitCodeOf(error)).to.equal(76);
-      expect(String(error)).to.contain("n2 remembers").and.to.contain("`raftkv member remove n1`");
-      await Promise.all(nodes.names.map((name) => nodes.stop(name)));
-      expect(await nodes.launch("n1").catch((failure: unknown) => failure)).to.have.property(
-        "code",
-        "OLDER_COPY",
-      );
+    await nodes.launch("n2");
+    const error = await (await nodes.launch("n1")).ended.catch((failure: unknown) => failure);
+    expect(error).to.have.property("code", "OLDER_COPY");
+    expect(exitCodeOf(error)).to.equal(76);
+    expect(String(error)).to.contain("n2 remembers").and.to.contain("`raftkv member remove n1`");
+    await Promise.all(nodes.names.map((name) => nodes.stop(name)));
+    expect(await nodes.launch("n1").catch((failure: unknown) => failure)).to.have.property(
+      "code",
+      "OLDER_COPY",
+    );
 
-      await forceNewCluster(dataDir, () => true);
-      await nodes.launch("n1");
-      expect((await nodes.leader()).name).to.equal("n1");
-    },
-  );
+    await forceNewCluster(dataDir, () => true);
+    await nodes.launch("n1");
+    expect((await nodes.leader()).name).to.equal("n1");
+  });
 });

@@ -1,6 +1,6 @@
 // A cluster that has grown has members that its founders' --initial-cluster does not list. Wiped founders could then
 // form a second cluster. They must not do so once a member of the first has "called", that is, dialled them (R33).
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -28,7 +28,7 @@ async function foreignTo(cluster: SimulatedCluster, name: string): Promise<strin
 
 describe("an empty node of a cluster that has grown (R33)", () => {
   for (const downMs of [0, 30_000]) {
-    itLong(`is replaced after ${downMs} ms, although it lists only itself`, () =>
+    it(`is replaced after ${downMs} ms, although it lists only itself @ci`, () =>
       simulate(GROWN, async (cluster, { clusterId }) => {
         await (await cluster.connect()).put("k", "v");
         cluster.wipe("n1");
@@ -37,11 +37,10 @@ describe("an empty node of a cluster that has grown (R33)", () => {
         await allVote(cluster);
         expect(await clusterIds(cluster)).to.deep.equal([clusterId, clusterId, clusterId]);
         expect(await cluster.settled()).to.include({ keys: 1 });
-      }),
-    );
+      }));
   }
 
-  itLong("forms no cluster with --init after a call, until it restarts while the caller is down", () =>
+  it("forms no cluster with --init after a call, until it restarts while the caller is down @ci", () =>
     simulate({ nodes: 4, hasGrown: true }, async (cluster, { clusterId }) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -60,11 +59,10 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       for (const name of founders) cluster.kill(name);
       for (const name of founders) cluster.launch(name);
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
-    }),
-  );
+    }));
 
   // Only n1 is up when n4 calls. n4 then loses its data too, but n5 is merely down and may still have its own.
-  itLong("blocks the other founders too, while any member of its caller's cluster may have data", () =>
+  it("blocks the other founders too, while any member of its caller's cluster may have data @ci", () =>
     simulate({ nodes: 5, hasGrown: true }, async (cluster) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -78,8 +76,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await pause(AMPLE_MS);
       expect(await clusterIds(cluster)).to.deep.equal([null, null, null, null]);
       expect(await probe(cluster, "n2", "/ready")).to.match(/^503 .*n5.*restart n1/);
-    }),
-  );
+    }));
 
   it("forms a cluster with --init once its callers have come back empty", () =>
     simulate({}, async (cluster, { clusterId }) => {
@@ -142,7 +139,7 @@ describe("a listed member of another cluster (R33)", () => {
       await until("n2 is forgotten", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
     }));
 
-  itLong("may be a removed member, which can form a new cluster although the old one probes it", () =>
+  it("may be a removed member, which can form a new cluster although the old one probes it @ci", () =>
     simulate({ settings: AUTO }, async (cluster) => {
       await (await cluster.connect()).members.remove("n3");
       await pause(AMPLE_MS);
@@ -156,8 +153,7 @@ describe("a listed member of another cluster (R33)", () => {
       cluster.launch("n4");
       await allVote(cluster);
       await until("n1 reports n3", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
-    }),
-  );
+    }));
 });
 
 // /reached passes once a node and every live voter have reached each other.

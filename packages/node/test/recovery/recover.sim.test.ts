@@ -1,6 +1,6 @@
 // A majority is destroyed, and the survivors are recovered as the manual says. Each write has a key of its own, and its
 // revision stands for a fencing token.
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { CLUSTER_FILE, ROOMY_BYTES, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -130,63 +130,59 @@ describe("raftkv recover (R37)", () => {
     [5, true],
     [5, false],
   ] as const)
-    (nodes === 3 ? it : itLong)(
-      `keeps every acknowledged write that is left of ${nodes} nodes ${hasBackup ? "and" : "without"} a backup, and all return`,
-      () =>
-        simulate(
-          {
-            nodes,
-            settings: {
-              ...(hasBackup ? SHORT_PERIODS : WITHOUT_BACKUP),
-              ...SHORT_LOG,
-              ...AUTO,
-              clusterFile: CLUSTER_FILE,
-            },
+    it(`keeps every acknowledged write that is left of ${nodes} nodes ${hasBackup ? "and" : "without"} a backup, and all return${nodes === 3 ? "" : " @ci"}`, () =>
+      simulate(
+        {
+          nodes,
+          settings: {
+            ...(hasBackup ? SHORT_PERIODS : WITHOUT_BACKUP),
+            ...SHORT_LOG,
+            ...AUTO,
+            clusterFile: CLUSTER_FILE,
           },
-          async (cluster) => {
-            const survivors = cluster.world.random
-              .fork()
-              .shuffled(cluster.names)
-              .slice(0, (nodes - 1) / 2);
-            if (hasBackup) await backedUp(cluster);
-            const acknowledged = await destroyUnderLoad(cluster, survivors);
-            let held = hasBackup ? ((await cluster.backup.latest()).periods.at(-1)?.to.revision ?? 0) : 0;
-            for (const name of survivors)
-              held = Math.max(held, await lastHeldBy(cluster, name, acknowledged));
+        },
+        async (cluster) => {
+          const survivors = cluster.world.random
+            .fork()
+            .shuffled(cluster.names)
+            .slice(0, (nodes - 1) / 2);
+          if (hasBackup) await backedUp(cluster);
+          const acknowledged = await destroyUnderLoad(cluster, survivors);
+          let held = hasBackup ? ((await cluster.backup.latest()).periods.at(-1)?.to.revision ?? 0) : 0;
+          for (const name of survivors) held = Math.max(held, await lastHeldBy(cluster, name, acknowledged));
 
-            let [chosen, other] = survivors as [string, string?];
-            await cluster.stop(chosen);
-            const { obstacle } = await look(cluster, chosen);
-            if (obstacle !== null && other !== undefined) {
-              expect(obstacle.message).to.include(`${other} has a newer log`);
-              cluster.launch(chosen);
-              await cluster.stop(other);
-              [chosen, other] = [other, chosen];
-            }
-            const { record } = await recover(cluster, chosen);
-            cluster.onFailed = (name, error) =>
-              expect({ name, error }).to.nested.include({ name: other, "error.code": "RECOVERED" });
-            const kept = [...acknowledged].flatMap(([key, revision]) => (revision <= held ? key : []));
-            await expectRecovered(cluster, chosen, kept, acknowledged);
+          let [chosen, other] = survivors as [string, string?];
+          await cluster.stop(chosen);
+          const { obstacle } = await look(cluster, chosen);
+          if (obstacle !== null && other !== undefined) {
+            expect(obstacle.message).to.include(`${other} has a newer log`);
+            cluster.launch(chosen);
+            await cluster.stop(other);
+            [chosen, other] = [other, chosen];
+          }
+          const { record } = await recover(cluster, chosen);
+          cluster.onFailed = (name, error) =>
+            expect({ name, error }).to.nested.include({ name: other, "error.code": "RECOVERED" });
+          const kept = [...acknowledged].flatMap(([key, revision]) => (revision <= held ? key : []));
+          await expectRecovered(cluster, chosen, kept, acknowledged);
 
-            if (other !== undefined) {
-              await cluster.stop(other);
-              await cluster.onMachine(other, (options) =>
-                cluster.product.rejoin(options, record.clusterId ?? ""),
-              );
-            }
-            for (const name of cluster.others(chosen)) cluster.launch(name);
-            await allVote(cluster);
-            const states = (await cluster.converged()).map(
-              ({ clusterId, stateHash }) => `${clusterId} ${stateHash}`,
+          if (other !== undefined) {
+            await cluster.stop(other);
+            await cluster.onMachine(other, (options) =>
+              cluster.product.rejoin(options, record.clusterId ?? ""),
             );
-            expect(new Set(states).size).to.equal(1);
-            if (!hasBackup) return;
-            await backedUp(cluster);
-            await expectSound(cluster);
-          },
-        ),
-    );
+          }
+          for (const name of cluster.others(chosen)) cluster.launch(name);
+          await allVote(cluster);
+          const states = (await cluster.converged()).map(
+            ({ clusterId, stateHash }) => `${clusterId} ${stateHash}`,
+          );
+          expect(new Set(states).size).to.equal(1);
+          if (!hasBackup) return;
+          await backedUp(cluster);
+          await expectSound(cluster);
+        },
+      ));
 
   it("changes nothing by its look, and says that the backup is newer, and when the last write was", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
@@ -202,7 +198,7 @@ describe("raftkv recover (R37)", () => {
       expect(contentsOf(cluster, "n2")).to.deep.equal(before);
     }));
 
-  itLong("finishes when it is run again, wherever it was killed, and keeps the old data in one place", () =>
+  it("finishes when it is run again, wherever it was killed, and keeps the old data in one place @ci", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const acknowledged = await leaveBehind(cluster, "n2");
       const machine = cluster.machine("n2");
@@ -233,8 +229,7 @@ describe("raftkv recover (R37)", () => {
         endFault();
       }
       expect([...cluster.backup.bucket.objects.keys()]).to.deep.equal(objects);
-    }),
-  );
+    }));
 
   it("leaves the old node whole if the disk fills, and finishes once there is room", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {

@@ -1,5 +1,5 @@
 // The machines of a lost majority come back with their disks, and start their nodes by themselves.
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -62,44 +62,41 @@ describe("machines that return after a recovery (R38)", () => {
     [3, false],
     [5, true],
   ] as const)
-    (nodes === 3 ? it : itLong)(
-      `lose no write, at whatever moments those of ${nodes} members boot and are rejoined`,
-      () =>
-        simulate({ nodes, hasNames, settings: { ...SHORT_PERIODS, ...AUTO } }, async (cluster) => {
-          const random = cluster.world.random.fork();
-          const [survivor = "", ...lost] = random.shuffled(cluster.names);
-          const stopOf = allowStops(cluster);
-          await backedUp(cluster);
-          for (const name of cluster.names) cluster.kill(name);
-          await pause(1_000);
-          const id = await recover(cluster, survivor);
+    it(`lose no write, at whatever moments those of ${nodes} members boot and are rejoined${nodes === 3 ? "" : " @ci"}`, () =>
+      simulate({ nodes, hasNames, settings: { ...SHORT_PERIODS, ...AUTO } }, async (cluster) => {
+        const random = cluster.world.random.fork();
+        const [survivor = "", ...lost] = random.shuffled(cluster.names);
+        const stopOf = allowStops(cluster);
+        await backedUp(cluster);
+        for (const name of cluster.names) cluster.kill(name);
+        await pause(1_000);
+        const id = await recover(cluster, survivor);
 
-          const acknowledged: string[] = [];
-          const load = { isOn: true };
-          const writers = cluster.names.map(async (name) => {
-            for (let count = 0; load.isOn; count += 1) {
-              if (await put(cluster, name, `${name}-${count}`)) acknowledged.push(`${name}-${count}`);
-              expect((await cluster.page(survivor, "/health")).status).to.equal(200);
-              await pause(random.magnitude(20, 500));
-            }
-          });
-          const returns = lost.map(async (name) => {
-            await pause(random.magnitude(1, 5_000));
-            cluster.launch(name);
-            expect(await stopOf(name)).to.include(`--rejoin ${id}`);
-            await pause(random.magnitude(1, 5_000));
-            await rejoin(cluster, name, id);
-          });
-          await Promise.all([...writers, Promise.all(returns).then(() => (load.isOn = false))]);
+        const acknowledged: string[] = [];
+        const load = { isOn: true };
+        const writers = cluster.names.map(async (name) => {
+          for (let count = 0; load.isOn; count += 1) {
+            if (await put(cluster, name, `${name}-${count}`)) acknowledged.push(`${name}-${count}`);
+            expect((await cluster.page(survivor, "/health")).status).to.equal(200);
+            await pause(random.magnitude(20, 500));
+          }
+        });
+        const returns = lost.map(async (name) => {
+          await pause(random.magnitude(1, 5_000));
+          cluster.launch(name);
+          expect(await stopOf(name)).to.include(`--rejoin ${id}`);
+          await pause(random.magnitude(1, 5_000));
+          await rejoin(cluster, name, id);
+        });
+        await Promise.all([...writers, Promise.all(returns).then(() => (load.isOn = false))]);
 
-          const client = await cluster.connect();
-          expect(acknowledged).not.to.deep.equal([]);
-          for (const key of acknowledged) expect(await client.get(key), key).not.to.equal(null);
-          await backedUp(cluster);
-          expect(await chosenBackup(cluster)).to.equal(id);
-          await expectSound(cluster);
-        }),
-    );
+        const client = await cluster.connect();
+        expect(acknowledged).not.to.deep.equal([]);
+        for (const key of acknowledged) expect(await client.get(key), key).not.to.equal(null);
+        await backedUp(cluster);
+        expect(await chosenBackup(cluster)).to.equal(id);
+        await expectSound(cluster);
+      }));
 
   it("are told by a rejoined member, even of an earlier recovery, and remember it while nobody runs", () =>
     simulate({ settings: AUTO }, async (cluster) => {

@@ -1,6 +1,6 @@
 // Vitals are a member's report on itself, which the console shows: its status, samples of its recent load, and "marks"
 // for events such as elections. Any member can gather the vitals of all.
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { MemberVitals } from "@raftkv/node";
@@ -119,7 +119,7 @@ describe("Service.vitals", () => {
       expect(marks(all).filter((text) => text.endsWith("found a wrong clock"))).to.have.length.above(0);
     }));
 
-  itLong("marks a restarted member's snapshot, but not an election from before its start", () =>
+  it("marks a restarted member's snapshot, but not an election from before its start @ci", () =>
     simulate(
       { nodes: 3, settings: { walSegmentBytes: "16KiB", checkpointEntries: 50, logKeepEntries: 10 } },
       async (cluster, leader) => {
@@ -131,6 +131,5 @@ describe("Service.vitals", () => {
         const own = (await ask(cluster, follower)).slice(0, 1);
         expect(marks(own)).to.deep.equal([`${follower} started`, `${follower} installed a snapshot`]);
       },
-    ),
-  );
+    ));
 });

@@ -1,7 +1,7 @@
 // To bound its memory, the core knows the exact size only of recent entries. Older entries that are committed
 // (`settle`) are grouped into stretches of up to 64 KiB, and each counts as the average of its stretch.
 import { expect } from "chai";
-import { byTier, itLong } from "@raftkv/kit";
+import { byTier } from "@raftkv/kit";
 import { logIndex, term } from "../../dist/core/index.js";
 import type { LogIndex, Term } from "../../dist/core/index.js";
 import { LogShape } from "../../dist/core/log-shape.js";
@@ -109,27 +109,24 @@ describe("entry sizes in LogShape and SizeSums", () => {
   });
 
   for (const seed of byTier([1], [1, 2, 3])) {
-    itLong(
-      `endWithin and bytesIn stay within the error bound after truncation and compaction (seed ${seed})`,
-      () => {
-        const random = createRandom(seed);
-        const checked = new CheckedLog(random);
-        const { log } = checked;
-        checked.appendCommitted(180_000, term(1));
-        checked.expectCloseSizes("appended");
+    it(`endWithin and bytesIn stay within the error bound after truncation and compaction (seed ${seed}) @ci`, () => {
+      const random = createRandom(seed);
+      const checked = new CheckedLog(random);
+      const { log } = checked;
+      checked.appendCommitted(180_000, term(1));
+      checked.expectCloseSizes("appended");
 
-        // Truncate far into the approximate sizes, as a new leader may do after this server has restarted.
-        checked.truncate(50_000 + random.below(40_000));
-        checked.appendCommitted(120_000, term(2));
-        checked.expectCloseSizes("truncated");
+      // Truncate far into the approximate sizes, as a new leader may do after this server has restarted.
+      checked.truncate(50_000 + random.below(40_000));
+      checked.appendCommitted(120_000, term(2));
+      checked.expectCloseSizes("truncated");
 
-        log.compact(logIndex(10_000 + random.below(30_000)));
-        checked.expectCloseSizes("compacted a part of the sums");
+      log.compact(logIndex(10_000 + random.below(30_000)));
+      checked.expectCloseSizes("compacted a part of the sums");
 
-        log.compact(logIndex(log.lastIndex - EXACT_ENTRIES));
-        checked.appendCommitted(100_000, term(3));
-        checked.expectCloseSizes("compacted all of them");
-      },
-    );
+      log.compact(logIndex(log.lastIndex - EXACT_ENTRIES));
+      checked.appendCommitted(100_000, term(3));
+      checked.expectCloseSizes("compacted all of them");
+    });
   }
 });

@@ -3,7 +3,7 @@
 import { expect } from "chai";
 import { encodeFrame, logIndex, term, WalCorruptError } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk } from "./simulated-disk.js";
 import { base, batch, commit, entries, entry, GROUP, hardState, openLog, readAll } from "./support.js";
 
@@ -134,32 +134,29 @@ function say(text: string): void {
 }
 
 describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () => {
-  itLong(
-    "a last batch torn at any byte is dropped, but a file that ends inside it is corrupt (W4)",
-    async () => {
-      const disk = await diskBeforeLastSync(FEW_ENTRIES);
-      const path = disk.pending()[0]?.path ?? "";
-      const { from, to } = lastBatch(disk, path);
-      const bytes = disk.contents(path);
-      const expectOutcome = async (what: string, left: Buffer, expected: Outcome): Promise<void> => {
-        const found = await recoverOrRefuse(withFile(disk, path, left), FEW_ENTRIES, what);
-        expect(found, what).to.equal(expected);
-      };
-      for (let cut = from; cut < to; cut += 1) {
-        const where = `${cut} of [${from}, ${to})`;
-        const shortened = Buffer.from(bytes.subarray(0, cut));
-        await expectOutcome(`the file ends at ${where}`, shortened, cut === from ? "none" : "refused");
+  it("a last batch torn at any byte is dropped, but a file that ends inside it is corrupt (W4) @ci", async () => {
+    const disk = await diskBeforeLastSync(FEW_ENTRIES);
+    const path = disk.pending()[0]?.path ?? "";
+    const { from, to } = lastBatch(disk, path);
+    const bytes = disk.contents(path);
+    const expectOutcome = async (what: string, left: Buffer, expected: Outcome): Promise<void> => {
+      const found = await recoverOrRefuse(withFile(disk, path, left), FEW_ENTRIES, what);
+      expect(found, what).to.equal(expected);
+    };
+    for (let cut = from; cut < to; cut += 1) {
+      const where = `${cut} of [${from}, ${to})`;
+      const shortened = Buffer.from(bytes.subarray(0, cut));
+      await expectOutcome(`the file ends at ${where}`, shortened, cut === from ? "none" : "refused");
 
-        // A torn write leaves the file's preallocated zeros. If it lost only zero padding, the batch is intact.
-        const torn = Buffer.from(bytes).fill(0, cut);
-        const isIntact = bytes.subarray(cut, to).every((byte) => byte === 0);
-        await expectOutcome(`zeros follow ${where}`, torn, isIntact ? "whole" : "none");
-      }
-      say(`2 cuts at each of the ${to - from} bytes of the last batch, none lost anything`);
-    },
-  );
+      // A torn write leaves the file's preallocated zeros. If it lost only zero padding, the batch is intact.
+      const torn = Buffer.from(bytes).fill(0, cut);
+      const isIntact = bytes.subarray(cut, to).every((byte) => byte === 0);
+      await expectOutcome(`zeros follow ${where}`, torn, isIntact ? "whole" : "none");
+    }
+    say(`2 cuts at each of the ${to - from} bytes of the last batch, none lost anything`);
+  });
 
-  itLong("the last batch is dropped entirely if any subset of its sectors is missing", async () => {
+  it("the last batch is dropped entirely if any subset of its sectors is missing @ci", async () => {
     const disk = await diskBeforeLastSync();
     const sectors = disk.pending();
     expect(sectors.length).to.be.within(8, 12);

@@ -11,7 +11,7 @@ import { Random } from "../support/random.js";
 import { SMALL_BLOCKS, flipLog } from "./flips.js";
 import type { Flip, FlipTask, Outcome } from "./flips.js";
 
-// The child process of flipped-bits.long.processes.test.ts. For each `Flip` message, it flips that bit in a copy of the
+// The child process of flipped-bits.ci.processes.test.ts. For each `Flip` message, it flips that bit in a copy of the
 // store, reads everything, and replies with the outcome. It is a separate process, because damage can abort LevelDB.
 
 async function flipBit(directory: string, { file, bit }: Flip): Promise<void> {

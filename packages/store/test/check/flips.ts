@@ -1,4 +1,4 @@
-// The fixtures that flipped-bits.long.processes.test.ts shares with its child process, flip-victim.ts.
+// The fixtures that flipped-bits.ci.processes.test.ts shares with its child process, flip-victim.ts.
 
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { expect } from "chai";
-import { failure, itLong } from "@raftkv/kit";
+import { failure } from "@raftkv/kit";
 import { SeenRecords } from "../../dist/check/seen-records.js";
 import { SpillFile } from "../../dist/check/spill-file.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
@@ -61,16 +61,13 @@ async function audited(
 describe("SeenRecords", () => {
   after(removeDirectories);
 
-  itLong(
-    "S13, S15: spills to an unlinked file, and finds a missing pair, whether early or late",
-    async () => {
-      for (const lost of [null, 7, PAIRS - 7]) {
-        const disk = diskThat({});
-        expect(await audited(disk, lost)).to.equal(lost);
-        expect(disk.written.length).to.be.above(3);
-      }
-    },
-  );
+  it("S13, S15: spills to an unlinked file, and finds a missing pair, whether early or late @ci", async () => {
+    for (const lost of [null, 7, PAIRS - 7]) {
+      const disk = diskThat({});
+      expect(await audited(disk, lost)).to.equal(lost);
+      expect(disk.written.length).to.be.above(3);
+    }
+  });
 
   it("S13: compare yields between steps, so that a snapshot's sender can show that it is alive", async () => {
     let steps = 0;

@@ -1,6 +1,5 @@
 import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import { decodeCheckpoint, encodeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
 import { latestPath, levelOfLatestPath, openLevel } from "../../dist/disk/database.js";
@@ -126,7 +125,7 @@ describe("Store.open on a store of an older format", () => {
     await store.close();
   });
 
-  itLong("S3: leaves the complete old or new store if any step of the conversion fails", async () => {
+  it("S3: leaves the complete old or new store if any step of the conversion fails @ci", async () => {
     const original = await storeOf(5);
     // Each round fails one step later, until the checkpoint of the new format is in place.
     for (let failAt = 0, format = "5"; format === "5"; failAt++) {

@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "@raftkv/store";
-import { byTier, itLong, until } from "@raftkv/kit";
+import { byTier, until } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { readCheckpoint, writeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
@@ -336,7 +336,7 @@ describe("Collector", () => {
     await store.close();
   });
 
-  itLong("S8: frees the disk space of changes written before the store was opened", async () => {
+  it("S8: frees the disk space of changes written before the store was opened @ci", async () => {
     const directory = await makeDirectory();
     const operations: Operation[] = [];
     const value = Buffer.alloc(1_000, "v");

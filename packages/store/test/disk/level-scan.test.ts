@@ -1,6 +1,5 @@
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import { openLevel } from "../../dist/disk/database.js";
 import type { DatabaseIterator, LevelDatabase } from "../../dist/disk/database.js";
@@ -67,7 +66,7 @@ const tablesOf = ({ location }: LevelDatabase): string[] =>
 describe("scanLevel, which reads LevelDB's table files directly", () => {
   afterEach(removeDirectories);
 
-  itLong("S18: matches LevelDB's iterator after overwrites and deletions, and ignores later writes", () =>
+  it("S18: matches LevelDB's iterator after overwrites and deletions, and ignores later writes @ci", () =>
     withSeeds(2, async (random) => {
       const level = await open();
       // Some keys are prefixes of others.
@@ -94,8 +93,7 @@ describe("scanLevel, which reads LevelDB's table files directly", () => {
       // listing, and a later compaction may remove that table.
       expect(direct).to.be.above(6);
       await level.close();
-    }),
-  );
+    }));
 
   it("S18: gives a key's newest value if its entries span several tables of one level", async () => {
     const level = await open({ tableBytes: 1024 * 1024 });

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import type { Store } from "@raftkv/store";
 import { expect } from "chai";
 import { nextTurn } from "../../dist/bytes/turns.js";
@@ -63,7 +63,7 @@ async function expectGetsDuringStep(database: Database, model: Model, random: Ra
 describe("LevelUpkeep", () => {
   afterEach(removeDirectories);
 
-  itLong("S20: merges the small tables that checkpoints leave, including an earlier release's", async () => {
+  it("S20: merges the small tables that checkpoints leave, including an earlier release's @ci", async () => {
     const directory = await makeDirectory();
     const tables = (): number => filesIn(join(directory, "store-1"), /\.ldb$/).length;
     const puts = Array.from({ length: 800 }, (_, at): Operation => ({

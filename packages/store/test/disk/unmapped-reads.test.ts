@@ -3,7 +3,7 @@
 import { readdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { CheckedLevel } from "../../dist/check/checked-level.js";
 import { openDatabase, openLevel } from "../../dist/disk/database.js";
 import type { Records } from "../../dist/disk/database.js";
@@ -69,7 +69,7 @@ async function expectAllFound(reads: UnmappedReads, expected: Values): Promise<v
 describe("UnmappedReads, which reads single changes directly from LevelDB's table files", () => {
   afterEach(removeDirectories);
 
-  itLong("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated", () =>
+  it("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated @ci", () =>
     withSeeds(1, async (random) => {
       const location = join(await makeDirectory(), "level");
       const level = new CheckedLevel(await openLevel(location, OPTIONS));
@@ -88,8 +88,7 @@ describe("UnmappedReads, which reads single changes directly from LevelDB's tabl
       // A few changes may still be found in the block that was read last.
       expect(readAll((key) => reads.change(key)).filter(Boolean).length).to.be.below(10);
       await reads.forget();
-    }),
-  );
+    }));
 
   it("S3: does not return a change that a rollback has undone", async () => {
     const database = await openDatabase(join(await makeDirectory(), "level"), OPTIONS);

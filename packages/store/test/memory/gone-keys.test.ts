@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import type { MutationBatch, Store, StoreOptions } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -79,29 +78,26 @@ describe("Store's in-memory key index and value cache", () => {
   });
 
   for (const isCompacted of [false, true]) {
-    itLong(
-      `S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction`,
-      async () => {
-        const store = await open({ headerBytesMax: 2 ** 20 });
-        const empty = await indexBytes(store);
-        for (let round = 0; round < 3; round++) {
-          const keys = keysFrom(round * 6_000, 6_000);
-          const [keptKey, deletedKey] = [keys[0] as Buffer, keys[10] as Buffer];
-          await putAll(store, keys);
-          const putAt = store.revision;
-          expect(await indexBytes(store)).to.be.above(3 * empty);
+    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction @ci`, async () => {
+      const store = await open({ headerBytesMax: 2 ** 20 });
+      const empty = await indexBytes(store);
+      for (let round = 0; round < 3; round++) {
+        const keys = keysFrom(round * 6_000, 6_000);
+        const [keptKey, deletedKey] = [keys[0] as Buffer, keys[10] as Buffer];
+        await putAll(store, keys);
+        const putAt = store.revision;
+        expect(await indexBytes(store)).to.be.above(3 * empty);
 
-          await deleteAll(store, keys.slice(10));
-          if (isCompacted) await applyEntry(store, (batch) => batch.compact(batch.revision));
-          await store.checkpoint(durableNow);
-          if (isCompacted) await whenCollected(store);
-          expect(await indexBytes(store)).to.equal(empty);
-          expect(store.get(keptKey)).to.include({ modRevision: putAt });
-          expect(store.get(deletedKey)).to.equal(null);
-          if (!isCompacted) expect(store.get(deletedKey, { revision: putAt })?.value).to.deep.equal(VALUE);
-        }
-      },
-    );
+        await deleteAll(store, keys.slice(10));
+        if (isCompacted) await applyEntry(store, (batch) => batch.compact(batch.revision));
+        await store.checkpoint(durableNow);
+        if (isCompacted) await whenCollected(store);
+        expect(await indexBytes(store)).to.equal(empty);
+        expect(store.get(keptKey)).to.include({ modRevision: putAt });
+        expect(store.get(deletedKey)).to.equal(null);
+        if (!isCompacted) expect(store.get(deletedKey, { revision: putAt })?.value).to.deep.equal(VALUE);
+      }
+    });
   }
 
   it("S15: the index does not grow when deleted keys are read after a restart", async () => {
@@ -165,7 +161,7 @@ describe("Store's in-memory key index and value cache", () => {
     expect(store.cachedBytes).to.be.below(liveBytes / 4);
   });
 
-  itLong("S15: shrinking changes no read, at the current or at an old revision", async () => {
+  it("S15: shrinking changes no read, at the current or at an old revision @ci", async () => {
     await withSeeds(2, async (random) => {
       const options = { headerBytesMax: random.pick([3_000, 30_000]), memtableBytesMax: 8_000 };
       const keys = [...keysFrom(0, 100), ...keysFrom(0, 30, numbered)];

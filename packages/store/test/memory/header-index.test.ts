@@ -3,7 +3,7 @@
 // The fields `sub`, `rank`, `roots` and `bases` matter here only as bytes that must survive and vary a header's size.
 
 import { expect } from "chai";
-import { byTier, itLong } from "@raftkv/kit";
+import { byTier } from "@raftkv/kit";
 import { HeaderCache } from "../../dist/memory/header-cache.js";
 import { Entry } from "../../dist/memory/header-entry.js";
 import { HeaderIndex } from "../../dist/memory/header-index.js";
@@ -267,7 +267,7 @@ describe("HeaderIndex and HeaderCache", () => {
     expect(kept.length).to.be.above(11_500);
   });
 
-  itLong("the index grows as keys are added, and keeps nearly all of them while below its limit", () => {
+  it("the index grows as keys are added, and keeps nearly all of them while below its limit @ci", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const initialBytes = index.bytes;
     expect(initialBytes).to.be.at.most(2 ** 20);
@@ -304,7 +304,7 @@ describe("HeaderIndex and HeaderCache", () => {
     expect(index.bytes).to.equal(bytes);
   });
 
-  itLong("the index stays bounded when the same keys are overwritten with headers of varying size", () => {
+  it("the index stays bounded when the same keys are overwritten with headers of varying size @ci", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const numbers = Array.from({ length: 20 }, () => 2 ** 30);
     const rootCount = (round: number, i: number): number => 2 * ((round * 7 + i) % 10);

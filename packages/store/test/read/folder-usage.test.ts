@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import type { MutationBatch, Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -75,31 +74,27 @@ describe("Store.usage", () => {
     expect((await counting).total).to.include({ keys: 3_000, oldVersions: 0 });
   });
 
-  itLong(
-    "estimates small and large values, a huge revision and the newest writes from a sample",
-    async () => {
-      const large = Buffer.alloc(20_000);
-      await apply(40_000, (batch, at) =>
-        at % 200 === 0 ? batch.put(bytes(`large/${at}`), large) : batch.put(bytes(`hot/${at % 100}`), VALUE),
-      );
-      await apply(1, (batch) => {
-        for (let at = 0; at < 20_000; at++)
-          batch.put(bytes(`${at % 2 === 0 ? "first" : "last"}/${at}`), VALUE);
-      });
-      await reopen();
-      await apply(100, (batch, at) => batch.put(bytes(`new/${at}`), large.subarray(0, 1_000)));
-      const [exact, sampled] = [await usage(), await usage({ sampleBytes: 3 * 1024 * 1024 })];
-      expect([exact.isEstimate, sampled.isEstimate]).to.deep.equal([false, true]);
-      for (const { liveBytes, name, oldBytes } of exact.folders) {
-        const found = sampled.folders.find((folder) => folder.name === name);
-        const ratio = ((found?.liveBytes ?? 0) + (found?.oldBytes ?? 0)) / (liveBytes + oldBytes);
-        expect(ratio, name).to.be.closeTo(1, 0.2);
-      }
-    },
-  );
+  it("estimates small and large values, a huge revision and the newest writes from a sample @ci", async () => {
+    const large = Buffer.alloc(20_000);
+    await apply(40_000, (batch, at) =>
+      at % 200 === 0 ? batch.put(bytes(`large/${at}`), large) : batch.put(bytes(`hot/${at % 100}`), VALUE),
+    );
+    await apply(1, (batch) => {
+      for (let at = 0; at < 20_000; at++) batch.put(bytes(`${at % 2 === 0 ? "first" : "last"}/${at}`), VALUE);
+    });
+    await reopen();
+    await apply(100, (batch, at) => batch.put(bytes(`new/${at}`), large.subarray(0, 1_000)));
+    const [exact, sampled] = [await usage(), await usage({ sampleBytes: 3 * 1024 * 1024 })];
+    expect([exact.isEstimate, sampled.isEstimate]).to.deep.equal([false, true]);
+    for (const { liveBytes, name, oldBytes } of exact.folders) {
+      const found = sampled.folders.find((folder) => folder.name === name);
+      const ratio = ((found?.liveBytes ?? 0) + (found?.oldBytes ?? 0)) / (liveBytes + oldBytes);
+      expect(ratio, name).to.be.closeTo(1, 0.2);
+    }
+  });
 
   // The store tracks 8,192 folders and lists 1,000. The 20 "late" folders end up largest, but get 100 bytes at a time.
-  itLong("finds large folders that grow late and slowly, among more folders than it can track", async () => {
+  it("finds large folders that grow late and slowly, among more folders than it can track @ci", async () => {
     await apply(6_000, (batch, at) => batch.put(bytes(`early${at}/`), Buffer.alloc(1_000 + (at >> 2))));
     await apply(60_000, (batch, at) =>
       batch.put(bytes(at % 1_000 < 20 ? `late${at % 1_000}/${at}` : `${at}/`), VALUE),

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { CompactedError, FutureRevisionError, prefixRange } from "@raftkv/store";
 import type { Change, KeyRange, Store } from "@raftkv/store";
-import { byTier, codeOf, itLong } from "@raftkv/kit";
+import { byTier, codeOf } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectEqual } from "../support/equal.js";
 import {
@@ -123,7 +123,7 @@ describe("Store's range reads, leases and change listener", () => {
     });
   });
 
-  itLong("S8: a put during a range is not in its result, but later reads see it", async () => {
+  it("S8: a put during a range is not in its result, but later reads see it @ci", async () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => bytes(`k${1_000 + i}`));
     // Values of this size are stored apart from their keys, so the range fetches them in a later turn.
     const oldValue = Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, "old");
@@ -154,7 +154,7 @@ describe("Store's range reads, leases and change listener", () => {
     }
   });
 
-  itLong("C7: a range with few matches does not keep its read buffers alive", async () => {
+  it("C7: a range with few matches does not keep its read buffers alive @ci", async () => {
     const store = await openWithGroup(await makeDirectory(), { memtableBytesMax: 0 });
     // The keys are put in scattered order, so only a few keys of each table block match.
     await putKeys(store, 50_000, (i) => `key-${100_000 + ((i * 7_919) % 50_000)}`);

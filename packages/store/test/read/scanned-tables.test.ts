@@ -5,7 +5,7 @@ import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { MutationBatch, RangeQuery, Store, StoreOptions } from "@raftkv/store";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { ScanWaste } from "../../dist/tables/scan-waste.js";
 import type { TableSize } from "../../dist/tables/table-writer.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -111,40 +111,37 @@ describe("Ranges over the sorted tables", () => {
     await removeDirectories();
   });
 
-  itLong(
-    "S8: repeated ranges trigger a merge that inlines their small values and changes no read",
-    async () => {
-      const before = { revision: filled.store.revision, entries: filled.expected() };
-      await filled.put(2, (number) => number % 2 === 0);
-      await filled.delete((number) => number % 7 === 0);
-      await filled.reopen();
-      const { hash } = await filled.store.hash();
-      const scanned = { range: { start: keyOf(0), end: keyOf(1_500) } };
-      const inScanned = filled.expected().filter(([key]) => key.compare(scanned.range.end) < 0);
-      expectEqual(await filled.found(scanned), inScanned);
-      expect(await filled.tables(), "one range is no reason to merge").to.have.length(2);
+  it("S8: repeated ranges trigger a merge that inlines their small values and changes no read @ci", async () => {
+    const before = { revision: filled.store.revision, entries: filled.expected() };
+    await filled.put(2, (number) => number % 2 === 0);
+    await filled.delete((number) => number % 7 === 0);
+    await filled.reopen();
+    const { hash } = await filled.store.hash();
+    const scanned = { range: { start: keyOf(0), end: keyOf(1_500) } };
+    const inScanned = filled.expected().filter(([key]) => key.compare(scanned.range.end) < 0);
+    expectEqual(await filled.found(scanned), inScanned);
+    expect(await filled.tables(), "one range is no reason to merge").to.have.length(2);
 
-      const table = await filled.scanUntilInlined(scanned, valueOf(1_499, 1));
-      expect(table.includes(valueOf(2, 2)), "a newer value").to.equal(true);
-      expect(table.includes(valueOf(100, 2)), "a large value").to.equal(false);
-      expect(table.includes(valueOf(1_501, 1)), "a key that nobody scanned").to.equal(false);
+    const table = await filled.scanUntilInlined(scanned, valueOf(1_499, 1));
+    expect(table.includes(valueOf(2, 2)), "a newer value").to.equal(true);
+    expect(table.includes(valueOf(100, 2)), "a large value").to.equal(false);
+    expect(table.includes(valueOf(1_501, 1)), "a key that nobody scanned").to.equal(false);
 
-      // A value that is fetched from LevelDB would enter the cache.
-      await filled.reopen();
-      const { cachedBytes } = filled.store;
-      await filled.found({ range: { start: keyOf(1), end: keyOf(100) } });
-      expect(filled.store.cachedBytes, "no value is looked up").to.equal(cachedBytes);
+    // A value that is fetched from LevelDB would enter the cache.
+    await filled.reopen();
+    const { cachedBytes } = filled.store;
+    await filled.found({ range: { start: keyOf(1), end: keyOf(100) } });
+    expect(filled.store.cachedBytes, "no value is looked up").to.equal(cachedBytes);
 
-      // Every kind of read gives what it gave before the merge.
-      await filled.store.verify();
-      expect((await filled.store.hash()).hash).to.equal(hash);
-      await filled.put(3, (number) => number % 5 === 0);
-      expectEqual(await filled.found(), filled.expected());
-      expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
-      expectEqual(await filled.found({ revision: before.revision }), before.entries);
-      expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
-    },
-  );
+    // Every kind of read gives what it gave before the merge.
+    await filled.store.verify();
+    expect((await filled.store.hash()).hash).to.equal(hash);
+    await filled.put(3, (number) => number % 5 === 0);
+    expectEqual(await filled.found(), filled.expected());
+    expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
+    expectEqual(await filled.found({ revision: before.revision }), before.entries);
+    expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
+  });
 
   it("the merge inlines values only up to scanValueBytesMax", async () => {
     // The value of key 20 has 120 bytes, and that of key 21 has 121.

@@ -7,7 +7,7 @@ import { join, relative } from "node:path";
 import { expect } from "chai";
 import { discardSnapshot, installSnapshot, receiveSnapshot, settleSnapshot } from "@raftkv/store";
 import type { LogBegin, Store } from "@raftkv/store";
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import { REAL_DISK } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
@@ -140,7 +140,7 @@ describe("Installing a snapshot (S10)", () => {
     await expectRestart(target, { logBase: SNAPSHOT_BASE, opensAt: NEW });
   });
 
-  itLong("leaves the old store in place if any step of receiving fails", async () => {
+  it("leaves the old store in place if any step of receiving fails @ci", async () => {
     for (const { disk, what } of failingDisks(RECEIVING, 1)) {
       const { target, live } = await openOldStore();
       const outcome = await receive(target, disk).catch((reason: unknown) => reason);

@@ -6,7 +6,7 @@ import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
-import { failure, itLong, until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { StoreClosedError, StoreCorruptError } from "../../dist/bytes/errors.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
@@ -146,30 +146,27 @@ describe("SortedTables, merges and files", () => {
     await tables.close();
   });
 
-  itLong(
-    "C5: small tables are merged during a large merge, and writers do not wait for its end",
-    async () => {
-      const largeMerge = new SlowFirstMerge();
-      const { location, tables, model } = await setUp(largeMerge.fileSystem);
-      for (let i = 0; i < 8; i++)
-        await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
-      await until("the large merge writes", () => largeMerge.writesAsked > 0);
+  it("C5: small tables are merged during a large merge, and writers do not wait for its end @ci", async () => {
+    const largeMerge = new SlowFirstMerge();
+    const { location, tables, model } = await setUp(largeMerge.fileSystem);
+    for (let i = 0; i < 8; i++)
+      await flushTable(tables, model, { keys: 9_000, valueBytes: 490, fill: i, from: 8_000 * i });
+    await until("the large merge writes", () => largeMerge.writesAsked > 0);
 
-      for (let flush = 0; flush < 60; flush += 1) {
-        await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: flush });
-        await until("the large merge goes on", () => largeMerge.hasEnded || largeMerge.writesAsked > flush);
-        // There are eight large tables, some small ones, and those that are being written.
-        expect((await tableNames(location)).length, `flush ${flush}`).to.be.below(40);
-        expect(largeMerge.hasEnded, `flush ${flush}`).to.equal(false);
-        largeMerge.writesAllowed += 1;
-      }
+    for (let flush = 0; flush < 60; flush += 1) {
+      await flushTable(tables, model, { keys: 5, valueBytes: 10, fill: flush });
+      await until("the large merge goes on", () => largeMerge.hasEnded || largeMerge.writesAsked > flush);
+      // There are eight large tables, some small ones, and those that are being written.
+      expect((await tableNames(location)).length, `flush ${flush}`).to.be.below(40);
+      expect(largeMerge.hasEnded, `flush ${flush}`).to.equal(false);
+      largeMerge.writesAllowed += 1;
+    }
 
-      largeMerge.writesAllowed = Infinity;
-      await until("the large merge ends", () => largeMerge.hasEnded);
-      await expectSame(tables, model, new Random(1));
-      await tables.close();
-    },
-  );
+    largeMerge.writesAllowed = Infinity;
+    await until("the large merge ends", () => largeMerge.hasEnded);
+    await expectSame(tables, model, new Random(1));
+    await tables.close();
+  });
 
   it("S3: a merge keeps removals while an older table has the keys", async () => {
     const { location, tables, model } = await setUp();

@@ -4,7 +4,7 @@
 import { connect, put } from "@raftkv/client";
 import type { Appender, Client } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, codeOf, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, codeOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { slowLink } from "./slow-link.js";
@@ -180,7 +180,7 @@ describe("Appender, against a real cluster (C3, C4)", () => {
     expect(await valuesOf(client, "slip")).to.deep.equal(numbers(3));
   });
 
-  itLong("loses, repeats and reorders nothing when the leader is killed twice", async () => {
+  it("loses, repeats and reorders nothing when the leader is killed twice @ci", async () => {
     const processes = await startCluster({ processes: true, disk: true });
     const writer = await processes.connect();
     const appender = writer.appender({ pipelineSize: 8 });

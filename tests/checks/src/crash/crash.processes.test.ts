@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import { byTier, itLong } from "@raftkv/kit";
 import { WATCHED_ENV, watchOverChanges } from "../watches/watched.js";
 import { killAll, killLeader } from "./kills.js";
 import type { Verdict } from "./verdict.js";
@@ -24,7 +23,7 @@ describe("real processes, killed with SIGKILL", () => {
   let failed = false;
 
   before(async () => {
-    nodes = await planCluster({ processes: true, disk: true, nodes: byTier(1, 3, 3), env: WATCHED_ENV });
+    nodes = await planCluster({ processes: true, disk: true, nodes: 3, env: WATCHED_ENV });
   });
   beforeEach(async () => {
     await nodes.start();
@@ -39,7 +38,7 @@ describe("real processes, killed with SIGKILL", () => {
   });
 
   // This test must run first, because its check of the compaction floor assumes an empty cluster.
-  itLong("watches see every event once, in order, over killed leaders and a compaction (F6)", async () => {
+  it("watches see every event once, in order, over killed leaders and a compaction (F6) @ci", async () => {
     const verdict = await watchOverChanges(nodes, { keys: KEYS, readers: READERS, log: silent });
     expect(verdict.wrong).to.deep.equal([]);
     expect(verdict.puts).to.equal(2.5 * KEYS);
@@ -47,7 +46,7 @@ describe("real processes, killed with SIGKILL", () => {
     expect(verdict.floor).to.be.above(KEYS);
   });
 
-  itLong("nothing acknowledged is lost when the leader is killed again and again", async () => {
+  it("nothing acknowledged is lost when the leader is killed again and again", async () => {
     const verdict = await killLeader(nodes, {
       puts: PUTS,
       kills: 2,
@@ -59,12 +58,7 @@ describe("real processes, killed with SIGKILL", () => {
     expect(errors, JSON.stringify(verdict.errors)).to.be.below(PUTS / 15);
   });
 
-  // The quick tier has only one node, so CI's long tier repeats this test with three.
-  byTier<typeof itLong>(
-    it,
-    it,
-    itLong,
-  )("nothing acknowledged is lost when all nodes are killed in the same moment", async () => {
+  it("nothing acknowledged is lost when all nodes are killed in the same moment", async () => {
     expectKept(await killAll(nodes, { rounds: 1, writers: 8, putsBetween: PUTS / 2, log: silent }));
   });
 });

@@ -1,13 +1,13 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { Random, itLong } from "@raftkv/kit";
+import { Random } from "@raftkv/kit";
 import { Requests } from "./requests.js";
 
 const LIMIT_MS = 280_000;
 
 describe("etcd and raftkv beside each other", () => {
-  itLong("both answer random requests alike", function () {
+  it("both answer random requests alike @ci", function () {
     const check = fileURLToPath(new URL("main.js", import.meta.url));
     const args = [check, "--operations", "200", "--grpc-seed", "3"];
     const options = { encoding: "utf8", timeout: LIMIT_MS } as const;

@@ -1,7 +1,7 @@
 import dns from "node:dns";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { closeWithTest, codeOf, failure, itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { closeWithTest, codeOf, failure, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { namesIn } from "../../../dist/backup/location/location.js";
 import { S3Location } from "../../../dist/backup/location/s3/s3.js";
@@ -36,7 +36,7 @@ describe("S3Location", () => {
 
   itIsALocation(open);
 
-  itLong("makes one request for each call, on one connection, even for a large object", async () => {
+  it("makes one request for each call, on one connection, even for a large object @ci", async () => {
     const location = open({ ...KEY, AWS_REGION: "eu-west-1" });
     await codesOfEveryCall(location);
     s3.handle = (_, response) => response.end();

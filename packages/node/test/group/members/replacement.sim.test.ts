@@ -1,4 +1,4 @@
-import { codeOf, itLong, until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { DATA_DIR, File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -47,7 +47,7 @@ function damageLog(cluster: SimulatedCluster, name: string): void {
 }
 
 describe("replacing a member with --auto (R30)", () => {
-  itLong("heals a store that is damaged before the new server's log names the other members (S12)", () =>
+  it("heals a store that is damaged before the new server's log names the other members (S12) @ci", () =>
     simulate(OPTIONS, async (cluster, { name: leader }) => {
       const name = followerOf(cluster, leader);
       const feed = starve(cluster, name);
@@ -66,8 +66,7 @@ describe("replacing a member with --auto (R30)", () => {
       await pause(1_000);
       feed();
       await allVote(cluster);
-    }),
-  );
+    }));
 
   it("replaces a wiped member after replaceAfterMs, with auth on, and its old disk gets REMOVED", () =>
     simulate(OPTIONS, async (cluster, leader) => {
@@ -118,7 +117,7 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await cluster.start(name)).to.deep.include({ members: leader.members });
     }));
 
-  itLong("gives the new server no vote until it has caught up, and replaces it again if it is wiped", () =>
+  it("gives the new server no vote until it has caught up, and replaces it again if it is wiped @ci", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       const name = followerOf(cluster, leader.name);
       const mend = starve(cluster, name);
@@ -133,10 +132,9 @@ describe("replacing a member with --auto (R30)", () => {
       mend();
       await allVote(cluster);
       expect(await idOf(cluster, name)).to.not.equal(first);
-    }),
-  );
+    }));
 
-  itLong("replaces one member at a time", () =>
+  it("replaces one member at a time @ci", () =>
     simulate({ ...OPTIONS, nodes: 5 }, async (cluster, leader) => {
       const [one = "", other = ""] = cluster.others(leader.name);
       const old = await idOf(cluster, other);
@@ -149,10 +147,9 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await probe(cluster, other, "/ready")).to.include(`${one} must get its vote`);
       mend();
       await allVote(cluster);
-    }),
-  );
+    }));
 
-  itLong("replaces a witness only with a witness, and never lets witnesses become half of the voters", () =>
+  it("replaces a witness only with a witness, and never lets witnesses become half of the voters @ci", () =>
     simulate({ ...OPTIONS, witnesses: 1 }, async (cluster, leader) => {
       const settings = cluster.settings.get("n3") ?? {};
       cluster.configure("n3", {
@@ -175,10 +172,9 @@ describe("replacing a member with --auto (R30)", () => {
       await pause(AMPLE_MS);
       expect(await idOf(cluster, name)).to.equal(old);
       expect(await probe(cluster, name, "/ready")).to.match(/^503 .*under a new name/);
-    }),
-  );
+    }));
 
-  itLong("keeps a learner a learner, and does not bring back a member that was removed", () =>
+  it("keeps a learner a learner, and does not bring back a member that was removed @ci", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       await grow(cluster, "n4", true);
       const old = await idOf(cluster, "n4");
@@ -193,8 +189,7 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await probe(cluster, "n4", "/voting")).to.match(/^503 .*not a voter/);
       expect(await memberOf(cluster, removed)).to.equal(undefined);
       expect(await probe(cluster, removed, "/health")).to.match(/^503 .*raftkv member add/);
-    }),
-  );
+    }));
 
   it("lets no second process under a member's name take its place", () =>
     simulate(OPTIONS, async (cluster, leader) => {

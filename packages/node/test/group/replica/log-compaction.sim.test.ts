@@ -1,4 +1,4 @@
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -36,7 +36,7 @@ async function putUntilCompacted(
 }
 
 describe("log compaction after a checkpoint (W5, S4)", () => {
-  itLong("happens on every node, and the nodes restart with equal contents", () =>
+  it("happens on every node, and the nodes restart with equal contents @ci", () =>
     simulate(SHORT_LOG, async (cluster) => {
       const revision = await putUntilCompacted(cluster, cluster.names, 15);
       await expectEqual(cluster, revision);
@@ -44,10 +44,9 @@ describe("log compaction after a checkpoint (W5, S4)", () => {
       await cluster.start();
       await putMany(cluster, BATCH);
       await expectEqual(cluster, revision + BATCH);
-    }),
-  );
+    }));
 
-  itLong("continues while a member is down, which then catches up from one snapshot", () =>
+  it("continues while a member is down, which then catches up from one snapshot @ci", () =>
     simulate(SHORT_LOG, async (cluster, { name: leader }) => {
       const [away = ""] = cluster.others(leader);
       const lastSegment = (name: string): number => segmentsOf(cluster, name).at(-1) ?? 0;
@@ -66,8 +65,7 @@ describe("log compaction after a checkpoint (W5, S4)", () => {
       await cluster.stop(away);
       cluster.launch(away);
       await expectEqual(cluster, revision);
-    }),
-  );
+    }));
 
   it("makes a store that lost its checkpoint wait for a snapshot, instead of replaying a partial log", () =>
     simulate(SHORT_LOG, async (cluster) => {

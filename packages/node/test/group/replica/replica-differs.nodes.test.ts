@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, metricOf, until } from "@raftkv/kit";
+import { metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { REPLY_ERROR, getRequest } from "@raftkv/protocol";
@@ -81,48 +81,45 @@ function hasVerdict({ hashAlarm }: NodeStatus): boolean {
 }
 
 describe("background hash checks", () => {
-  itLong(
-    "quarantine a replica that differs, for good, while the others name it and keep serving",
-    async () => {
-      const nodes = await startCluster({ nodes: 3, witnesses: 0, settings: CONSTANT_CHECKS });
+  it("quarantine a replica that differs, for good, while the others name it and keep serving @ci", async () => {
+    const nodes = await startCluster({ nodes: 3, witnesses: 0, settings: CONSTANT_CHECKS });
 
-      // Equal replicas raise no alarm, even under writes.
-      await putKeys(nodes, 300);
-      const firstCompared = await untilCompared(nodes, "n2", 0);
-      await putKeys(nodes, 300);
-      await untilCompared(nodes, "n2", firstCompared);
-      for (const name of ["n1", "n2", "n3"]) await untilCompared(nodes, name, 0);
-      for (const status of await nodes.statuses()) {
-        expect(status).to.include({ hashAlarm: null, failure: null });
-        expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
-      }
+    // Equal replicas raise no alarm, even under writes.
+    await putKeys(nodes, 300);
+    const firstCompared = await untilCompared(nodes, "n2", 0);
+    await putKeys(nodes, 300);
+    await untilCompared(nodes, "n2", firstCompared);
+    for (const name of ["n1", "n2", "n3"]) await untilCompared(nodes, name, 0);
+    for (const status of await nodes.statuses()) {
+      expect(status).to.include({ hashAlarm: null, failure: null });
+      expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
+    }
 
-      // A replica with a wrong value quarantines itself.
-      const bad = (await nodes.leader()).name;
-      const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
-      await restartWithWrongValue(nodes, bad, "key 77");
-      await expectQuarantined(nodes, bad, good);
-      expect(existsSync(join(nodes.option(bad).dataDir, "quarantine.json"))).to.equal(true);
+    // A replica with a wrong value quarantines itself.
+    const bad = (await nodes.leader()).name;
+    const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
+    await restartWithWrongValue(nodes, bad, "key 77");
+    await expectQuarantined(nodes, bad, good);
+    expect(existsSync(join(nodes.option(bad).dataDir, "quarantine.json"))).to.equal(true);
 
-      // The others name it, and keep serving.
-      for (const name of good) {
-        const status = await untilStatus(nodes, name, "knows of it", hasVerdict);
-        expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
-        expect(await metricOf(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
-      }
-      await until("the others have a leader", () => hasLeader(nodes));
-      await putKeys(nodes, 10);
+    // The others name it, and keep serving.
+    for (const name of good) {
+      const status = await untilStatus(nodes, name, "knows of it", hasVerdict);
+      expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
+      expect(await metricOf(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
+    }
+    await until("the others have a leader", () => hasLeader(nodes));
+    await putKeys(nodes, 10);
 
-      // The quarantine survives a restart, and the node does not count towards a majority.
-      await nodes.stop(bad);
-      await nodes.launch(bad);
-      await expectQuarantined(nodes, bad, good);
-      const { lastIndex } = await nodes.leader();
-      await nodes.stop(good[0] ?? "");
-      await until("the last good member does not lead", async () => !(await hasLeader(nodes)));
-      expect((await statusOf(nodes, bad)).lastIndex).to.be.at.most(lastIndex);
-    },
-  );
+    // The quarantine survives a restart, and the node does not count towards a majority.
+    await nodes.stop(bad);
+    await nodes.launch(bad);
+    await expectQuarantined(nodes, bad, good);
+    const { lastIndex } = await nodes.leader();
+    await nodes.stop(good[0] ?? "");
+    await until("the last good member does not lead", async () => !(await hasLeader(nodes)));
+    expect((await statusOf(nodes, bad)).lastIndex).to.be.at.most(lastIndex);
+  });
 
   it("raise an alarm but stop neither of two differing replicas, as a witness has no hash (R24)", async () => {
     const nodes = await startCluster({ nodes: 3, witnesses: 1, settings: CONSTANT_CHECKS });

@@ -1,6 +1,5 @@
 // `interrupted(step, action)` runs the action at that step of a snapshot transfer. It returns whether the same transfer
 // then "went on", or a second one "began anew".
-import { itLong } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import {
@@ -14,7 +13,7 @@ import { putMany } from "../../support/simulated.js";
 
 describe("an interrupted snapshot transfer", () => {
   for (const [what, interrupt] of Object.entries(INTERRUPTIONS)) {
-    itLong(`R23: goes on after ${what}`, async () => {
+    it(`R23: goes on after ${what} @ci`, async () => {
       expect(await interrupted(3, interrupt)).to.equal("went on");
     });
   }
@@ -23,20 +22,17 @@ describe("an interrupted snapshot transfer", () => {
     expect(await interrupted(3, dropConnections, loseStore)).to.equal("went on");
   });
 
-  itLong(
-    "R35: is not followed by a second one if the next leader has compacted its log meanwhile",
-    async () => {
-      const outcome = await interrupted(1, async (scene) => {
-        await pause(600);
-        for (let times = 0; times < 6; times += 1) await putMany(scene.cluster, 50);
-        await pause(500);
-        await elect(scene, scene.other);
-      });
-      expect(outcome).to.equal("went on");
-    },
-  );
+  it("R35: is not followed by a second one if the next leader has compacted its log meanwhile @ci", async () => {
+    const outcome = await interrupted(1, async (scene) => {
+      await pause(600);
+      for (let times = 0; times < 6; times += 1) await putMany(scene.cluster, 50);
+      await pause(500);
+      await elect(scene, scene.other);
+    });
+    expect(outcome).to.equal("went on");
+  });
 
-  itLong("reports its progress, and sends a client that knows only its receiver to the leader", async () => {
+  it("reports its progress, and sends a client that knows only its receiver to the leader @ci", async () => {
     const outcome = await interrupted(1, async ({ cluster, receiver, sender }) => {
       const client = await cluster.connect({ endpoints: [cluster.endpoint(receiver)], timeoutMs: 1_000 });
       const mend = cluster.cut(sender, receiver, "snapshot");
@@ -49,7 +45,7 @@ describe("an interrupted snapshot transfer", () => {
     expect(outcome).to.equal("went on");
   });
 
-  itLong("R23: is replaced by the next leader's if its sender has died", async () => {
+  it("R23: is replaced by the next leader's if its sender has died @ci", async () => {
     const outcome = await interrupted(2, async ({ cluster, sender }) => {
       cluster.kill(sender);
       await cluster.leader();

@@ -1,7 +1,7 @@
 // A snapshot is installed in three steps. It is received into a second store, with the file checkpoint.incoming. The
 // log then records the snapshot as its new base, which is called the intent. Finally the stores are switched.
 import { constants } from "node:fs";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -159,7 +159,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       }));
   }
 
-  itLong("does not install before its log has the intent on disk", () =>
+  it("does not install before its log has the intent on disk @ci", () =>
     withReceiver(async (receiver) => {
       const { cluster, name } = receiver;
       const checkpoint = () => cluster.machine(name).disk.get(`${DATA_DIR}/${GROUP}/checkpoint`);
@@ -172,10 +172,9 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       release();
       await expectEqual(cluster, revision);
       expect(receiver.hasIncoming).to.equal(false);
-    }),
-  );
+    }));
 
-  itLong("checks the free space again when received chunks may have used it up (W12)", () =>
+  it("checks the free space again when received chunks may have used it up (W12) @ci", () =>
     withReceiver(async ({ cluster, name }, revision) => {
       const disk = new SmallDisk(1_024 * MIB);
       // Writes are taken as long as 64 MiB and a segment are free.
@@ -186,8 +185,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       expect(disk.looks).to.equal(1);
       await expectEqual(cluster, revision);
       expect(disk.looks).to.be.above(1);
-    }),
-  );
+    }));
 
   it("fails with DAMAGED if the log has recorded a snapshot whose files are missing", () =>
     withReceiver(async (receiver) => {
@@ -202,7 +200,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
 
 describe("a node whose received snapshot is spoiled just before its installation (S12)", () => {
   for (const what of SPOILED) {
-    itLong(`fetches another one, without a restart, after ${what}`, () =>
+    it(`fetches another one, without a restart, after ${what} @ci`, () =>
       withReceiver(async (receiver, revision) => {
         const { cluster, name } = receiver;
         const release = await receiver.receiveAll();
@@ -212,10 +210,9 @@ describe("a node whose received snapshot is spoiled just before its installation
         await expectEqual(cluster, revision);
         await expectEqual(cluster, await putMany(cluster, 50));
         await until("the other stores are removed", () => receiver.stores.length === 1);
-      }),
-    );
+      }));
 
-    itLong(`goes on healing after ${what} in the snapshot that was to heal it`, () =>
+    it(`goes on healing after ${what} in the snapshot that was to heal it @ci`, () =>
       withReceiver(async (receiver, revision) => {
         const { cluster, name } = receiver;
         const release = await receiver.receiveAll();
@@ -227,10 +224,9 @@ describe("a node whose received snapshot is spoiled just before its installation
         receiver.spoil(what);
         await expectEqual(cluster, revision);
         expect(await cluster.metric(name, "raftkv_snapshots_received_total")).to.equal(3);
-      }),
-    );
+      }));
 
-    itLong(`heals after a crash that follows ${what}`, () =>
+    it(`heals after a crash that follows ${what} @ci`, () =>
       withReceiver(async (receiver, revision) => {
         const { cluster, name } = receiver;
         const release = await receiver.receiveAll();
@@ -240,7 +236,6 @@ describe("a node whose received snapshot is spoiled just before its installation
         receiver.kill();
         cluster.launch(name);
         await expectEqual(cluster, revision);
-      }),
-    );
+      }));
   }
 });

@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { Writable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect } from "chai";
-import { closeWithTest, itLong, until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { Op, putRequest } from "@raftkv/protocol";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
@@ -101,7 +101,7 @@ describe("snapshot downloads (C7)", () => {
     await takeFreeSlot(url);
   });
 
-  itLong("finish for a slow reader, even if one value takes longer than the idle timeouts", async () => {
+  it("finish for a slow reader, even if one value takes longer than the idle timeouts @ci", async () => {
     const bytesMin = 24 * 1024 * 1024;
     const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
     const timeouts = { snapshotIdleMs: "1000", clientSilenceMs: "2000" };

@@ -1,4 +1,4 @@
-import { codeOf, itLong, until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -19,7 +19,7 @@ async function replaceKey(cluster: SimulatedCluster): Promise<() => Promise<bool
 }
 
 describe("the cluster-wide history limit (POST /v1/admin/history)", () => {
-  itLong("overrides the nodes' settings under every leader and after restarts, until it is unset", () =>
+  it("overrides the nodes' settings under every leader and after restarts, until it is unset @ci", () =>
     simulate({ settings: { historyKeepMs: 100 } }, async (cluster, leader) => {
       const [follower = ""] = cluster.others(leader.name);
       expect(await setLimit(cluster, follower, "forever")).to.include({ keepMs: 0, source: "cluster" });
@@ -32,8 +32,7 @@ describe("the cluster-wide history limit (POST /v1/admin/history)", () => {
       expect(await isCompacted()).to.equal(false);
       expect(await setLimit(cluster, follower, "unset")).to.include({ keepMs: 100, source: "node" });
       await until("the nodes' limit applies again", isCompacted);
-    }),
-  );
+    }));
 
   it("reaches a member that catches up from a snapshot", () =>
     simulate({ settings: { logKeepEntries: 0, logKeepActiveBytes: 0 } }, async (cluster, leader) => {
@@ -48,15 +47,14 @@ describe("the cluster-wide history limit (POST /v1/admin/history)", () => {
       expect((await cluster.status(follower)).history).to.include({ keepMs: 300, source: "cluster" });
     }));
 
-  itLong("is recommended in a single warning, if there is none and history is most of the store", () =>
+  it("is recommended in a single warning, if there is none and history is most of the store @ci", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       for (let count = 0; count < 40; count++) await client.put("key", "x".repeat(500_000));
       await pause(135_000);
       const warnings = cluster.world.lines.filter(({ text }) => text.includes("raftkv admin history 1h"));
       expect(warnings).to.have.length(1);
-    }),
-  );
+    }));
 
   it("is refused while a member is too old for it (F10), and if it is malformed", () =>
     simulate({ partsOf: { n2: { logFormat: 6 } } }, async (cluster) => {

@@ -1,4 +1,4 @@
-import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { ServiceConnection } from "@raftkv/node";
@@ -94,7 +94,7 @@ describe("a follower that gets heartbeats but no entries", () => {
       expect(await fromNow).to.include({ revision: (await cluster.leader()).revision });
     }));
 
-  itLong("answers UNAVAILABLE instead of denying a permission that may have been granted since (A2)", () =>
+  it("answers UNAVAILABLE instead of denying a permission that may have been granted since (A2) @ci", () =>
     simulate({ settings: { statusAccess: "root" } }, async (cluster, { name: leader }) => {
       const [follower = ""] = cluster.others(leader);
       const { auth } = await cluster.connect({ user: "root", password: passwordOf("root") });
@@ -114,6 +114,5 @@ describe("a follower that gets heartbeats but no entries", () => {
       feed();
       await cluster.settled();
       expect(await asked()).to.deep.equal(["ok", 200]);
-    }),
-  );
+    }));
 });

@@ -1,5 +1,5 @@
 import type { Client, ConnectOptions } from "@raftkv/client";
-import { codeOf, failure, itLong, until } from "@raftkv/kit";
+import { codeOf, failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -54,7 +54,7 @@ describe("the reserve of connections (F18, F21)", () => {
       await (await cluster.connect({ ...as("root"), clientName: "command" })).auth.deleteUser("reports");
     }));
 
-  itLong("is not used up by clients that do not log in", () =>
+  it("is not used up by clients that do not log in @ci", () =>
     simulate(SMALL, async (cluster) => {
       await (await addTeams(cluster)).close();
       await leak(cluster, as("reports"));
@@ -65,10 +65,9 @@ describe("the reserve of connections (F18, F21)", () => {
       expect(await cluster.metric("n1", "raftkv_connections_waiting")).to.be.within(1, 64);
       await (await cluster.connect(as("shop"))).put("k", "v");
       await Promise.all(strangers.map(async (client) => client?.close()));
-    }),
-  );
+    }));
 
-  itLong("lets a client through a full member's relay", () =>
+  it("lets a client through a full member's relay @ci", () =>
     simulate({ ...SMALL, nodes: 3 }, async (cluster) => {
       await (await addTeams(cluster)).close();
       const { name: leader } = await cluster.leader();
@@ -79,12 +78,11 @@ describe("the reserve of connections (F18, F21)", () => {
         await cluster.connect({ ...as("reports"), endpoints }).catch(() => null);
       const client = await cluster.connect(shop);
       for (let at = 0; at < 10; at += 1) await Promise.all([client.put("k", "v"), pause(500)]);
-    }),
-  );
+    }));
 });
 
 describe("deleting a user", () => {
-  itLong("closes its connections on every member, and its clients cannot take their places back", () =>
+  it("closes its connections on every member, and its clients cannot take their places back @ci", () =>
     simulate({ ...SMALL, nodes: 3 }, async (cluster) => {
       const root = await addTeams(cluster);
       for (let at = 0; at < LIMIT; at += 1) await cluster.connect(as("reports"));
@@ -96,8 +94,7 @@ describe("deleting a user", () => {
       expect([await held(), await isFull()]).to.deep.equal([[undefined, undefined, undefined], false]);
       // The reserve alone would give this user three connections.
       for (let at = 0; at < LIMIT - 2; at += 1) await (await cluster.connect(as("shop"))).put("k", "");
-    }),
-  );
+    }));
 
   it("is not confused with a new password, and lets the clients in again once the user is back", () =>
     simulate({ nodes: 1 }, async (cluster) => {
@@ -156,11 +153,10 @@ describe("a user's quotas at a member (F18)", () => {
       expect(codes.length).to.be.within(8, 70);
     }));
 
-  itLong("name the quota to more refused clients than can wait", () =>
+  it("name the quota to more refused clients than can wait @ci", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       expect(new Set(await reconnect(cluster, 100, 300))).to.deep.equal(new Set(["QUOTA_EXCEEDED"]));
-    }),
-  );
+    }));
 
   it("count the watches of all its connections, until they end", () =>
     simulate({ nodes: 1 }, async (cluster) => {

@@ -1,5 +1,5 @@
 import type { RaftKvError } from "@raftkv/client";
-import { codeOf, failure, itLong } from "@raftkv/kit";
+import { codeOf, failure } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -81,7 +81,7 @@ describe("a user's rate (F22)", () => {
       await put;
     }));
 
-  itLong("holds back no renewal, check or release of a lock behind the requests of its connection", () =>
+  it("holds back no renewal, check or release of a lock behind the requests of its connection @ci", () =>
     simulate({ nodes: 1, settings: { maxInflightRequests: 64 } }, async (cluster) => {
       const { reports, root } = await limited(cluster, { requestsPerSecond: 1_000 });
       const [kept, taken] = [
@@ -96,8 +96,7 @@ describe("a user's rate (F22)", () => {
       await kept.release({ timeoutMs: 200 });
       expect((await root.getRange({ prefix: "kept" })).entries).to.deep.equal([]);
       expect(await Promise.all(flood)).to.include("QUOTA_EXCEEDED");
-    }),
-  );
+    }));
 
   it("keeps the deletion of a leased key behind its put", () =>
     simulate({ nodes: 1 }, async (cluster) => {
@@ -108,7 +107,7 @@ describe("a user's rate (F22)", () => {
       expect(await keyCount()).to.equal(0);
     }));
 
-  itLong("lets little wait once the waiting requests fill the node's limit (C7)", () =>
+  it("lets little wait once the waiting requests fill the node's limit (C7) @ci", () =>
     simulate({ nodes: 1, settings: { maxKeptBytes: 8 << 20 } }, async (cluster) => {
       const { reports, root } = await limited(cluster, { bytesPerSecond: 1_000 });
       let refused = 0;
@@ -118,8 +117,7 @@ describe("a user's rate (F22)", () => {
       expect(refused).to.be.within(1, 24);
       await root.quotas.remove({ user: "reports" });
       await Promise.all(puts);
-    }),
-  );
+    }));
 
   it("lets the waiting requests go when it is removed", () =>
     simulate({ nodes: 1 }, async (cluster) => {
@@ -132,24 +130,21 @@ describe("a user's rate (F22)", () => {
       await Promise.all(puts);
     }));
 
-  itLong(
-    "holds for /kv at a follower, where the deletion of a lock's key passes it, as etcd's unlock needs",
-    () =>
-      simulate({}, async (cluster) => {
-        const { keyCount, root } = await limited(cluster, { requestsPerSecond: 2 });
-        const { key } = await root.lock("lock", { ttlSeconds: 60 });
-        const [follower = ""] = cluster.others((await cluster.settled()).name);
-        const ask = async (line: string) =>
-          (await cluster.request(follower, line, headersOf("reports"))).status;
-        const puts = times(20, (at) => ask(`PUT /kv/k/${at}`));
-        await pause(500);
-        void ask(`DELETE /kv/${key}`);
-        await pause(300);
-        expect(await root.get(key)).to.equal(null);
-        const refused = (await Promise.all(puts)).filter((status) => status === 403).length;
-        expect(refused)
-          .to.be.within(10, 15)
-          .and.to.equal(20 - (await keyCount()));
-      }),
-  );
+  it("holds for /kv at a follower, where the deletion of a lock's key passes it, as etcd's unlock needs @ci", () =>
+    simulate({}, async (cluster) => {
+      const { keyCount, root } = await limited(cluster, { requestsPerSecond: 2 });
+      const { key } = await root.lock("lock", { ttlSeconds: 60 });
+      const [follower = ""] = cluster.others((await cluster.settled()).name);
+      const ask = async (line: string) =>
+        (await cluster.request(follower, line, headersOf("reports"))).status;
+      const puts = times(20, (at) => ask(`PUT /kv/k/${at}`));
+      await pause(500);
+      void ask(`DELETE /kv/${key}`);
+      await pause(300);
+      expect(await root.get(key)).to.equal(null);
+      const refused = (await Promise.all(puts)).filter((status) => status === 403).length;
+      expect(refused)
+        .to.be.within(10, 15)
+        .and.to.equal(20 - (await keyCount()));
+    }));
 });

@@ -3,7 +3,7 @@
 // one revision per argument. A fake client leaves its frames unread while its `reads` is false.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
-import { itLong, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { Op, prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange, NodeFrame } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
@@ -118,7 +118,7 @@ describe("Watches (F6)", () => {
   });
 
   // A hundred watches of 60,000 changes exceed the 4 million matches of one pass, so the store must be read twice.
-  itLong("does not match a huge transaction against all lagging watches in one pass (C7)", async () => {
+  it("does not match a huge transaction against all lagging watches in one pass (C7) @ci", async () => {
     const host = new WatchHost((error) => failures.push(error), 1_000_000);
     const { client, store, watches } = host;
     let unsentBytes = 0;

@@ -1,7 +1,7 @@
 // `new WatchLog(range, fromRevision)` records what one watch receives. Its `marks` are the revisions of the progress
 // notifications. A request's first two arguments are its id and its deadline.
 import { expect } from "chai";
-import { closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
+import { closeWithTest, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import {
   Op,
@@ -48,36 +48,33 @@ function describeEvents(log: WatchLog): string[] {
 describe("watches (F6)", () => {
   const range = prefixRange(bytes("k"));
 
-  itLong(
-    "use bounded memory and delay no other client while their client does not read, and resume afterwards",
-    async () => {
-      // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
-      const endpoint = await startNode({ watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
-      const [slow, quick] = [await connectWatcher(endpoint), await connectWatcher(endpoint)];
-      const [slowLog, quickLog] = [new WatchLog(range, 1), new WatchLog(range, 1)];
-      await slow.watch([slowLog]);
-      await quick.watch([quickLog]);
+  it("use bounded memory and delay no other client while their client does not read, and resume afterwards @ci", async () => {
+    // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
+    const endpoint = await startNode({ watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
+    const [slow, quick] = [await connectWatcher(endpoint), await connectWatcher(endpoint)];
+    const [slowLog, quickLog] = [new WatchLog(range, 1), new WatchLog(range, 1)];
+    await slow.watch([slowLog]);
+    await quick.watch([quickLog]);
 
-      slow.raw.socket.pause();
-      const PUTS = 300;
-      const value = Buffer.alloc(100_000, "v");
-      const revisions: number[] = [];
-      for (let first = 0; first < PUTS; first += 20) {
-        const keys = Array.from({ length: 20 }, (_, at) => `k${first + at}`);
-        revisions.push(...(await putAll(await connectWriter(endpoint), keys, value)));
-      }
-      await until("the quick client has all events", () => quickLog.revisions.length === PUTS);
-      expect(await metricOf(endpoint, "raftkv_watches_behind")).to.equal(1);
-      // The bound is generous, because the kernel's socket buffers take events too.
-      const sentToSlow = (await metricOf(endpoint, "raftkv_watch_events_total")) - PUTS;
-      expect(sentToSlow).to.be.below(PUTS / 2);
+    slow.raw.socket.pause();
+    const PUTS = 300;
+    const value = Buffer.alloc(100_000, "v");
+    const revisions: number[] = [];
+    for (let first = 0; first < PUTS; first += 20) {
+      const keys = Array.from({ length: 20 }, (_, at) => `k${first + at}`);
+      revisions.push(...(await putAll(await connectWriter(endpoint), keys, value)));
+    }
+    await until("the quick client has all events", () => quickLog.revisions.length === PUTS);
+    expect(await metricOf(endpoint, "raftkv_watches_behind")).to.equal(1);
+    // The bound is generous, because the kernel's socket buffers take events too.
+    const sentToSlow = (await metricOf(endpoint, "raftkv_watch_events_total")) - PUTS;
+    expect(sentToSlow).to.be.below(PUTS / 2);
 
-      slow.raw.socket.resume();
-      await until("the slow client has all events", () => slowLog.revisions.length >= PUTS);
-      expect(slowLog.revisions).to.deep.equal(revisions);
-      expect(quickLog.revisions).to.deep.equal(revisions);
-    },
-  );
+    slow.raw.socket.resume();
+    await until("the slow client has all events", () => slowLog.revisions.length >= PUTS);
+    expect(slowLog.revisions).to.deep.equal(revisions);
+    expect(quickLog.revisions).to.deep.equal(revisions);
+  });
 
   it("support previous values, filters, progress marks, a limit per connection, and cancellation", async () => {
     const endpoint = await startNode({ watchProgressMs: "50", maxConnectionWatches: "4" });

@@ -1,7 +1,7 @@
 import { assert } from "chai";
 import { rmSync } from "node:fs";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
-import { Random, itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { Random, temporaryDirectory, until } from "@raftkv/kit";
 import { Testbed } from "../testbed/testbed.js";
 import { describeEffects, effectsOf, untested } from "./effects.js";
 import type { StruckFault } from "./effects.js";
@@ -64,7 +64,7 @@ describe("a fault that strikes", () => {
     return nemesis.strike({ cluster, random: new Random(1), signal, over: signal });
   };
 
-  itLong("tells that it harmed nodes that run, and that it met nothing where none does", async () => {
+  it("tells that it harmed nodes that run, and that it met nothing where none does @ci", async () => {
     const { names, network } = cluster;
     await until("a majority is up", () => cluster.hasMajority);
     cluster.pause("n1");
@@ -87,7 +87,7 @@ describe("a fault that strikes", () => {
     assert.isFalse(await (await strike(kill)).end(), "a kill");
   });
 
-  itLong("ends an endless wait when a node exits unasked", async () => {
+  it("ends an endless wait when a node exits unasked @ci", async () => {
     cluster.start("n1");
     const waited = cluster.unlessBroken(new Promise<never>(() => {})).catch(String);
     await cluster.processes.kill("n1");

@@ -2,7 +2,7 @@
 import type { Mutant } from "@raftkv/kit";
 
 const tests = ["packages/node/test/group/availability.sim.test.ts"];
-const STEADY_LOAD = ["packages/node/test/group/upkeep/steady-load.long.sim.test.ts"];
+const STEADY_LOAD = ["packages/node/test/group/upkeep/steady-load.ci.sim.test.ts"];
 const COMPACTION = "node/src/group/replica/log-compaction.ts";
 const SNAPSHOTS = "node/src/group/snapshot/group-snapshots.ts";
 

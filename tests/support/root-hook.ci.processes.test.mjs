@@ -82,7 +82,7 @@ describe("the root hook (J: nothing that fails may vanish)", () => {
   for (const [mark, lacking] of Object.entries({
     "": ["nodes", "processes", "processes"],
     ".nodes": ["processes", "processes"],
-    ".long.processes": [],
+    ".ci.processes": [],
   })) {
     it(`fails the tests that start more than the name *${mark}.test.mjs says`, () => {
       const { status, output } = runSpec(starts, {}, `child${mark}.test.mjs`);

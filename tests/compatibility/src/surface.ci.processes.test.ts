@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { writeDeclarations } from "@raftkv/kit";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { RELEASES, carried } from "./releases.js";
@@ -15,6 +16,7 @@ describe("today's build still has what a program written against a release uses"
   const note = ({ code, message }: Error & { code?: string }): void => {
     if (code?.startsWith("RAFTKV_") === true) warnings.push(message);
   };
+  before(writeDeclarations);
   before(() => void process.on("warning", note));
   after(() => {
     process.off("warning", note);

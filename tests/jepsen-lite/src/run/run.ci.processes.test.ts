@@ -1,7 +1,7 @@
 import { assert } from "chai";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { byTier, seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
+import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
 import { hasReleasedClient } from "./testbed/released.js";
 
@@ -56,15 +56,13 @@ describe("a run against real processes", function () {
     );
   });
 
-  // The flood is too costly for CI's brief form.
-  if (byTier(false, true))
-    it("lets a follower catch up that returns to a busy cluster with default settings", async () => {
-      const lines: string[] = [];
-      const chosen = { timeMs: TIME_MS, workloads: ["busy"], nemeses: [], seed: drawnSeed(), nodes: 3 };
-      const { verdict } = await run({ ...chosen, pauseMs: 0, floor: 0, out }, (line) => lines.push(line));
-      assert.isTrue(verdict.ok, lines.join("\n"));
-      assert.equal(verdict.answered, verdict.operations, lines.join("\n"));
-    });
+  it("lets a follower catch up that returns to a busy cluster with default settings @long", async () => {
+    const lines: string[] = [];
+    const chosen = { timeMs: TIME_MS, workloads: ["busy"], nemeses: [], seed: drawnSeed(), nodes: 3 };
+    const { verdict } = await run({ ...chosen, pauseMs: 0, floor: 0, out }, (line) => lines.push(line));
+    assert.isTrue(verdict.ok, lines.join("\n"));
+    assert.equal(verdict.answered, verdict.operations, lines.join("\n"));
+  });
 
   it("loses nothing while members are wiped under --auto, and ends with three voters (R30)", async () => {
     const lines: string[] = [];

@@ -24,7 +24,7 @@ describe("the plan of a test run", () => {
   it("runs each file in full in one of the two tiers", () => {
     const [quick, full] = [everydayFiles(), longFiles()];
     expect([...new Set([...quick, ...full])]).to.have.members(testFiles());
-    expect(quick.filter((file) => file.includes(".long."))).to.deep.equal([]);
+    expect(quick.filter((file) => file.includes(".ci."))).to.deep.equal([]);
     expect(full).to.include("packages/fsm/dist-test/histories.test.js");
     expect(full).not.to.include("packages/raft/dist-test/core/election.test.js");
   });

@@ -1,4 +1,3 @@
-import { itLong } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -38,15 +37,13 @@ describe("an idle cluster with --backup-to makes at most ten requests a minute",
 
   // These runs include a comparison of the replicas' hashes, which is an entry in the log.
   for (const nodes of [3, 5]) {
-    itLong(`with ${nodes} members`, () =>
-      simulate({ nodes, settings: DEFAULT_PERIODS }, (cluster) => expectFewRequests(cluster, 12)),
-    );
+    it(`with ${nodes} members @ci`, () =>
+      simulate({ nodes, settings: DEFAULT_PERIODS }, (cluster) => expectFewRequests(cluster, 12)));
 
-    itLong(`with ${nodes} members and such a key and client, for twelve minutes`, () =>
+    it(`with ${nodes} members and such a key and client, for twelve minutes @ci`, () =>
       simulate({ nodes, settings: DEFAULT_PERIODS }, async (cluster) => {
         await connectIdleClient(cluster);
         await expectFewRequests(cluster, 12);
-      }),
-    );
+      }));
   }
 });

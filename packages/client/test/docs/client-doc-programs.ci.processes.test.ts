@@ -3,6 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { writeDeclarations } from "@raftkv/kit";
 import { expect } from "chai";
 
 const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
@@ -65,6 +66,7 @@ describe("the programs of the README and the manual", () => {
     readFileSync(join(ROOT, path), "utf8"),
   );
 
+  before(writeDeclarations);
   after(() => rmSync(PROGRAM, { force: true }));
 
   it("compile unchanged under --strict", async () => {

@@ -1,0 +1,65 @@
+// Turns TypeScript into JavaScript by removing the types, which takes a twentieth of the compiler's time. The compiler
+// only checks the types and writes the declarations. As a program, this file compiles the folders that it is given.
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** Each source folder of a package has an output folder. */
+const OUTPUTS = { src: "dist", test: "dist-test" };
+const COMPILED = /\.(?:js|d\.ts)(?:\.map)?$/;
+const OPTIONS = { tsconfig: false, typescript: { onlyRemoveTypeImports: true } };
+
+const namesIn = (folder) => (existsSync(folder) ? readdirSync(folder, { recursive: true }) : []);
+
+/** An output carries the time of its source, so a change to either file shows. Setting a time rounds it. */
+function isCurrent(output, sourceMs) {
+  return Math.abs((statSync(output, { throwIfNoEntry: false })?.mtimeMs ?? 0) - sourceMs) < 0.01;
+}
+
+/**
+ * Compiles the outdated files of a package, and resolves with their syntax errors. It also removes the outputs whose
+ * source is gone, or a deleted module could still be imported.
+ */
+export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
+  const messages = [];
+  for (const part of parts) {
+    const [from, to] = [join(folder, part), join(folder, OUTPUTS[part])];
+    // Editors keep their locks and drafts in hidden files.
+    const sources = new Set(namesIn(from).filter((name) => /(?:^|\/)[^./][^/]*(?<!\.d)\.ts$/.test(name)));
+    for (const name of namesIn(to))
+      if (COMPILED.test(name) && !sources.has(name.replace(COMPILED, ".ts"))) rmSync(join(to, name));
+    for (const name of sources) {
+      const [source, output] = [join(from, name), join(to, name.replace(/ts$/, "js"))];
+      const { mtimeMs } = statSync(source);
+      if (isCurrent(output, mtimeMs)) continue;
+      const { transformSync } = await import("rolldown/experimental");
+      const { code, errors } = transformSync(source, readFileSync(source, "utf8"), OPTIONS);
+      messages.push(...errors.map(({ message }) => message));
+      if (errors.length > 0) continue;
+      mkdirSync(dirname(output), { recursive: true });
+      writeFileSync(output, code);
+      utimesSync(output, mtimeMs / 1000, mtimeMs / 1000);
+    }
+  }
+  return messages;
+}
+
+/** Prints the syntax errors of `stripTypes` for each folder, and resolves with an exit code. */
+export async function stripAll(folders, parts) {
+  const messages = [];
+  for (const folder of folders) messages.push(...(await stripTypes(folder, parts)));
+  for (const message of messages) console.error(message);
+  return messages.length === 0 ? 0 : 1;
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url))
+  process.exitCode = await stripAll(process.argv.slice(2));
