@@ -86,7 +86,6 @@ export const mochaHooks = {
     process.off("unhandledRejection", noteStray).on("unhandledRejection", noteStray);
     // The standard streams are opened at their first use.
     void [process.stdout, process.stderr];
-    this.timeout(0);
     openAtStart = getActiveResourcesInfo();
   },
 
@@ -95,8 +94,9 @@ export const mochaHooks = {
   },
 
   async afterAll() {
-    this.timeout(0);
     await new Promise(settle);
+    // The timer of this hook would count as open.
+    this.test.clearTimeout();
     for (let waitedMs = 0; leftOpen().length > 0 && waitedMs < EXIT_GRACE_MS; waitedMs += POLL_MS) {
       await scheduler.wait(POLL_MS);
       await new Promise(settle);

@@ -1,13 +1,12 @@
 import { put } from "@raftkv/client";
 import type { Appender, RaftKvError } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { clock, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeState } from "./support/fake-state.js";
 import { holdBack } from "./support/held-requests.js";
-import { cleanUp, failure } from "./support/help.js";
-import { hidePauses, skipTime } from "./support/steady-clock.js";
+import { failure, withFakeNodes } from "./support/help.js";
 
 const NO_SUCH_LEASE = 999;
 
@@ -25,7 +24,7 @@ function written({ history }: FakeState): string[] {
 }
 
 describe("Appender, when a batch is refused (F3)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   for (const [before, behind] of [
     [0, 1],
@@ -53,7 +52,7 @@ describe("Appender, when a batch is refused (F3)", () => {
 });
 
 describe("Appender, when its first batch ends with OUTCOME_UNKNOWN (C1, F3)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   /**
    * Appends the batches "1" to "4" while the leader holds back all transactions. On return, batch 1 has timed out,
@@ -64,14 +63,13 @@ describe("Appender, when its first batch ends with OUTCOME_UNKNOWN (C1, F3)", ()
     const client = await cluster.connect();
     await client.put("k", "0");
     const batches = holdBack(cluster, Op.txn);
-    hidePauses();
     const appender = client.appender({ pipelineSize: 3, batchTimeoutMs: 1_000 });
     const outcomes = [outcomeOf(appender, "1")];
     await batches.arrived(1);
     // All batches of an appender have the same timeout. Moving the clock ahead gives these three a later deadline.
-    skipTime(600_000);
+    clock.nowMs += 600_000;
     outcomes.push(...["2", "3", "4"].map((value) => outcomeOf(appender, value)));
-    skipTime(-600_000);
+    clock.nowMs -= 600_000;
     await batches.arrived(3);
     expect(await outcomes[0]).to.equal("OUTCOME_UNKNOWN");
     return { cluster, appender, batches, outcomes };
@@ -105,7 +103,7 @@ describe("Appender, when its first batch ends with OUTCOME_UNKNOWN (C1, F3)", ()
 });
 
 describe("Appender, with a full pipeline", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("keeps the waiting batches in order when one of them is aborted", async () => {
     const cluster = await fakeCluster();

@@ -2,12 +2,13 @@ import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { TxnRequest, WireReply } from "@raftkv/protocol";
 import { put } from "@raftkv/client";
+import { setTimeout } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
 import type { FakeState } from "./support/fake-state.js";
-import { cleanUp, failure, surfacing } from "./support/help.js";
+import { failure, surfacing, withFakeNodes } from "./support/help.js";
 
 const isTxn = (request: { readonly op: number }): request is TxnRequest => request.op === Op.txn;
 
@@ -58,7 +59,7 @@ async function outcomesOf(appends: Promise<unknown>[]): Promise<string[]> {
 }
 
 describe("Appender", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("applies batches in order, each at one revision, and runs their callbacks in that order (C3)", async () => {
     const { state, connect } = await fakeCluster();

@@ -2,7 +2,7 @@ import { compare, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
-import { cleanUp, failure } from "./support/help.js";
+import { failure, withFakeNodes } from "./support/help.js";
 
 /** An object as plain JavaScript sees it: its methods take arguments of any type. */
 type Untyped<T> = { readonly [Method in keyof T]: (...args: readonly unknown[]) => unknown };
@@ -24,7 +24,7 @@ async function expectRefused(callsOn: (client: Client) => readonly (() => unknow
 }
 
 describe("Client fails with INVALID_ARGUMENT, and sends nothing,", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("if a read or a write has an invalid argument", () =>
     expectRefused((client) => [

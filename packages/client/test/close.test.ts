@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { getEventListeners } from "node:events";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal, servingScript } from "./support/fake-node.js";
-import { blackHole, cleanUp, connected, failure } from "./support/help.js";
+import { blackHole, connected, failure, withFakeNodes } from "./support/help.js";
 
 /** Starts a leader that accepts connections but answers no request. */
 async function silent(): Promise<FakeNode> {
@@ -15,7 +15,7 @@ async function silent(): Promise<FakeNode> {
 }
 
 describe("Client.close (C4)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("ends writes that were sent with OUTCOME_UNKNOWN, and everything else with CLOSED", async () => {
     const node = await silent();
@@ -89,7 +89,7 @@ describe("Client.close (C4)", () => {
 });
 
 describe("the signal option", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   /** Returns the promise's rejection reason, or null if it resolves. */
   const reason = async (promise: Promise<unknown>): Promise<unknown> =>

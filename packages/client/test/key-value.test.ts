@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { KeyValue, get } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
-import { cleanUp } from "./support/help.js";
+import { withFakeNodes } from "./support/help.js";
 
 const METADATA = { createRevision: 2, modRevision: 3, version: 2, lease: 0 };
 
@@ -15,7 +15,7 @@ function viewOf(bytes: string | readonly number[]): Uint8Array {
 const jsonOf = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 describe("a KeyValue", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("serializes a UTF-8 key and value to JSON as text", () => {
     for (const text of ["hello", "", "grüße 🌍", "\uFEFFmarked", "a\0b"]) {

@@ -1,12 +1,12 @@
 // A client treats a lease as lost somewhat before its TTL ends. `marginPercent` says how much earlier.
 import { Lease } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
-import { standIn, until } from "@raftkv/kit";
+import { clock, standIn, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
+import { setTimeout } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
-import { cleanUp, failure } from "./support/help.js";
-import { hidePauses } from "./support/steady-clock.js";
+import { failure, withFakeNodes } from "./support/help.js";
 
 const TTL_SECONDS = 2;
 
@@ -32,7 +32,7 @@ const HOLDERS: readonly (readonly [string, number, Take])[] = [
 ];
 
 describe("the marginPercent of a lease", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("aborts the signal of each kind of holder before the TTL ends if keep-alives get no reply", async () => {
     const { state, leader, connect } = await fakeCluster();
@@ -59,7 +59,6 @@ describe("the marginPercent of a lease", () => {
   });
 
   it("leaves time for keep-alives at its maximum of 50", async () => {
-    hidePauses();
     const { leader, connect } = await fakeCluster();
     const lock = await (await connect()).lock("job", { ttlSeconds: 5, marginPercent: 50 });
     await until(
@@ -77,9 +76,8 @@ describe("the marginPercent of a lease", () => {
     [50, 45],
   ] as const) {
     it(`allows another renewal at ${marginPercent} % when ${spentPercent} % of the TTL has passed`, async () => {
-      hidePauses();
       const ttlMs = 1_000;
-      const sentAt = performance.now() - (ttlMs * spentPercent) / 100;
+      const sentAt = clock.nowMs - (ttlMs * spentPercent) / 100;
       // Timers fire in order however late they are, so this does not depend on the machine's speed.
       const first = await new Promise((resolve) => {
         const keeper = { renew: () => resolve("tried again"), forget: () => {} };

@@ -6,7 +6,7 @@ import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { FakeNode } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
-import { cleanUp, connected, failure } from "./support/help.js";
+import { connected, failure, withFakeNodes } from "./support/help.js";
 
 /** Keys that sort before and after the namespace "app/". "app0" is the very first key after it. */
 const OUTSIDE = ["a", "app", "app0", "b"];
@@ -22,7 +22,7 @@ describe("client.namespace", () => {
     own = client.namespace("app/");
     for (const key of OUTSIDE) cluster.state.put(key, "outside");
   });
-  afterEach(cleanUp);
+  withFakeNodes();
 
   const stored = (): string[] =>
     [...cluster.state.keys.keys()].filter((key) => !OUTSIDE.includes(key)).sort();

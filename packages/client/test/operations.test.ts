@@ -6,8 +6,7 @@ import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
-import { cleanUp, connected, failure, surfacing, withEnoughTime } from "./support/help.js";
-import { hidePauses } from "./support/steady-clock.js";
+import { connected, failure, surfacing, withFakeNodes } from "./support/help.js";
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -21,7 +20,7 @@ function keysOf<K>({ entries }: { readonly entries: readonly { readonly key: K }
 }
 
 describe("a client's ranges", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("return each key as it was put, whether or not the page has non-ASCII keys", async () => {
     const client = await newClient();
@@ -164,7 +163,7 @@ describe("a client's ranges", () => {
 });
 
 describe("keys in results", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("are strings or bytes like the key that was passed, also in their static type", async () => {
     const client = await newClient();
@@ -188,7 +187,7 @@ describe("keys in results", () => {
 });
 
 describe("transactions", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("run one branch, and return the result of each operation", async () => {
     const client = await newClient();
@@ -251,7 +250,7 @@ describe("transactions", () => {
 });
 
 describe("nested transactions", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("are refused by the client if they are too deep, without harm to other requests", async () => {
     const { leader, connect } = await fakeCluster();
@@ -284,8 +283,7 @@ async function sizesOfKeepAlives(node: FakeNode): Promise<number[]> {
 }
 
 describe("leases and locks", () => {
-  beforeEach(hidePauses);
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("a lease is kept alive until it is revoked, which deletes its keys", async () => {
     const { state, leader, connect } = await fakeCluster();
@@ -421,20 +419,10 @@ describe("leases and locks", () => {
     // The client's timeout is longer than a test may take, so waiting for the cluster would fail the test.
     const client = await connect({ timeoutMs: 3_600_000 });
     await client.lock("seat");
-    /** Freezes the leader while a `lock` waits for its turn. Returns false if the call timed out before that. */
-    async function timesOutWhileFrozen(timeoutMs: number): Promise<boolean> {
-      let hasTimedOut = false;
-      const waiting = failure(client.lock("seat", { timeoutMs }), "TIMEOUT").finally(
-        () => (hasTimedOut = true),
-      );
-      await until("it waits for its turn", () => hasTimedOut || state.watchers.length > 0);
-      const isWaiting = !hasTimedOut;
-      if (isWaiting) leader.freeze();
-      await waiting;
-      return isWaiting;
-    }
-    // A busy machine may need more than 500 ms to get that far, so `withEnoughTime` doubles the timeout until it does.
-    expect(await withEnoughTime(500, timesOutWhileFrozen, (wasFrozen) => wasFrozen)).to.equal(true);
+    const waiting = failure(client.lock("seat", { timeoutMs: 500 }), "TIMEOUT");
+    await until("it waits for its turn", () => state.watchers.length > 0);
+    leader.freeze();
+    await waiting;
   });
 
   it("a lock aborts its signal when its lease is lost", async () => {
@@ -448,7 +436,7 @@ describe("leases and locks", () => {
 });
 
 describe("compact() and catalog()", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("return the node's reply", async () => {
     const { state, connect } = await fakeCluster();

@@ -3,7 +3,7 @@ import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
-import { cleanUp, failure } from "./support/help.js";
+import { failure, withFakeNodes } from "./support/help.js";
 import { warningsOf } from "./support/warnings.js";
 
 /** Passes a value as JavaScript would, without types. */
@@ -19,7 +19,7 @@ describe("unknown fields that a program has in its options objects", () => {
     client = await cluster.connect();
     for (const key of ["user/1", "user/2", "z"]) cluster.state.put(key, "v");
   });
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("are accepted by every kind of call, with one warning for all of them", async () => {
     const context = js({ signal: new AbortController().signal, traceId: "t-1", tenant: { id: 7 } });

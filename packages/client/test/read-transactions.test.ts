@@ -4,11 +4,10 @@ import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { followingScript, refusal } from "./support/fake-node.js";
-import { cleanUp, connected, failure } from "./support/help.js";
-import { hidePauses } from "./support/steady-clock.js";
+import { connected, failure, withFakeNodes } from "./support/help.js";
 
 describe("read-only transactions", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("are sent outside the session even beside writes, since an older node would count them in it (F3)", async () => {
     const { leader, state, connect } = await fakeCluster();
@@ -43,7 +42,6 @@ describe("read-only transactions", () => {
   });
 
   it("are resent when their reply is lost, and never end with OUTCOME_UNKNOWN (C1)", async () => {
-    hidePauses();
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessions: false });
     const serve = state.script();

@@ -1,27 +1,26 @@
 import type { Client, Lease } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { clock, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
 import { holdBack } from "./support/held-requests.js";
-import { cleanUp, standStill } from "./support/help.js";
-import { hidePauses } from "./support/steady-clock.js";
+import { withFakeNodes } from "./support/help.js";
 
 const TTL_MS = 3_000;
 const REPLY_DELAY_MS = 50;
 
 // The cluster may start a lease's TTL long before its reply arrives, so the client must count from the request.
 describe("Lease.remainingMs", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   /** Delays the response to the next request of a kind. Returns the time by which the request had arrived. */
   async function answerLate(cluster: FakeCluster, op: number): Promise<number> {
     const held = holdBack(cluster, op);
     await held.arrived(1);
-    const arrivedAt = performance.now();
-    standStill(REPLY_DELAY_MS);
+    const arrivedAt = clock.nowMs;
+    clock.standStill(REPLY_DELAY_MS);
     held.serve(1);
     return arrivedAt;
   }
@@ -30,7 +29,7 @@ describe("Lease.remainingMs", () => {
    * Returns when the client expects the lease to end. The clock is read first, so a pause between the two readings
    * makes the sum smaller, never larger.
    */
-  const endOf = (lease: Lease): number => performance.now() + lease.remainingMs;
+  const endOf = (lease: Lease): number => clock.nowMs + lease.remainingMs;
   const grant = (client: Client): Promise<Lease> => client.lease({ ttlSeconds: TTL_MS / 1_000 });
 
   it("counts from the request of the grant, not from its reply", async () => {
@@ -71,8 +70,7 @@ describe("Lease.remainingMs", () => {
 });
 
 describe("leases that are kept alive in one request", () => {
-  beforeEach(hidePauses);
-  afterEach(cleanUp);
+  withFakeNodes();
 
   /** Grants three leases whose renewals are due in the same turn of the event loop. */
   async function three({ connect }: FakeCluster): Promise<Lease[]> {

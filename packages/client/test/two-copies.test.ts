@@ -7,7 +7,7 @@ import { runInNewContext } from "node:vm";
 import * as ours from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
-import { cleanUp, failure } from "./support/help.js";
+import { failure, withFakeNodes } from "./support/help.js";
 
 /** Installs the client and the protocol once more below `directory`, and loads that copy. */
 async function loadCopy(directory: string): Promise<typeof ours> {
@@ -38,7 +38,7 @@ describe("two copies of the library in one program", () => {
     expect(theirs.RaftKvError).not.to.equal(ours.RaftKvError);
   });
   after(() => rmSync(directory, { recursive: true, force: true }));
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("accept each other's transactions, compares, operations and leases", async () => {
     const { connect, leader } = await fakeCluster();
@@ -91,7 +91,7 @@ describe("two copies of the library in one program", () => {
 });
 
 describe("arguments from another vm context, as under Jest", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   const foreign = (code: string): never => runInNewContext(code) as never;
 

@@ -16,7 +16,7 @@ export { Random } from "./random.js";
 export { seed, seeds } from "./seed.js";
 export { runSeedPool } from "./seed-pool.js";
 export type { SeedPoolOptions } from "./seed-pool.js";
-export { stopClock, stoppedClock } from "./stopped-clock.js";
+export { clock, stepClock, stopClock, stoppedClock } from "./stopped-clock.js";
 export type { StoppedClock } from "./stopped-clock.js";
 export { standIn } from "./stand-in.js";
 export type { SomeOf } from "./stand-in.js";

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextTurn, scheduler } from "node:timers/promises";
 import { createClock } from "@sinonjs/fake-timers";
 import type { Clock } from "@sinonjs/fake-timers";
 import { closeWithTest } from "./open-things.js";
@@ -9,6 +9,8 @@ export interface StoppedClock {
   nowMs: number;
   /** Lets time pass, and fires each timer that comes due at its own time. */
   pass(this: void, ms: number): void;
+  /** Lets time pass as in a suspended process. The timers that came due fire only when more time passes. */
+  standStill(this: void, ms: number): void;
   /** Fires the timers that are pending, however distant, and leaves `nowMs` as it is. */
   fire(this: void): void;
   /** Fires one timer after another until `promise` settles, and returns its result. `nowMs` stays as it is. */
@@ -49,6 +51,10 @@ export const clock: StoppedClock = {
     aheadMs = ms - fake().now;
   },
   pass: (ms) => void fake().tick(ms),
+  standStill(ms) {
+    const now = (fake().now += ms);
+    for (const timer of fake().timers?.values() ?? []) timer.callAt = Math.max(timer.callAt ?? 0, now);
+  },
   fire: () => whileHeld(() => fake().runToLast()),
   async fireUntil(promise) {
     const settled = Promise.allSettled([promise]).then(() => true);
@@ -70,4 +76,23 @@ export function stopClock(): StoppedClock {
 export function stoppedClock(): StoppedClock {
   beforeEach(() => void stopClock());
   return clock;
+}
+
+/** A connection on loopback needs about ten turns of the event loop, so it takes a few virtual milliseconds. */
+const TURNS_PER_MS = 4;
+
+/**
+ * Gives the running test a clock that counts the turns of the event loop, and is never faster than the real one. Servers
+ * in the same process then always answer within the same virtual time, however busy the machine is.
+ */
+export function stepClock(): void {
+  stopClock().nowMs = 1_000_000;
+  const own = timeSource.fake;
+  const step = async (): Promise<void> => {
+    for (let turn = 1; timeSource.fake === own; turn += 1) {
+      if (turn % TURNS_PER_MS !== 0) await nextTurn();
+      else await scheduler.wait(1).then(() => timeSource.fake === own && clock.pass(1));
+    }
+  };
+  void step();
 }

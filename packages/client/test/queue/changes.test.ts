@@ -6,7 +6,7 @@ import { pageOf, pauseQueue, promoteJob, purgeJobs, removeJob, retryJob } from "
 import type { Bounds, QueueContext } from "../../dist/queue/context.js";
 import { Layout, dueText, encodeJob } from "../../dist/queue/layout.js";
 import { fakeCluster } from "../support/fake-cluster.js";
-import { cleanUp } from "../support/help.js";
+import { withFakeNodes } from "../support/help.js";
 
 // These functions retry, remove or promote (make due now) a queue's job, and return whether they did. A waiting job is
 // stored in a key called its entry. If its stored id is null, the entry's name serves as its id.
@@ -93,7 +93,7 @@ describe("retryJob, removeJob, promoteJob and pageOf", () => {
 });
 
 describe("the changes to a queue, against a fake node", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
   const layout = new Layout("q");
   const [DUE_NOW, DUE_LATER] = [dueText(NOW_MS), dueText(NOW_MS + 1_000)];
   const JOB = stored("id").value;

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { Claims, claimedAtMsOf, readVersions } from "../../dist/queue/claims.js";
 import { Layout } from "../../dist/queue/layout.js";
 import { fakeCluster } from "../support/fake-cluster.js";
-import { cleanUp } from "../support/help.js";
+import { withFakeNodes } from "../support/help.js";
 
 // `Claims` mirrors the keys by which workers agree on who runs a job. A claim lists "versions", each the name of a
 // job's key with its revision, and the oldest claim holds a version. An "epoch" is a worker under one lease.
@@ -98,7 +98,7 @@ describe("claimedAtMsOf", () => {
 });
 
 describe("readVersions", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("leaves out the jobs that were deleted or rewritten", async () => {
     const client = await (await fakeCluster()).connect();

@@ -3,7 +3,6 @@ import { expect } from "chai";
 import { Isolation } from "../../dist/queue/worker/isolation.js";
 import { encodeJob } from "../../dist/queue/layout.js";
 import type { Entry } from "../../dist/queue/layout.js";
-import { hidePauses, showPauses, skipTime } from "../support/steady-clock.js";
 
 // `Isolation` decides which due jobs a worker may claim. A job whose worker has crashed is a "suspect", and may run
 // beside only a few other suspects. On its last attempt it runs alone, and is called a "loner".
@@ -38,16 +37,15 @@ function takerOf(held = new Set<Entry>()): (...crashes: number[]) => number[] {
 }
 
 describe("Isolation (C15)", () => {
-  beforeEach(hidePauses);
-  afterEach(showPauses);
+  const clock = stoppedClock();
 
   it("lets ordinary jobs, but never other suspects, join a job that has run alone for 30 s", () => {
     const take = takerOf();
     expect(take(LONER, ORDINARY)).to.deep.equal([LONER]);
     expect(take(SUSPECT, ORDINARY)).to.deep.equal([]);
-    skipTime(31_000);
+    clock.nowMs += 31_000;
     expect(take(SUSPECT, ORDINARY, LONER)).to.deep.equal([ORDINARY]);
-    skipTime(300_000);
+    clock.nowMs += 300_000;
     expect(take(SUSPECT, ORDINARY, LONER)).to.deep.equal([ORDINARY]);
   });
 
@@ -58,10 +56,10 @@ describe("Isolation (C15)", () => {
     const [slowJob] = held;
     expect(take(LONER, ORDINARY), "the loner waits for the slow job").to.deep.equal([]);
 
-    skipTime(31_000);
+    clock.nowMs += 31_000;
     expect(take(LONER, ORDINARY), "the slow job has outlasted the wait").to.deep.equal([ORDINARY]);
 
-    skipTime(60_000);
+    clock.nowMs += 60_000;
     held.delete(slowJob as Entry);
     expect(take(LONER, ORDINARY), "the loner waits again, for the second job").to.deep.equal([]);
   });

@@ -11,7 +11,7 @@ import {
 } from "../../dist/queue/schedules.js";
 import type { StoredSchedule } from "../../dist/queue/schedules.js";
 import { fakeCluster } from "../support/fake-cluster.js";
-import { cleanUp } from "../support/help.js";
+import { withFakeNodes } from "../support/help.js";
 
 // A schedule is a key that holds a cron expression, the next time at which it is due, and the job to add then.
 // It is stored as the JSON header [cron, timeZone, nextAtMs, ...earlier, lastId], a newline, and the job. `earlier` is
@@ -139,7 +139,7 @@ describe("declareSchedule (C19)", () => {
 });
 
 describe("listSchedules", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("shows overlap only for a schedule that has turned it off", async () => {
     const header = { id: null, failed: 0, attempts: 1, backoffMs: 0, error: null, diedAtMs: null };

@@ -1,8 +1,8 @@
 // Each holder or waiter of a lock has a key, its "place" in the line. The fake leader answers with its `script`, and
-// stays silent if that returns null. `hidePauses` keeps a busy machine from using up the tests' short TTLs.
+// stays silent if that returns null.
 import { mock } from "node:test";
 import type { Client, Lock } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { clock, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -10,8 +10,7 @@ import { getEventListeners } from "node:events";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
-import { cleanUp, failure, withEnoughTime } from "../support/help.js";
-import { hidePauses, skipTime } from "../support/steady-clock.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 /** Makes the leader refuse all requests with UNAVAILABLE. The returned function lets it serve again, in a new term. */
 function outage({ leader, state }: FakeCluster): () => void {
@@ -24,22 +23,15 @@ async function timedOut(client: Client): Promise<void> {
   await failure(client.put("k", "v"), "UNAVAILABLE");
 }
 
-/** Blocks this process as if it were suspended, and advances the clock of `hidePauses` by the same time. */
-function standStill(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
-  skipTime(ms);
-}
-
 /** Returns a copy of a reply that answers another request. The request's id is a reply's first field. */
 function withRequestId(reply: WireReply, requestId: number): WireReply {
   return Object.assign([], reply, [requestId]);
 }
 
 describe("waiting for a lock", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("continues through an outage that is longer than the client's request timeout", async () => {
-    hidePauses();
     const cluster = await fakeCluster();
     const client = await cluster.connectImpatient();
     const endOutage = outage(cluster);
@@ -51,7 +43,6 @@ describe("waiting for a lock", () => {
   });
 
   it("keeps its place in line through an outage that is longer than its lease's TTL", async () => {
-    hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
     const [holder, client] = [await cluster.connect(), await cluster.connectImpatient()];
@@ -71,7 +62,6 @@ describe("waiting for a lock", () => {
   });
 
   it("joins the line again when its lease was revoked", async () => {
-    hidePauses();
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const held = await client.lock("job");
@@ -120,7 +110,6 @@ describe("waiting for a lock", () => {
   });
 
   it("does not return a lock whose lease ran out while the process was suspended", async () => {
-    hidePauses();
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
@@ -140,7 +129,7 @@ describe("waiting for a lock", () => {
     };
     const waiting = client.lock("job", { ttlSeconds: 0.5 });
     await until("it is asked who has it", () => free.reply !== null);
-    await client.get("k").then(() => standStill(600));
+    await client.get("k").then(() => clock.standStill(600));
     const lock = await waiting;
     await client.get("k"); // timers that were due have had their turn
     expect(lock.signal.aborted).to.equal(false);
@@ -189,7 +178,6 @@ describe("waiting for a lock", () => {
   });
 
   it("removes its key after an abort during an outage, and names the outage in a TIMEOUT", async () => {
-    hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
     const [holder, client] = [await cluster.connect(), await cluster.connectImpatient()];
@@ -201,11 +189,7 @@ describe("waiting for a lock", () => {
     stop.abort(new Error("enough"));
     expect(await aborted).to.equal(stop.signal.reason);
     await timedOut(client);
-    const late = await withEnoughTime(
-      1_500,
-      (timeoutMs) => failure(client.lock("other", { timeoutMs }), "TIMEOUT"),
-      ({ message }) => message.includes("no node could serve"),
-    );
+    const late = await failure(client.lock("other", { timeoutMs: 1_500 }), "TIMEOUT");
     expect(late.message).to.match(/^lock "other" was not free within \d+00 ms: no node could serve/);
     endOutage();
     await until("its place is gone", () => state.keys.size === 1);
@@ -213,7 +197,7 @@ describe("waiting for a lock", () => {
 });
 
 describe("a lock", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("is null with wait: false if somebody holds it, and nothing is written", async () => {
     const { state, connect } = await fakeCluster();
@@ -229,7 +213,6 @@ describe("a lock", () => {
   });
 
   it("fails with UNAVAILABLE with wait: false during an outage", async () => {
-    hidePauses();
     const cluster = await fakeCluster();
     const client = await cluster.connectImpatient();
     outage(cluster);
@@ -276,7 +259,7 @@ describe("a lock", () => {
 });
 
 describe("an election", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("has one leader at a time, with growing tokens, and leader() returns the current one", async () => {
     const { connect } = await fakeCluster();

@@ -4,7 +4,7 @@ import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { holdBack } from "../support/held-requests.js";
-import { cleanUp, failure } from "../support/help.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 /** Resolves with the values of all leaders when the loop is over. */
 async function follow(client: Client, onLeader: () => Promise<void> | void = () => {}): Promise<string[]> {
@@ -17,7 +17,7 @@ async function follow(client: Client, onLeader: () => Promise<void> | void = () 
 }
 
 describe("a loop over election.observe() when the program closes its client (C4)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("ends without an error while it waits for a change, in a namespace too", async () => {
     const { connect, state } = await fakeCluster();

@@ -6,7 +6,7 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeState } from "../support/fake-state.js";
 import { refusal } from "../support/fake-node.js";
 import { holdBack } from "../support/held-requests.js";
-import { cleanUp, failure } from "../support/help.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 /** Reads a watch in the background, and returns the list to which it adds the revision of each event. */
 function revisionsOf(watch: Watch<string>): number[] {
@@ -20,7 +20,7 @@ function revisionsOf(watch: Watch<string>): number[] {
 }
 
 describe("several watches of one client (F6)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   async function watches(client: Client, keys: readonly string[]): Promise<Watch<string>[]> {
     const all = keys.map((key) => client.watch(key));
@@ -70,7 +70,7 @@ describe("several watches of one client (F6)", () => {
 });
 
 describe("several waiters for one lock or election", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   const watched = ({ watchers }: FakeState): string[] =>
     watchers.map(({ request }) => Buffer.from(request.range.start).toString());
@@ -136,7 +136,7 @@ describe("several waiters for one lock or election", () => {
 });
 
 describe("concurrent calls", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("are all aborted by a shared signal, even after one of them has finished", async () => {
     const cluster = await fakeCluster();

@@ -1,15 +1,14 @@
 // A "run" is one execution of a transaction's body, and it "loses" if its commit meets a conflict. Within one client,
 // the losers on a key wait in line, and the one that "has the turn" runs next. See src/recipes/key-turns.ts.
-import { setTimeout as delay } from "node:timers/promises";
 import type { Client, RequestOptions, Stm } from "@raftkv/client";
-import { closeWithTest, until } from "@raftkv/kit";
+import { clock, closeWithTest, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
+import { delay } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { holdBack } from "../support/held-requests.js";
 import type { HeldRequests } from "../support/held-requests.js";
-import { cleanUp, failure } from "../support/help.js";
-import { hidePauses, skipTime } from "../support/steady-clock.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 /** A timeout that no test reaches. */
 const PATIENT = { timeoutMs: 600_000 };
@@ -81,7 +80,7 @@ async function setUp() {
 }
 
 describe("client.stm under contention", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   for (const count of [30, 100]) {
     it(`${count} increments in one client and its namespaces take about two runs each`, async () => {
@@ -253,7 +252,6 @@ describe("client.stm under contention", () => {
     async function setUpStuckHolder() {
       const scene = await setUp();
       const { client, cluster, withTurn } = scene;
-      hidePauses();
       turnBackoffOff();
       const serve = cluster.state.script();
       let isCommitLost = false;
@@ -266,7 +264,7 @@ describe("client.stm under contention", () => {
       holder.catch(() => {});
       // A body may keep its turn four times as long as its last run took. The first run seems to take 2 s, so that a
       // busy machine cannot cost the holder its turn.
-      skipTime(2_000);
+      clock.nowMs += 2_000;
       await until("the commit is lost", () => isCommitLost);
 
       async function untilLoserWaits(): Promise<void> {
@@ -305,8 +303,6 @@ describe("client.stm under contention", () => {
   });
 
   describe("at its deadline (C1)", () => {
-    beforeEach(hidePauses);
-
     /**
      * Runs an increment whose commit is answered only after the deadline. If a busy machine times out before the
      * commit, this tries again with twice the timeout.
@@ -324,7 +320,7 @@ describe("client.stm under contention", () => {
         seen.commits = holdBack(cluster, Op.txn);
       };
       const transaction = client.stm(body, { timeoutMs });
-      const deadlineMs = performance.now() + timeoutMs;
+      const deadlineMs = clock.nowMs + timeoutMs;
       transaction.catch(() => (seen.hasFailed = true));
       await until("the body has ended", () => seen.commits !== null || seen.hasFailed);
       if (seen.commits === null) {
@@ -332,7 +328,7 @@ describe("client.stm under contention", () => {
         return incrementAnsweredLate(scene, { beforeCommit, timeoutMs: 2 * timeoutMs });
       }
       await seen.commits.arrived(1);
-      await until("the deadline has passed", () => performance.now() > deadlineMs + 120);
+      await until("the deadline has passed", () => clock.nowMs > deadlineMs + 120);
       seen.commits.serve(1);
       return transaction;
     }

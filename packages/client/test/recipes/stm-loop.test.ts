@@ -1,24 +1,23 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { clock } from "@raftkv/kit";
 import { expect } from "chai";
 import { transact } from "../../dist/recipes/stm.js";
 import { fakeCluster } from "../support/fake-cluster.js";
-import { cleanUp } from "../support/help.js";
-import { hidePauses, skipTime } from "../support/steady-clock.js";
+import { withFakeNodes } from "../support/help.js";
 import { KeyTurns } from "../../dist/recipes/key-turns.js";
 
 const OPTIONS = { timeoutMs: 600_000, requestMsMin: 0 };
 const CONTEXT = { prefix: "", closed: new AbortController().signal, requestTimeoutMs: 600_000 };
 
 describe("the retries of client.stm", () => {
-  beforeEach(hidePauses);
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("do not back off for a caller that has aborted already", async () => {
     const client = await (await fakeCluster()).connect();
     const caller = new AbortController();
     const commit = (): Promise<boolean> => {
       // The backoff grows with the time that the run took.
-      skipTime(100_000);
+      clock.nowMs += 100_000;
       caller.abort("aborted");
       return Promise.resolve(false);
     };
@@ -45,7 +44,7 @@ describe("the retries of client.stm", () => {
         { ...CONTEXT, client, turns },
         async (tx) => {
           await tx.get("k");
-          skipTime(tookMs);
+          clock.nowMs += tookMs;
           return "commits";
         },
         options,

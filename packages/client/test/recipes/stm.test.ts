@@ -6,8 +6,7 @@ import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
-import { cleanUp, failure } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 describe("client.stm", () => {
   let cluster: FakeCluster;
@@ -19,7 +18,7 @@ describe("client.stm", () => {
     cluster.state.put("a", "1");
     cluster.state.put("b", "2");
   });
-  afterEach(cleanUp);
+  withFakeNodes();
 
   const textOf = async (tx: Stm, key: string): Promise<string | undefined> => (await tx.get(key))?.text();
 
@@ -133,7 +132,6 @@ describe("client.stm", () => {
   });
 
   it("fails with TIMEOUT, having written nothing, if every run conflicts", async () => {
-    hidePauses();
     let runs = 0;
     const beaten = client.stm(
       async (tx) => {

@@ -14,8 +14,7 @@ import { SendPriority } from "../../dist/requests/send-priority.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { keyOf } from "../support/fake-node.js";
-import { cleanUp } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
+import { withFakeNodes } from "../support/help.js";
 
 const MIB = new Uint8Array(1024 * 1024);
 /** This many puts of 1 MiB exceed the kernel's socket buffers if the node does not read. */
@@ -47,7 +46,7 @@ function turn(): Promise<void> {
 }
 
 describe("a client with a congested connection", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("sends keep-alives, reads and small writes before waiting bulk data, which keeps its order (C5)", async () => {
     const { leader, client, lease } = await frozen();
@@ -87,7 +86,6 @@ describe("a client with a congested connection", () => {
   });
 
   it("fails a write with TIMEOUT, and never sends it, if its deadline passes while it is queued (C1)", async () => {
-    hidePauses();
     const { leader, client } = await frozen();
     const ended = await codes(bulk(client, { timeoutMs: 300 }));
     expect([ended.at(0), ended.at(-1)]).to.deep.equal(["OUTCOME_UNKNOWN", "TIMEOUT"]);

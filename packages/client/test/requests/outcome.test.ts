@@ -1,11 +1,10 @@
-import { until } from "@raftkv/kit";
+import { clock, until } from "@raftkv/kit";
 import { Op, encodeReplies, getReply, putReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { expired, notUpgraded } from "../../dist/requests/outcome.js";
 import { FakeNode, keyOf, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
-import { cleanUp, connected, failure, standStill } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
+import { connected, failure, withFakeNodes } from "../support/help.js";
 import { refusalWith, requestWith } from "../support/plain-parts.js";
 
 async function leader(script: Script): Promise<FakeNode> {
@@ -26,8 +25,7 @@ function refusingFirst(times: number, code: Parameters<typeof refusal>[1], facts
 }
 
 describe("the outcome of a request without a session (C1)", () => {
-  beforeEach(hidePauses);
-  afterEach(cleanUp);
+  withFakeNodes();
 
   for (const operation of ["put", "delete"] as const) {
     it(`a ${operation} ends with OUTCOME_UNKNOWN, and is not resent, if its connection breaks`, async () => {
@@ -75,7 +73,7 @@ describe("the outcome of a request without a session (C1)", () => {
     const serve = servingScript();
     const node = await leader((request, self, origin) => {
       // The microtask blocks the process just after the node has sent its reply.
-      queueMicrotask(() => standStill(150));
+      queueMicrotask(() => clock.standStill(150));
       return serve(request, self, origin);
     });
     const client = await connected({ endpoints: [node.address] });
@@ -86,7 +84,7 @@ describe("the outcome of a request without a session (C1)", () => {
     const node = await leader(servingScript());
     const client = await connected({ endpoints: [node.address] });
     const put = failure(client.put("k", "v", { timeoutMs: 20 }), "TIMEOUT");
-    standStill(30);
+    clock.standStill(30);
     await put;
     await client.get("k");
     expect(node.requests.map(({ op }) => op)).to.deep.equal([Op.get]);
@@ -114,9 +112,9 @@ describe("the outcome of a request without a session (C1)", () => {
   it("a put that is refused with OVERLOADED is resent after retryAfterMs", async () => {
     const node = await leader(refusingFirst(2, "OVERLOADED", { retryAfterMs: 30 }));
     const client = await connected({ endpoints: [node.address] });
-    const before = performance.now();
+    const before = clock.nowMs;
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
-    expect(performance.now() - before).to.be.greaterThan(60);
+    expect(clock.nowMs - before).to.be.greaterThan(60);
     expect(node.requests.length).to.equal(3);
   });
 

@@ -1,10 +1,10 @@
 import { KeyValue, connect } from "@raftkv/client";
 import { PATIENCE_MS, byTier, until } from "@raftkv/kit";
 import { Op, encodeReplies, memberChangeReply, memberListReply } from "@raftkv/protocol";
+import { setTimeout } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { FakeNode, keyOf, servingScript } from "../support/fake-node.js";
-import { cleanUp, connected, failure } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
+import { connected, failure, withFakeNodes } from "../support/help.js";
 
 async function leader(limits = {}): Promise<FakeNode> {
   const node = await FakeNode.start({ script: servingScript(), limits });
@@ -13,7 +13,7 @@ async function leader(limits = {}): Promise<FakeNode> {
 }
 
 describe("requests", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("put, get and delete return the node's replies", async () => {
     const node = await leader();
@@ -205,7 +205,6 @@ describe("requests", () => {
   });
 
   it("a write that is still queued behind a full socket at its deadline ends with TIMEOUT (C1)", async () => {
-    hidePauses();
     const node = await leader();
     const client = await connected({ endpoints: [node.address], maxBufferedBytes: 1000 });
     node.freeze();

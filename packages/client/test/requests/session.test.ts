@@ -1,7 +1,7 @@
 // A fake node answers with its `script`, and stays silent if that returns null. `serve` applies a request as usual, so
 // calling it and returning null loses only the reply. `cut` drops the node's connections.
 import { put } from "@raftkv/client";
-import { byTier, until } from "@raftkv/kit";
+import { byTier, clock, until } from "@raftkv/kit";
 import { Op, encodeMembersNotice } from "@raftkv/protocol";
 import type { ClientRequest } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -10,8 +10,7 @@ import { Session } from "../../dist/requests/session.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
 import type { FakeNode } from "../support/fake-node.js";
-import { cleanUp, failure, standStill } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 /** The first id that the fake cluster gives out. */
 const SESSION_ID = 101;
@@ -38,8 +37,7 @@ async function threeNodes() {
 const requestsAreSent = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("sessions (F3)", () => {
-  beforeEach(hidePauses);
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("the first write opens a session, and reads need none", async () => {
     const { leader, connect } = await fakeCluster();
@@ -263,7 +261,7 @@ describe("sessions (F3)", () => {
       const client = await connect({ sessionTtlMs: 200 });
       const appender = client.appender();
       await appender.append([put("k", "0")]);
-      standStill(250);
+      clock.standStill(250);
       // As after a laptop's sleep, the connection is dead too, and the client has not noticed yet.
       leader.cut();
       if (isGone) state.expireSessions();

@@ -4,11 +4,11 @@ import { DEFAULT_LIMITS, Op, answerHello, streamChangeReply } from "@raftkv/prot
 import { expect } from "chai";
 import { FakeNode } from "../support/fake-node.js";
 import { FakeState } from "../support/fake-state.js";
-import { cleanUp, connected, failure } from "../support/help.js";
+import { connected, failure, withFakeNodes } from "../support/help.js";
 import { all, numbered, seqs } from "../support/real-cluster.js";
 
 describe("a node of protocol version 2", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("is sent no stream, counter or TTL request, and those calls end with NOT_UPGRADED", async () => {
     const node: FakeNode = await FakeNode.start({
@@ -42,7 +42,7 @@ describe("a node of protocol version 2", () => {
 });
 
 describe("a node of protocol version 3", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("is not asked for a key's time to live, nor to grant the access type append", async () => {
     const node: FakeNode = await FakeNode.start({
@@ -60,7 +60,7 @@ describe("a node of protocol version 3", () => {
 });
 
 describe("a node of protocol version 4", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("is not asked for the expiring keys of a past revision", async () => {
     const node: FakeNode = await FakeNode.start({
@@ -80,7 +80,7 @@ describe("a node of protocol version 4", () => {
 });
 
 describe("a node whose answer to a change of a stream names no stream", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("makes the call end with PROTOCOL", async () => {
     const node = await FakeNode.start();

@@ -4,10 +4,10 @@ import type { AddressInfo, Socket } from "node:net";
 import { connect } from "@raftkv/client";
 import type { Client, ConnectOptions, ErrorCode } from "@raftkv/client";
 import { RaftKvError } from "@raftkv/client";
+import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import { expect } from "chai";
-import { PATIENCE_MS } from "@raftkv/kit";
+import { PATIENCE_MS, stepClock } from "@raftkv/kit";
 import { stopFakeNodes } from "./fake-node.js";
-import { showPauses } from "./steady-clock.js";
 
 const cleanups: (() => Promise<void>)[] = [];
 
@@ -24,11 +24,16 @@ export async function connected(options: ConnectOptions): Promise<Client> {
   return client;
 }
 
-/** Closes the test's clients, servers and fake nodes, and restores the clock. Call it in `afterEach`. */
+/** Runs each test of a suite in virtual time, and cleans up after it. */
+export function withFakeNodes(): void {
+  beforeEach(stepClock);
+  afterEach(cleanUp);
+}
+
+/** Closes the test's clients, servers and fake nodes. */
 export async function cleanUp(): Promise<void> {
   for (const cleanup of cleanups.splice(0)) await cleanup();
   await stopFakeNodes();
-  showPauses();
 }
 
 /** Asserts that the promise rejects with a `RaftKvError` of this code, and returns the error. */
@@ -57,35 +62,9 @@ export function surfacing(): Promise<unknown> {
   });
 }
 
-/**
- * Repeats `attempt` with a doubled timeout until `isReached` accepts its result, or the timeout reaches 4 s. Returns
- * the last result. The deadline of `connect` is a plain timer, which on a busy machine may fire before the first answer
- * is read.
- */
-export async function withEnoughTime<T>(
-  firstMs: number,
-  attempt: (timeoutMs: number) => Promise<T>,
-  isReached: (result: T) => boolean,
-): Promise<T> {
-  for (let timeoutMs = firstMs; ; timeoutMs *= 2) {
-    const result = await attempt(timeoutMs);
-    if (isReached(result) || timeoutMs >= 4_000) return result;
-  }
-}
-
-/** Returns the UNAVAILABLE error of a `connect` that has had enough time to get a result from every endpoint. */
-export function refusedByAll(options: ConnectOptions, firstMs: number): Promise<RaftKvError> {
-  return withEnoughTime(
-    firstMs,
-    (timeoutMs) => failure(connect({ ...options, timeoutMs }), "UNAVAILABLE"),
-    ({ endpoints }) => endpoints.every(({ said }) => !/^no (answer yet|welcome within)/.test(said)),
-  );
-}
-
-/** Blocks the event loop: nothing is read or sent meanwhile, and no timer fires. */
-export function standStill(ms: number): void {
-  const end = performance.now() + ms;
-  while (performance.now() < end);
+/** Returns the error of a `connect` that no endpoint lets in within `timeoutMs`. */
+export function refusedByAll(options: ConnectOptions, timeoutMs: number): Promise<RaftKvError> {
+  return failure(connect({ ...options, timeoutMs }), "UNAVAILABLE");
 }
 
 /**

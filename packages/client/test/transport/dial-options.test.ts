@@ -8,10 +8,10 @@ import { expect } from "chai";
 import { WebSocket } from "ws";
 import { toDialSettings } from "../../dist/options/dial-options.js";
 import { fakeCluster } from "../support/fake-cluster.js";
-import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
+import { cleanUp, connected, deadAddress, failure, withFakeNodes } from "../support/help.js";
 
 describe("the endpoints of connect", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   for (const [endpoints, isSecure] of [
     [["http://a:1", "HTTP://B:2/"], false],

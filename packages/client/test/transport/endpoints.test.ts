@@ -1,21 +1,18 @@
 import { connect } from "@raftkv/client";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, clock, until } from "@raftkv/kit";
 import { Op, PROTOCOL_VERSION_MAX, decodeHelloAnswer, answerHello, DEFAULT_LIMITS } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
 import {
   blackHole,
-  cleanUp,
   connected,
   deadAddress,
   failure,
   refusedByAll,
   slowLink,
-  standStill,
-  withEnoughTime,
+  withFakeNodes,
 } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
 
 /** Starts a node that leads a cluster of its own. */
 async function lone(options: { name?: string; clusterId?: string } = {}): Promise<FakeNode> {
@@ -24,10 +21,8 @@ async function lone(options: { name?: string; clusterId?: string } = {}): Promis
   return node;
 }
 
-// Three helpers make short timeouts safe on a busy machine. `withEnoughTime` and `refusedByAll` double the given
-// timeout until the endpoints have had time to react. `hidePauses` stops the clock while this process is not scheduled.
 describe("a client and its endpoints", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("connects if two endpoints refuse connections and the third is alive", async () => {
     const node = await lone();
@@ -57,14 +52,10 @@ describe("a client and its endpoints", () => {
   });
 
   it("fails with UNAVAILABLE and reports the missing welcome if all endpoints are silent", async () => {
-    const attempt = async (timeoutMs: number) => {
-      const hole = await blackHole();
-      const options = { endpoints: [hole.address], timeoutMs, connectTimeoutMs: 50 };
-      return { error: await failure(connect(options), "UNAVAILABLE"), taken: hole.taken() };
-    };
-    const { error, taken } = await withEnoughTime(200, attempt, (result) => result.taken > 1);
+    const hole = await blackHole();
+    const error = await refusedByAll({ endpoints: [hole.address], connectTimeoutMs: 50 }, 200);
     expect(error.endpoints[0]?.said).to.equal("no welcome within 50 ms");
-    expect(taken).to.be.greaterThan(1);
+    expect(hole.taken()).to.be.greaterThan(1);
   });
 
   it("finds a node that starts while connect() waits", async () => {
@@ -76,12 +67,9 @@ describe("a client and its endpoints", () => {
   });
 
   it("backs off from an endpoint that keeps failing", async () => {
-    const dials = async (timeoutMs: number): Promise<number> => {
-      const node = await FakeNode.start({ answer: () => "garbage" });
-      await failure(connect({ endpoints: [node.address], timeoutMs }), "UNAVAILABLE");
-      return node.dialled;
-    };
-    expect(await withEnoughTime(500, dials, (dialled) => dialled > 1)).to.be.within(2, 12);
+    const node = await FakeNode.start({ answer: () => "garbage" });
+    await refusedByAll({ endpoints: [node.address] }, 500);
+    expect(node.dialled).to.be.within(2, 12);
   });
 
   it("tries the next node for a serializable get if one, such as a witness, cannot serve it", async () => {
@@ -93,7 +81,6 @@ describe("a client and its endpoints", () => {
   });
 
   it("keeps a slow connection on which one reply takes longer than silenceTimeoutMs", async () => {
-    hidePauses();
     const node = await lone();
     const address = await slowLink(node.address, 16 * 1024);
     const client = await connected({ endpoints: [address], silenceTimeoutMs: 150 });
@@ -103,7 +90,6 @@ describe("a client and its endpoints", () => {
   });
 
   it("connects without a leader and gets serializable reads, while a put ends with UNAVAILABLE", async () => {
-    hidePauses();
     const serve = servingScript();
     const script: Script = (request, self, origin) =>
       request.op === Op.get
@@ -128,7 +114,6 @@ describe("a client and its endpoints", () => {
   });
 
   it("gives up a frozen node after silenceTimeoutMs", async () => {
-    hidePauses();
     const node = await lone();
     const other = await FakeNode.start({ name: "n2", leader: node.leader, script: followingScript() });
     const client = await connected({
@@ -151,14 +136,13 @@ describe("a client and its endpoints", () => {
     const node = await lone();
     const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 40 });
     for (let round = 0; round < 5; round += 1) {
-      standStill(100);
+      clock.standStill(100);
       await client.put("k", "v");
     }
     expect(node.dialled).to.equal(1);
   });
 
   it("keeps an idle connection alive with pings", async () => {
-    hidePauses();
     const node = await lone();
     const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 160 });
     await until("several silence timeouts went by", () => node.pings >= 8);
@@ -168,7 +152,7 @@ describe("a client and its endpoints", () => {
 });
 
 describe("the handshake", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("a node of another cluster than the wanted one is refused with both ids (R25)", async () => {
     const node = await lone();

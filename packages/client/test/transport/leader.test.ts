@@ -2,8 +2,7 @@ import { until } from "@raftkv/kit";
 import { Op, rangeReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
-import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
-import { hidePauses } from "../support/steady-clock.js";
+import { connected, deadAddress, failure, withFakeNodes } from "../support/help.js";
 
 /** A leader n1 and followers, which know it. */
 async function cluster(followers: number): Promise<{ leader: FakeNode; followers: FakeNode[] }> {
@@ -19,7 +18,7 @@ async function cluster(followers: number): Promise<{ leader: FakeNode; followers
 }
 
 describe("finding the leader", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("the leader that a welcome names is used, also when it is not among the endpoints", async () => {
     const { leader, followers } = await cluster(2);
@@ -184,7 +183,6 @@ describe("finding the leader", () => {
 
   for (const sessions of [false, true])
     it(`transferLeadership() without a target is not resent to the new leader (sessions: ${sessions})`, async () => {
-      hidePauses();
       const { leader, followers } = await cluster(1);
       const [next] = followers;
       const client = await connected({ endpoints: [leader.address, next!.address], sessions });
@@ -258,7 +256,6 @@ describe("finding the leader", () => {
   });
 
   it("a write fails with UNAVAILABLE, naming the leader's address, if that cannot be reached", async () => {
-    hidePauses();
     const address = await deadAddress();
     const follower = await FakeNode.start({
       name: "n2",

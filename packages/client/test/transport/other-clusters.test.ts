@@ -8,7 +8,7 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { FakeNode, servingScript } from "../support/fake-node.js";
 import { FakeState } from "../support/fake-state.js";
-import { blackHole, cleanUp, connected, failure, slowLink } from "../support/help.js";
+import { blackHole, connected, failure, slowLink, withFakeNodes } from "../support/help.js";
 import { settingsWith } from "../support/plain-parts.js";
 
 /** Longer than a test may take, so that no deadline ends what the test waits for. */
@@ -29,7 +29,7 @@ function announceMembers({ nodes }: FakeCluster): void {
 }
 
 describe("a client whose cluster was replaced (R25)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   for (const size of [1, 3]) {
     it(`fails waiting watches, locks and elections with WRONG_CLUSTER when all ${size} endpoints refuse`, async () => {
@@ -129,7 +129,7 @@ describe("a client whose cluster was replaced (R25)", () => {
 });
 
 describe("a client whose cluster may still be there", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   /** Starts a watch, and returns a function that asserts that the watch still delivers events. */
   async function watching(client: Client, state: FakeState): Promise<() => Promise<void>> {
@@ -187,7 +187,7 @@ describe("a client whose cluster may still be there", () => {
 });
 
 describe("endpoints of two clusters in one list (R25)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   /**
    * Starts one leader for each letter. The letter is its cluster: "aab" gives two of cluster-a and one of cluster-b.

@@ -6,7 +6,7 @@ import { PATIENCE_MS, until } from "@raftkv/kit";
 import { toSecureDial } from "../../dist/options/tls-options.js";
 import { FakeNode, followingScript, servingScript } from "../support/fake-node.js";
 import type { FakeNodeOptions } from "../support/fake-node.js";
-import { cleanUp, connected, failure } from "../support/help.js";
+import { connected, failure, withFakeNodes } from "../support/help.js";
 
 function pem(name: string): Buffer {
   return readFileSync(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
@@ -22,7 +22,7 @@ async function leader(options: FakeNodeOptions = { tls: SERVER }): Promise<FakeN
 }
 
 describe("a client over TLS", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("uses TLS for all nodes, including a leader whose hint has no scheme", async () => {
     const first = await leader();

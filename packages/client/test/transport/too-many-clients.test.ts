@@ -1,12 +1,12 @@
 import type { Socket } from "node:net";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
-import { cleanUp, failure, listening, refusedByAll, withEnoughTime } from "../support/help.js";
+import { failure, listening, refusedByAll, withFakeNodes } from "../support/help.js";
 
 const FULL = "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\n\r\n";
 
 describe("connect() to a node that has too many clients", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   const cuts: Readonly<Record<string, (socket: Socket) => void>> = {
     "hangs up": (socket) => socket.end(),
@@ -22,11 +22,7 @@ describe("connect() to a node that has too many clients", () => {
           else cut(socket);
         });
       });
-      const attempt = (timeoutMs: number) => {
-        tries = 0;
-        return failure(connect({ endpoints: [address], timeoutMs }), "UNAVAILABLE");
-      };
-      const { message } = await withEnoughTime(1_000, attempt, () => tries > 1);
+      const { message } = await refusedByAll({ endpoints: [address] }, 1_000);
       expect(tries, "it was cut").to.be.above(1);
       expect(message).to.include("its limit of clients").and.to.not.include("TLS");
     });

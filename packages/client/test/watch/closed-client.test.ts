@@ -1,7 +1,7 @@
 import type { Watch } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
-import { cleanUp, failure } from "../support/help.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   const seen: T[] = [];
@@ -16,7 +16,7 @@ const LOOPS: readonly (readonly [string, (watch: Watch) => Promise<unknown[]>])[
 
 for (const [name, loop] of LOOPS) {
   describe(`a loop over the ${name} of a watch whose client is closed (C4)`, () => {
-    afterEach(cleanUp);
+    withFakeNodes();
 
     it("ends without an error while it waits, in a namespace too", async () => {
       const client = await (await fakeCluster()).connect();

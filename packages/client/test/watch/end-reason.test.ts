@@ -2,7 +2,7 @@ import type { Client, Watch } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
-import { cleanUp, failure } from "../support/help.js";
+import { failure, withFakeNodes } from "../support/help.js";
 
 /** Iterates until the first event, or until the watch ends. */
 async function loop(watch: Watch): Promise<void> {
@@ -17,7 +17,7 @@ describe("Watch.endReason (C4)", () => {
     cluster = await fakeCluster();
     client = await cluster.connect();
   });
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("is closed after a break from the loop, and clientClosed after the client's close()", async () => {
     const [left, standby] = [client.watch("a"), client.namespace("n/").watch("leader")];

@@ -1,7 +1,6 @@
 // These tests run the real client against fake nodes. The nodes share `state`, which holds the keys and the watches
 // that are being served (`watchers`). `state.lead(node, ...others)` elects a node, and the others announce it.
 // `node.notice(leader)` announces a leader, or null for none. `node.cut()` breaks the node's connections.
-import { hidePauses } from "../support/steady-clock.js";
 import type { Client, Watch, WatchEvent } from "@raftkv/client";
 import { del, put } from "@raftkv/client";
 import { until } from "@raftkv/kit";
@@ -9,7 +8,7 @@ import { Op, encodeWatchProgress, watchReply } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { FakeNode, refusal } from "../support/fake-node.js";
-import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
+import { connected, deadAddress, failure, withFakeNodes } from "../support/help.js";
 
 /** Collects events in the background. `ended` resolves with the watch's error, or with null. */
 function collect(watch: Watch): { readonly events: WatchEvent[]; readonly ended: Promise<unknown> } {
@@ -47,7 +46,7 @@ async function putFiveKeys(client: Client): Promise<void> {
 }
 
 describe("watch (F6)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("yields later puts and deletes in its range, with the previous values", async () => {
     const { state, connect } = await fakeCluster();
@@ -340,7 +339,6 @@ describe("watch (F6)", () => {
   });
 
   it("calls onDisconnected and onConnected for a lasting outage, but not for a change of leader", async () => {
-    hidePauses();
     const { state, nodes, connectImpatient } = await fakeCluster(2);
     const client = await connectImpatient();
     const reported: string[] = [];
@@ -370,7 +368,6 @@ describe("watch (F6)", () => {
   });
 
   it("calls onDisconnected when its node knows no leader", async () => {
-    hidePauses();
     const { state, leader, connectImpatient } = await fakeCluster();
     const client = await connectImpatient();
     const reported: string[] = [];

@@ -3,7 +3,7 @@ import { Claims } from "../../../dist/queue/claims.js";
 import { Layout, entryName } from "../../../dist/queue/layout.js";
 import { Backlog } from "../../../dist/queue/worker/backlog.js";
 import { fakeCluster } from "../../support/fake-cluster.js";
-import { cleanUp } from "../../support/help.js";
+import { withFakeNodes } from "../../support/help.js";
 
 // `Backlog` is a worker's cache of the unclaimed jobs of all priorities. A job's name holds its priority and due time.
 
@@ -24,7 +24,7 @@ async function backlogOf(names: string[], { pageSize = 100 } = {}): Promise<Back
 }
 
 describe("Backlog (C17)", () => {
-  afterEach(cleanUp);
+  withFakeNodes();
 
   it("gives the next due time that lies in the future", async () => {
     const backlog = await backlogOf([high(NOW_MS), normal(NOW_MS + 5)]);
