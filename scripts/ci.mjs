@@ -13,7 +13,6 @@ const PARTS = {
   quick: TEST_COMMAND,
   lint: "npm run lint",
   tests: "npm run test:ci",
-  readme: "npm run check readme -- --short",
 };
 /** The Debian packages of the programs that some checks need. */
 const PACKAGES = {
@@ -24,6 +23,7 @@ const PACKAGES = {
   etcdctl: "etcd-client",
   chromium: "chromium",
   promtool: "prometheus",
+  gunicorn: "gunicorn",
 };
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));

@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { pruneOutputs } from "./build.mjs";
 import { styleProblems } from "./style.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -180,27 +179,5 @@ describe("the style check", () => {
       put("tests/certificates/a.pem", `+${raft}/`);
       expect(styleProblems(root)).to.deep.equal([]);
     });
-  });
-});
-
-describe("the build", () => {
-  it("takes away what was compiled from a source that is gone, and nothing else", () => {
-    const folder = mkdtempSync(join(tmpdir(), "raftkv-prune-test-"));
-    try {
-      const files = [
-        "dist-test/deep/old.test.js",
-        "dist-test/deep/old.test.js.map",
-        "dist-test/deep/old.test.d.ts",
-      ];
-      const kept = ["dist-test/deep/new.test.js", "dist-test/.tsbuildinfo", "dist-test/fixture.json"];
-      for (const path of [...files, ...kept, "test/deep/new.test.ts"]) {
-        mkdirSync(join(folder, dirname(path)), { recursive: true });
-        writeFileSync(join(folder, path), "");
-      }
-      expect(pruneOutputs(folder)).to.have.members(files.map((path) => join(folder, path)));
-      expect(pruneOutputs(folder)).to.deep.equal([]);
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
   });
 });

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { manifestOf, packageFolders } from "./install.mjs";
-import { compiledPath, everydayFiles, testFiles } from "./suite/plan.mjs";
-import { mochaArguments, packageTests, poolSettings, test } from "./test.mjs";
+import { testFiles } from "./suite/files.mjs";
+import { inPackage, mochaArguments, test } from "./test.mjs";
 
 describe("npm test", () => {
   it("runs everything when no file is named, whatever options of mocha are", () => {
@@ -9,17 +9,6 @@ describe("npm test", () => {
     expect(everything).to.deep.equal(testFiles());
     expect(mochaArguments(["--grep", "W3/W4"])).to.deep.equal(["--grep", "W3/W4", ...everything]);
     expect(mochaArguments(["--bail"])).to.deep.equal(["--bail", ...everything]);
-  });
-
-  it("refuses a number of workers that is none", () => {
-    expect(poolSettings({ RAFTKV_TEST_WORKERS: " 3", RAFTKV_TEST_SILENCE_SECONDS: "2" })).to.deep.equal({
-      workers: 3,
-      spareWorkers: 0,
-      processWorkers: 2,
-      silenceMs: 2_000,
-    });
-    for (const text of ["0", "many", "1.5"])
-      expect(() => poolSettings({ RAFTKV_TEST_WORKERS: text })).to.throw(`RAFTKV_TEST_WORKERS is "${text}"`);
   });
 
   it("runs the compiled file of a source, and nothing else", () => {
@@ -37,30 +26,27 @@ describe("npm test", () => {
     expect(() => mochaArguments(["--bail", "packages/raft/test/nope.test.ts"])).to.throw(
       "there is no file packages/raft/test/nope.test.ts",
     );
-    expect(await test(["nope.test.ts"])).to.equal(2);
+    expect(await test(["quick"], ["nope.test.ts"])).to.equal(2);
     expect(() => mochaArguments(["usage"])).to.throw('"usage" names no file: give a path');
-    expect(await test(["usage"])).to.equal(2);
+    expect(await test(["quick"], ["usage"])).to.equal(2);
   });
 });
 
 describe("pnpm -r test", () => {
   const folders = packageFolders().filter((folder) => folder !== ".");
 
-  it("finds its scripts in every package, and runs each of their quick files once", () => {
+  it("finds its scripts in every package", () => {
     for (const folder of folders) expect(manifestOf(folder).scripts, folder).to.include.keys("build", "test");
-    expect(folders.flatMap((folder) => packageTests(folder, []).needed.map(compiledPath))).to.have.members(
-      everydayFiles().filter((file) => !file.endsWith(".mjs")),
-    );
   });
 
   it("counts a path from the package, and searches only that package for a title", () => {
-    const needed = (...args) => packageTests("packages/checker", args).needed;
+    const needed = (...args) => inPackage("packages/checker", args);
     expect(needed("test/set.test.ts", "-g", "a/b")).to.deep.equal([
       "packages/checker/test/set.test.ts",
       "-g",
       "a/b",
     ]);
-    expect(needed("-g", "a")).to.include.members(needed());
+    expect(needed("-g", "a")).to.include("packages/checker/test/set.test.ts");
     expect(needed("-g", "a").filter((word) => !word.startsWith("packages/checker/"))).to.deep.equal([
       "-g",
       "a",

@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 3 * * 0"
+    - cron: "17 3 * * *"
 
 permissions:
   contents: read
@@ -13,11 +13,13 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 40 }}
     strategy:
       fail-fast: false
       matrix:
         node: [20, 24]
+        # A change gets the parts of .ci/run side by side, and each night gets the long run.
+        part: ${{ fromJSON(github.event_name == 'schedule' && '["long"]' || '["quick", "lint", "tests"]') }}
     # As root on Debian, .ci/run installs the programs that the tests need, such as etcd and Chromium.
     # The checks that need SeaweedFS or their own namespaces are skipped in this container.
     container:
@@ -32,9 +34,4 @@ jobs:
           persist-credentials: false
       # The runner's user owns the workspace, and git refuses a repository that belongs to another user.
       - run: chown -R root:root .
-      - run: .ci/run
-      # .ci/run has only the brief form of the long tier, so the weekly run adds the whole one and the recipes in contrib.
-      - run: npm run test:tools && npm run check readme -- contrib
-        if: github.event_name == 'schedule'
-      - run: RAFTKV_SEED=fresh npm test
-        if: github.event_name == 'schedule'
+      - run: .ci/run ${{ matrix.part }}

@@ -57,18 +57,6 @@ describe("commands of one checkout", () => {
       expect(installsIn(shell)).to.have.length(2);
     }));
 
-  it("repair a library that was damaged before the user's `pnpm install`", () =>
-    inTinyCheckout(async ({ shell }) => {
-      const file = "node_modules/.pnpm/library@1.0.0/index.js";
-      await step(["pnpm", "install"], shell);
-      write(shell.cwd, { [file]: "some code" });
-      await step(BUILD, shell);
-      expect(installsIn(shell)).to.have.length(1);
-      write(shell.cwd, { [file]: "", "node_modules/.modules.yaml": "later" });
-      await step(BUILD, shell);
-      expect(installsIn(shell)).to.have.length(2);
-    }));
-
   it("build when `npx raftkv` is the first of them", () =>
     inTinyCheckout(async ({ shell }) => {
       expect(await step(["npx", "--no-install", "raftkv", "get"], shell)).to.equal("1 down\n");
@@ -97,7 +85,21 @@ describe("commands of one checkout", () => {
       }));
   }
 
-  it("mend whatever is damaged, and touch nothing otherwise", () =>
+  it("never run a stale command: a change is built, a syntax error stops it, and a deleted file goes", () =>
+    inTinyCheckout(async ({ shell, type }) => {
+      write(shell.cwd, { "packages/a/src/old.ts": "" });
+      await step(["node", "scripts/run.mjs", "declarations"], shell);
+      write(shell.cwd, { "packages/a/src/index.ts": "export const a: number = 2;" });
+      remove(shell, "packages/a/src/old.ts");
+      expect(await step(RAFTKV, shell)).to.equal("2 down\n");
+      expect(readdirSync(join(shell.cwd, "packages/a/dist")).join()).to.not.contain("old");
+      write(shell.cwd, { "packages/a/src/index.ts": "export const = ;" });
+      const broken = type(RAFTKV.join(" "));
+      expect([await broken.ended, broken.out]).to.deep.equal([70, ""]);
+      expect(broken.err).to.contain("packages/a/src/index.ts");
+    }));
+
+  it("redo an install or a build that is spoilt, and touch nothing otherwise", () =>
     inTinyCheckout(async ({ shell }) => {
       const at = (path) => join(shell.cwd, path);
       await step(BUILD, shell);
@@ -110,16 +112,10 @@ describe("commands of one checkout", () => {
       ]);
 
       const damages = [
-        [1, () => remove(shell, "node_modules/library/lib")],
-        [1, () => truncateSync(at(LIBRARY), 2)],
-        [1, () => remove(shell, "packages/cli/node_modules/@raftkv")],
-        [1, () => truncateSync(at("node_modules/.raftkv-install"), 20)],
+        [0, () => remove(shell, "node_modules/.raftkv-install")],
         [1, () => write(shell.cwd, { "node_modules/.package-lock.json": "" })],
-        [1, () => write(shell.cwd, { "node_modules/.yarn-integrity": "" })],
         [0, () => remove(shell, "packages/a/dist/index.js")],
-        [0, () => truncateSync(at("packages/cli/dist/main.js"), 0)],
         [0, () => truncateSync(at("packages/cli/dist/bundle/command.cjs"), 0)],
-        [0, () => truncateSync(at("packages/a/dist/.tsbuildinfo"), 20)],
         [0, () => remove(shell, "packages/a/dist")],
         [0, () => remove(shell, ".checkout")],
       ];

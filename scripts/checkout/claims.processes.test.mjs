@@ -39,7 +39,7 @@ describe("the claim of a program's group", () => {
 });
 
 describe("the command of a checkout that the user cannot write to", () => {
-  it("tries no install", () =>
+  it("tries no install, and says that its build is not current", () =>
     inTemporaryFolder((folder) => {
       for (const path of ["scripts", "package.json"]) cpSync(path, join(folder, path), { recursive: true });
       // Root can write anywhere, so the program switches to another user once Node.js has loaded.
@@ -47,6 +47,7 @@ describe("the command of a checkout that the user cannot write to", () => {
       chmodSync(folder, 0o555);
       const result = spawnSync(process.execPath, ["--eval", program], { cwd: folder, encoding: "utf8" });
       chmodSync(folder, 0o755);
-      expect(result).to.include({ status: 0, stderr: "" });
+      expect(result.stderr).to.match(/^warning: .* has changed since its owner ran `npm run build`\n$/);
+      expect(result.status).to.equal(0);
     }));
 });

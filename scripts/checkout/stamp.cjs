@@ -2,16 +2,16 @@
 // `raftkv` asks before every call in a checkout, so this file is CommonJS and reads no source.
 "use strict";
 const { existsSync, readFileSync, readdirSync, statSync } = require("node:fs");
-const { join } = require("node:path");
+const paths = require("node:path");
 const { crc32 } = require("node:zlib");
 
-const ROOT = join(__dirname, "..", "..");
+const ROOT = paths.join(__dirname, "..", "..");
 /** This file holds the stamps of the bundler's inputs and outputs. */
-const STAMP = join(ROOT, ".checkout", "bundle");
+const STAMP = paths.join(ROOT, ".checkout", "bundle");
 /** The command has this exit code for its own faults. */
 const BROKEN_BUILD = 70;
 
-const namesIn = (folder) => (existsSync(join(ROOT, folder)) ? readdirSync(join(ROOT, folder)) : []);
+const namesIn = (folder) => (existsSync(paths.join(ROOT, folder)) ? readdirSync(paths.join(ROOT, folder)) : []);
 const inPackages = (...names) =>
   namesIn("packages").flatMap((folder) => names.map((name) => `packages/${folder}/${name}`));
 
@@ -41,7 +41,7 @@ const isBundled = (given = inputs()) => existsSync(STAMP) && readFileSync(STAMP,
 /** Returns once the bundle is current and no other command builds or starts. It exits if the build fails. */
 function beforeCommand() {
   if (namesIn(".checkout/claims").length === 0 && isBundled()) return;
-  const args = [join(__dirname, "before-command.mjs")];
+  const args = [paths.join(__dirname, "before-command.mjs")];
   const { status } = require("node:child_process").spawnSync(process.execPath, args, {
     stdio: ["ignore", 2, 2],
   });

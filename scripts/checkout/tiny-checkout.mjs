@@ -54,7 +54,14 @@ export function write(root, contents) {
 
 export function writeTinyCheckout(root) {
   for (const path of ["scripts", dirname(bin.raftkv)]) cpSync(path, join(root, path), { recursive: true });
-  const compilerOptions = { composite: true, module: "nodenext", rootDir: "src", outDir: "dist", types: [] };
+  const compilerOptions = {
+    composite: true,
+    emitDeclarationOnly: true,
+    module: "nodenext",
+    rootDir: "src",
+    outDir: "dist",
+    types: [],
+  };
   Object.assign(compilerOptions, {
     tsBuildInfoFile: "dist/.tsbuildinfo",
     lib: ["es2015"],

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { copyCheckout, refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
 import { Failure, Skipped, attempt, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
+import { tryTypes } from "../package/typed.mjs";
 import { sumUp } from "../test.mjs";
 import { followContrib } from "./contrib.mjs";
 import { followReadme, readmeBlocks } from "./readme.mjs";
@@ -10,7 +11,7 @@ const PAGES = {
   async readme(folder, check, withChaos) {
     const blocks = readmeBlocks();
     const shell = { cwd: await repositoryIn(join(folder, "raftkv")), env: userEnvironment() };
-    await followReadme(blocks, { shell, folder, check, withChaos });
+    await followReadme(blocks, { shell, folder, check, withChaos, tryTypes });
   },
   async contrib(folder, check) {
     await followContrib({ context: await copyCheckout(join(folder, "context")), folder, check });
@@ -32,7 +33,7 @@ export async function checkReadme(args) {
   };
   try {
     await refuseBusyPorts();
-    // CI names a page, and has no time for the README's chaos tests. Its long tier has shorter ones.
+    // CI names a page, and has no time for the README's chaos tests. It has shorter ones.
     for (const name of args.length > 0 ? args : Object.keys(PAGES))
       await inTemporaryFolder((folder) => PAGES[name](folder, check, args.length === 0));
   } catch (error) {

@@ -32,7 +32,10 @@ export function readmeBlocks(text = readPages()) {
   const [test, ...chaos] = blocks.tests.split("\n");
   if (test !== TEST_COMMAND)
     throw new Failure(`README.md tests with \`${test}\`, and .ci/run with \`${TEST_COMMAND}\``);
-  return { ...blocks, chaos: chaos.join("\n") };
+  // A reader types the later blocks into the terminal in which an earlier one has set the PATH.
+  const after = (earlier, block) => `${/^export .*\n/m.exec(earlier)?.[0] ?? ""}${block}`;
+  const [restart, synced] = [after(blocks.kill, blocks.restart), after(blocks.firstScreen, blocks.synced)];
+  return { ...blocks, restart, synced, chaos: chaos.join("\n") };
 }
 
 /** Runs the commands for a project that has raftkv installed. The get and the program each print the value. */
@@ -52,12 +55,13 @@ async function runWithCluster(commands, shell, expected = /^hello\s*hello$/m) {
 }
 
 /** Follows the README in the fresh clone `shell.cwd`. `check(title, work)` runs one part and records its result. */
-export async function followReadme(blocks, { shell, folder, check, withChaos = true }) {
+export async function followReadme(blocks, { shell, folder, check, withChaos = true, tryTypes }) {
   const clone = shell.cwd;
   const install = async (name, block) => {
     const project = { ...newProject(join(folder, name)), env: shell.env };
     await runBlock(block, { ...project, clone });
     await useInProject(blocks, project);
+    await tryTypes(project);
   };
 
   await check("npm start in a fresh clone, and the first commands before it is up", () =>

@@ -1,6 +1,7 @@
 import { chmodSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { byTier } from "../../tests/kit/dist/index.js";
 import { write } from "../checkout/tiny-checkout.mjs";
 import { Failure, Skipped, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 import { runBlock } from "./blocks.mjs";
@@ -25,7 +26,7 @@ esac
 function failuresOf(text) {
   return inTemporaryFolder(async (folder) => {
     const tools = join(folder, "tools");
-    for (const name of ["npm", "npx", "node", "etcdctl"]) {
+    for (const name of ["npm", "npx", "raftkv", "node", "etcdctl"]) {
       write(tools, { [name]: PROGRAM });
       chmodSync(join(tools, name), 0o755);
     }
@@ -37,7 +38,9 @@ function failuresOf(text) {
         if (!(error instanceof Failure)) throw error;
         failures.push(title);
       });
-    await check("the blocks", async () => followReadme(readmeBlocks(text), { shell, folder, check }));
+    await check("the blocks", async () =>
+      followReadme(readmeBlocks(text), { shell, folder, check, tryTypes: () => null }),
+    );
     return failures;
   });
 }
@@ -49,7 +52,7 @@ describe("the check of the README", () => {
       [...block.matchAll(/^\S+/gm)].map((word) => index + "```sh\n".length + word.index + word[0].length),
     );
     expect(commands).to.have.length.above(15);
-    for (const at of commands) {
+    for (const at of commands.filter((_, index) => index % byTier(8, 1) === 0)) {
       const broken = `${README.slice(0, at)} --broken${README.slice(at)}`;
       expect(await failuresOf(broken), broken.slice(at - 10, at + 50)).to.not.have.length(0);
     }

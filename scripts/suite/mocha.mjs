@@ -28,25 +28,28 @@ export async function runMocha(files, { args = [], env, cwd = ".", silenceMs, ou
   const reporter = args.includes("--reporter") ? [] : ["--reporter", "./tests/support/reporter.mjs"];
   const child = spawn(process.execPath, [...engineFlags(), MOCHA, ...reporter, ...args, ...files], {
     cwd,
-    // Node.js 20 spends 0.1 s reading the extra certificates at each start, and no test needs them.
-    env: { ...env, NODE_EXTRA_CA_CERTS: "" },
+    // Node.js 20 spends 0.1 s reading the extra certificates at each start, which only the test of the installs needs.
+    env: { ...env, NODE_EXTRA_CA_CERTS: "", RAFTKV_TEST_CA_CERTS: env.NODE_EXTRA_CA_CERTS },
     stdio: ["ignore", output, output, "ipc"],
     detached: true,
   });
   const totals = { passed: 0, skipped: 0, failed: [] };
   const left = new Set(files);
-  let [trouble, isComplete] = [null, false];
+  let [trouble, isComplete, grace] = [null, false, null];
   const end = (why) => {
     trouble ??= why;
     signalGroup(child.pid, "SIGTERM");
-    setTimeout(() => signalGroup(child.pid, "SIGKILL"), GRACE_MS).unref();
+    grace ??= setTimeout(() => signalGroup(child.pid, "SIGKILL"), GRACE_MS);
   };
-  const silence = setTimeout(() => end(`it hangs: no test has ended for ${silenceMs / 1000} s`), silenceMs);
+  const awaitEvent = () =>
+    setTimeout(() => end(`it hangs: no test has ended for ${silenceMs / 1000} s`), silenceMs);
+  let silence = awaitEvent();
   const interrupt = () => end("it was interrupted");
   for (const name of FORWARDED) process.on(name, interrupt);
   // The events come from tests/support/reporter.mjs.
   child.on("message", ({ kind, file, title, error }) => {
-    silence.refresh();
+    clearTimeout(silence);
+    silence = awaitEvent();
     const path = file && relative(cwd, file);
     if (kind === "pass") totals.passed += 1;
     else if (kind === "pending") totals.skipped += 1;
@@ -57,7 +60,7 @@ export async function runMocha(files, { args = [], env, cwd = ".", silenceMs, ou
   });
   const [[code, signal]] = await Promise.all([once(child, "exit"), once(child, "disconnect")]);
   signalGroup(child.pid, "SIGKILL");
-  clearTimeout(silence);
+  for (const timer of [silence, grace]) clearTimeout(timer);
   for (const name of FORWARDED) process.off(name, interrupt);
   if (!isComplete || (code !== 0 && totals.failed.length === 0))
     trouble ??= `mocha ended with ${code ?? signal}${isComplete ? "" : " before its last test"}`;

@@ -1,131 +1,88 @@
-import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { mock } from "node:test";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "../../tests/kit/dist/index.js";
-import { MOCHA, runBatch } from "./batch.mjs";
-import { batchesOf, compiledPath, everydayFiles, longFiles, testFiles } from "./plan.mjs";
-import { runPool } from "./pool.mjs";
+import { identityOf, isRunning } from "../checkout/processes.mjs";
+import { write } from "../checkout/tiny-checkout.mjs";
+import { inTemporaryFolder } from "../package/steps.mjs";
+import { compiledPath, filesOf } from "./files.mjs";
+import { TIERS } from "./marks.mjs";
+import { runMocha } from "./mocha.mjs";
 
-describe("the plan of a test run", () => {
-  it("has every test file that git knows", function () {
-    if (!existsSync(".git")) {
-      console.log("skipped: this is no git checkout");
-      this.skip();
-    }
-    const patterns = ["*.test.ts", "*.test.mjs", ":!examples"];
-    const known = execFileSync("git", ["ls-files", ...patterns], { encoding: "utf8" });
-    const sources = known.split("\n").filter((path) => existsSync(path));
-    expect(sources.length).to.be.above(100);
-    expect(testFiles()).to.include.members(sources.map(compiledPath));
+/** Runs files, given by name and source, as `npm test` does. */
+function runAll(sources, env = {}) {
+  return inTemporaryFolder(async (folder) => {
+    write(folder, sources);
+    const files = Object.keys(sources).map((name) => join(folder, name));
+    const options = { args: ["--parallel", "--jobs", "2"], silenceMs: PATIENCE_MS, output: "ignore" };
+    return runMocha(files, { ...options, env: { PATH: process.env.PATH, ...env } });
   });
+}
 
-  it("runs each file in full in one of the two tiers", () => {
-    const [quick, full] = [everydayFiles(), longFiles()];
-    expect([...new Set([...quick, ...full])]).to.have.members(testFiles());
-    expect(quick.filter((file) => file.includes(".ci."))).to.deep.equal([]);
-    expect(full).to.include("packages/fsm/dist-test/histories.test.js");
-    expect(full).not.to.include("packages/raft/dist-test/core/election.test.js");
-  });
-
-  it("keeps files that start nodes or processes apart from the others", () => {
-    const [a, b, c, d] = ["a", "b.nodes", "c.processes", "d"].map((name) => `p/dist/${name}.test.js`);
-    expect(batchesOf([a, b, c, d], {})).to.have.deep.members([[a, d], [b], [c]]);
-  });
-
-  it("has each file once: the longest first and alone, the short ones of a package together", () => {
-    const [a, b, c, d, e] = [
-      "p/a/dist-test/1",
-      "p/a/dist-test/2",
-      "p/a/dist-test/x/3",
-      "p/b/dist/4",
-      "p/b/dist/5",
-    ];
-    expect(batchesOf([a, b, c, d, e], { [b]: 40, [e]: 80 })).to.deep.equal([[e], [b], [a, c], [d]]);
-    const many = Array.from({ length: 160 }, (_, at) => `p/a/dist-test/${at}`);
-    expect(batchesOf(many, {}).map((batch) => batch.length)).to.deep.equal([144, 16]);
-  });
-});
+const reasons = ({ failed }) => failed.map(({ error }) => error.split("\n")[0]);
 
 describe("a test run", () => {
-  let folder = "";
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "raftkv-suite-test-"));
-  });
-  afterEach(() => rmSync(folder, { recursive: true, force: true }));
-
-  /** Each source is a batch of its own. */
-  async function runAll(sources, silenceMs = PATIENCE_MS) {
-    const batches = sources.map((source, at) => {
-      const path = join(folder, `${at}.test.mjs`);
-      writeFileSync(path, source);
-      return [path];
+  it("has every test file that git knows", function () {
+    if (!existsSync(".git")) this.skip();
+    const known = execFileSync("git", ["ls-files", "*.test.ts", "*.test.mjs", ":!examples"], {
+      encoding: "utf8",
     });
-    const said = [];
-    const totals = await runPool(batches, { workers: 2, silenceMs, say: (line) => said.push(line) });
-    return { ...totals, failed: totals.failed.map(({ title, error }) => [title, error].join(": ")), said };
-  }
-
-  it("counts what passed, failed and was skipped, and a process that ends early as a failure", async () => {
-    const { passed, skipped, failed, said } = await runAll([
-      'it("a", () => {}); it("b", function () { console.log("skipped: no moon"); this.skip(); });',
-      'it("c", () => {}); it("d", () => { throw new Error("wrong"); });',
-      'it("e", () => { process.reallyExit(0); }); it("f", () => {});',
-      'it("g", () => { process.kill(process.pid, "SIGKILL"); });',
-    ]);
-    expect({ passed, skipped }).to.deep.equal({ passed: 2, skipped: 1 });
-    expect(failed.map((line) => line.split("\n")[0])).to.have.members([
-      "d: Error: wrong",
-      "e: mocha ended with 0 before its last test",
-      "g: mocha ended with SIGKILL",
-    ]);
-    expect(said.join("\n")).to.contain("skipped: no moon");
+    const sources = known.split("\n").filter((path) => existsSync(path));
+    expect(sources.length).to.be.above(100);
+    expect(TIERS.flatMap((tier) => filesOf([tier]))).to.include.members(sources.map(compiledPath));
   });
 
-  for (const [how, ending] of Object.entries({ fails: "throw new Error()", dies: "process.reallyExit(1)" })) {
-    it(`gives a line that repeats the seed and the size of a test that ${how}`, async () => {
-      const path = join(folder, "a store's $test.test.mjs");
-      const kit = JSON.stringify(new URL("../../tests/kit/dist/index.js", import.meta.url));
-      writeFileSync(
-        path,
-        `import { byTier, seeds } from ${kit};
-        it("a", () => { console.log("drew", ...seeds(byTier(2, 3))); ${ending}; });`,
+  it("takes each test in exactly one tier, by the latest mark of its file, its suite and its title", async () => {
+    const fails = (title) => `it("${title}", () => { throw new Error(); });`;
+    const sources = {
+      "a.test.mjs": `${fails("a")} ${fails("b @ci")} describe("c @long", () => { ${fails("d @ci")} });`,
+      "e.ci.test.mjs": `${fails("e")} ${fails("f @long")}`,
+    };
+    const ran = [];
+    for (const tier of TIERS)
+      ran.push(
+        (await runAll(sources, { RAFTKV_TEST_TIERS: tier })).failed.map(({ title }) => title).toSorted(),
       );
-      const env = { PATH: process.env.PATH };
-      const { failed, output } = await runBatch([path], {
-        env: { ...env, RAFTKV_SEED: "fresh", RAFTKV_TEST_TIER: "quick" },
-        silenceMs: 600_000,
-      });
-      // `npm test` would wait for a build before it started mocha.
-      const line = failed[0].again.replace(/^again: (.*)npm test --/, `$1node ${MOCHA}`);
-      const { status, stdout } = spawnSync("sh", ["-c", line], { env, encoding: "utf8" });
-      expect(stdout).to.contain(/drew \d+ \d+\n/.exec(output)[0]);
-      expect(status).to.equal(1);
-    });
-  }
-
-  it("ends a test that blocks the event loop, with the process that it waits for, and names it", async () => {
-    const pidFile = join(folder, "pid");
-    const source = `import { spawnSync } from "node:child_process";
-      it("waits for ever", function () { this.timeout(0); spawnSync("sh", ["-c", 'echo $$ > "$0"; exec sleep 600', ${JSON.stringify(pidFile)}]); });`;
-    // On a busy machine mocha may take longer than the limit to start, so the limit doubles on each try.
-    let failed = [];
-    for (let silenceMs = 2_000; !existsSync(pidFile) && silenceMs < 60_000; silenceMs *= 2)
-      ({ failed } = await runAll([source], silenceMs));
-    expect(failed).to.have.length(1);
-    expect(failed[0]).to.contain("waits for ever: it hangs");
-    const pid = readFileSync(pidFile, "utf8").trim();
-    await until(`process ${pid} is gone`, () => /^Z?$/.test(stateOf(pid)));
+    expect(ran).to.deep.equal([["a"], ["b @ci", "e"], ["c @long d @ci", "f @long"]]);
   });
-});
 
-/** Returns the process's state letter from `ps`, or "" if there is no such process. */
-function stateOf(pid) {
-  try {
-    return execFileSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8" }).trim().slice(0, 1);
-  } catch (error) {
-    if (error.status !== 1) throw error;
-    return "";
-  }
-}
+  it("counts what passed and was skipped, and fails for each way in which a file can go wrong", async () => {
+    const totals = await runAll(
+      {
+        "a.test.mjs": 'it("a", () => {}); it("b", function () { this.skip(); });',
+        "wrong's.test.mjs": 'it("c", () => { throw new Error("wrong"); });',
+        "exits.test.mjs": 'it("d", () => { process.reallyExit(0); });',
+        "loads.test.mjs": 'throw new Error("unloadable");',
+        "stray.test.mjs": 'it("e", () => { void Promise.reject(new Error()); });',
+        "z-stray.test.mjs": 'it("f", () => { void Promise.reject(new Error()); });',
+      },
+      { RAFTKV_SEED: "7", RAFTKV_TEST_TIERS: TIERS.join() },
+    );
+    expect(totals).to.include({ passed: 1, skipped: 1 });
+    expect(totals.failed).to.have.length(5);
+    expect(reasons(totals)).to.include.members(["Error: wrong", "Error: unloadable"]);
+    expect(totals.failed.find(({ title }) => title === "c").again).to.match(
+      /^again: RAFTKV_SEED=7 npm run test:long -- '.*wrong'\\''s.test.mjs'$/,
+    );
+  });
+
+  it("ends a test that blocks the event loop, with the process that it waits for, and names its file", () =>
+    inTemporaryFolder(async (folder) => {
+      const [file, pidFile] = [join(folder, "hangs.processes.test.mjs"), join(folder, "pid")];
+      const script = JSON.stringify(`echo $$ > ${pidFile}.new; mv ${pidFile}.new ${pidFile}; exec sleep 600`);
+      const source = `import { execSync } from "node:child_process"; it("hangs", () => void execSync(${script}));`;
+      write(folder, { "hangs.processes.test.mjs": source });
+      mock.timers.enable({ apis: ["setTimeout"] });
+      const running = runMocha([file], { env: { PATH: process.env.PATH }, silenceMs: 600_000 });
+      await until("the test hangs", () => existsSync(pidFile));
+      const sleeper = identityOf(Number(readFileSync(pidFile, "utf8")));
+      mock.timers.tick(600_000);
+      mock.timers.reset();
+      const { failed } = await running;
+      expect(failed).to.have.length(1);
+      expect(`${failed[0].title} ${failed[0].error}`).to.match(/hangs\.processes\.test\.mjs it hangs/);
+      await until("its child is gone", () => !isRunning(sleeper, { asGroup: false }));
+    }));
+});

@@ -17,7 +17,7 @@ function runSpec(source, env = {}, name = "child.test.mjs") {
     const { status, stdout, stderr } = spawnSync(process.execPath, [MOCHA, spec], {
       cwd: ROOT,
       encoding: "utf8",
-      env: { ...process.env, ...env },
+      env: { ...process.env, RAFTKV_TEST_TIERS: undefined, ...env },
     });
     return { status, output: stdout + stderr };
   } finally {

@@ -4,7 +4,6 @@ import { hasReleasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { byTier, seed } from "@raftkv/kit";
 import { expect } from "chai";
 
-/** The long tier runs for about a minute. */
 const SEEDS = byTier(2, 25);
 const REPEATED = byTier(1, 4);
 

@@ -9,7 +9,7 @@ import { PATIENTLY, raftkv } from "../support/captured.js";
 const ONCE = "(globalThis.calls = (globalThis.calls ?? 0) + 1) === 100";
 const PUT = {
   url: new URL("../../../fsm/dist/apply/evaluate.js", import.meta.url).href,
-  original: "batch.put(key, value, lease), previous",
+  original: "batch.put(key, value, lease),\n\t\tprevious",
 };
 const GET = {
   url: new URL("../../../node/dist/native/reads/reads.js", import.meta.url).href,

@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
-import { connect } from "@raftkv/client";
 import { expect } from "chai";
-import { failure, listening, refusedByAll, withFakeNodes } from "../support/help.js";
+import { listening, refusedByAll, withFakeNodes } from "../support/help.js";
 
 const FULL = "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\n\r\n";
 

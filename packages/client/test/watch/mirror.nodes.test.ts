@@ -16,7 +16,7 @@ describe("A mirror", () => {
       .then(put("f/a", "1"), put("f/bad", "one"), put(Uint8Array.of(102, 47, 255), "1"))
       .commit();
     const [changes, invalid]: [unknown[], string[]] = [[], []];
-    await using flags = await client.mirror(
+    const flags = await client.mirror(
       { prefix: "f/" },
       {
         schema: z.number(),
@@ -40,6 +40,7 @@ describe("A mirror", () => {
       ],
     ]);
     expect(invalid).to.deep.equal(["f/bad", "f/\uFFFD", "f/a"].map((key) => `${key} INVALID_VALUE`));
+    await flags[Symbol.asyncDispose]();
   });
 
   it("reaches a revision that changed nothing in its range, but not a future one", async () => {

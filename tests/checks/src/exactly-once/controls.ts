@@ -13,7 +13,7 @@ export const CONTROLS = {
   /** A session is restored from a checkpoint or snapshot without its cached results. */
   "no-results": {
     url: SESSIONS,
-    original: "this.#totalSpan += session.results.span;\n            this.#add(session);",
+    original: "this.#totalSpan += session.results.span;\n\t\t\tthis.#add(session);",
     replacement: "session.results = new KeptResults(); this.#add(session);",
   },
 } as const satisfies Readonly<Record<string, Patch>>;

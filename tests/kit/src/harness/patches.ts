@@ -31,8 +31,8 @@ export function memtablePatch(bytes: number): Patch {
 /** Makes a lease expire after half of its TTL (F5). */
 export const EARLY_LEASES: Patch = {
   url: new URL("state/leases.js", import.meta.resolve("@raftkv/fsm")).href,
-  original: "dueMs: logTimeMs + ttlMs, keys: 0",
-  replacement: "dueMs: logTimeMs + Math.floor(ttlMs / 2), keys: 0",
+  original: "dueMs: logTimeMs + ttlMs,",
+  replacement: "dueMs: logTimeMs + Math.floor(ttlMs / 2),",
 };
 
 /** Deliberate bugs that a run must detect. */
@@ -54,12 +54,12 @@ export const CONTROLS = {
   "no-checkpoint": [
     {
       url: store("disk/write-queue.js"),
-      original: "    cut() {",
+      original: "\tcut() {",
       replacement: "put(key, value) { this.#pending().batch.put(key, value); } cut() {",
     },
     {
       url: store("store.js"),
-      original: "        this.#batchOpen = false;\n",
+      original: "\tthis.#batchOpen = false;\n",
       replacement: `        this.#batchOpen = false;
         const pieces = new Map();
         for (const [name, slice] of this.sampleState())

@@ -81,7 +81,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
         },
         {
           url: at("raft-ts", "core/tick.js"),
-          original: "    checkQuorum(state);",
+          original: "checkQuorum(state);",
           replacement: "",
         },
       ],
@@ -138,8 +138,8 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       patches: [
         {
           url: at("@raftkv/store", "open.js"),
-          original: "await returnToCheckpoint({ ...options, ...parts, checkpoint })",
-          replacement: "0",
+          original: "checkpoint === null ? 0 : await returnToCheckpoint(",
+          replacement: "true ? 0 : await returnToCheckpoint(",
         },
         // A tiny memtable flushes the latest versions before the checkpoint, so that there is data to apply twice.
         {
