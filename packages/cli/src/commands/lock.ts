@@ -9,6 +9,7 @@ import { untilSignalled } from "../base/ending-signals.js";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { Reservation, keepRemovingOverdue, removeOverdue } from "../lock/at-least.js";
+import { wholeNumber } from "../input/numbers.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { runHolding } from "../lock/run-holding.js";
 import { clusterOptions, flagOption, textOption, timeoutOption } from "../input/shared-options.js";
@@ -18,10 +19,19 @@ interface LockArguments extends ClusterOptions {
   readonly ttl: string;
   readonly wait: string | undefined;
   readonly noWait: boolean;
+  readonly skipCode: string | undefined;
   readonly atLeast: string | undefined;
   readonly grace: string;
   readonly margin: string;
   readonly commandOnly: boolean;
+}
+
+function skipCodeOf({ noWait, skipCode, wait }: LockArguments): number | null {
+  if (skipCode === undefined) return null;
+  if (!noWait && wait === undefined) throw usageError("--skip-code requires --no-wait or --wait");
+  const code = wholeNumber("--skip-code", skipCode);
+  if (code > 255) throw usageError(`--skip-code is "${code}", but must be a whole number from 0 to 255`);
+  return code;
 }
 
 async function run(context: Context, argv: LockArguments, afterDashes: readonly string[]): Promise<number> {
@@ -36,19 +46,28 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   const wait = argv.wait === undefined ? {} : { timeoutMs: parseDuration("--wait", argv.wait) };
   if (argv.noWait && argv.wait !== undefined)
     throw usageError("--wait and --no-wait cannot be used together");
+  const skipCode = skipCodeOf(argv);
   return withClient(context, argv, async (client) => {
     const waited = new AbortController();
     // A signal aborts the wait instead of killing the process at once. The client can then leave the lock's queue,
     // where it would otherwise block later waiters.
     const lock = await untilSignalled<Lock | null>(async (signal) => {
+      const options = { ttlSeconds, marginPercent, signal };
+      if (!argv.noWait) {
+        void keepRemovingOverdue(client, name, waited.signal);
+        try {
+          return await client.lock(name, { ...options, ...wait });
+        } catch (error) {
+          // An outage ends the wait too, and must not pass for a skip. So one more try asks whether the lock is taken.
+          if (skipCode === null || (error as { readonly code?: unknown }).code !== "TIMEOUT") throw error;
+        }
+      }
       // An overdue reservation that cannot be removed still ends with its lease.
-      if (argv.noWait) await removeOverdue(client, name, signal).catch(() => undefined);
-      else void keepRemovingOverdue(client, name, waited.signal);
-      return argv.noWait
-        ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })
-        : client.lock(name, { ttlSeconds, marginPercent, ...wait, signal });
+      await removeOverdue(client, name, signal).catch(() => undefined);
+      return client.lock(name, { ...options, wait: false });
     }).finally(() => waited.abort());
     if (lock === null) {
+      if (skipCode !== null) return skipCode;
       throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }
     // A failed release is only a warning, because the lock expires with its lease.
@@ -92,6 +111,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .positional("name", { type: "string", demandOption: true, describe: "the name of the lock" })
         .option("wait", textOption("how long to wait for the lock: 500ms, 5s, 1m", "no limit"))
         .option("no-wait", flagOption("exit immediately with 5 (LOCK_HELD) if the lock is taken"))
+        .option("skip-code", textOption("exit silently with this code if the lock stays taken", "none"))
         .option("at-least", textOption("keep the lock taken for this long from the command's start", "none"))
         .option("ttl", timeoutOption("10s", "how long an unresponsive holder keeps the lock"))
         .option("margin", marginOption("the lock"))
@@ -99,15 +119,15 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("command-only", flagOption("do not wait for or signal the command's child processes"))
         .epilogue(
           "The command receives the fencing token in RAFTKV_LOCK_TOKEN, the lock's key in RAFTKV_LOCK_KEY, and " +
-            "the lock's name in RAFTKV_LOCK_NAME. The lock is held until the command and all of its child " +
-            "processes have exited, and signals are forwarded to all of them. If the lock is lost, they get " +
+            "the lock's name in RAFTKV_LOCK_NAME. The lock is held until all processes of the command's " +
+            "session have exited, and signals are forwarded to all of them. If the lock is lost, they get " +
             "SIGTERM and raftkv exits with 5 (LOCK_LOST). Otherwise the exit code is the command's own: 128 plus " +
             "the signal number if it was killed, 127 if it was not found, or 126 if it could not be run.",
         )
         .example("$0 lock locks/backup -- ./backup.sh --full", "run one backup at a time across all machines")
         .example("$0 lock locks/job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "print the fencing token")
         .example(
-          "$0 lock locks/nightly --no-wait --at-least 10m -- ./nightly.sh",
+          "$0 lock locks/nightly --no-wait --skip-code 0 --at-least 10m -- ./nightly.sh",
           "run a job on only one of the machines that start it",
         ),
     chosen.runs((context, argv) => run(context, argv, chosen.afterDashes)),

@@ -32,7 +32,7 @@ describe("raftkv lock", () => {
     expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
   });
 
-  it("excludes others (exit code 3 after --wait, 5 with --no-wait), and forwards SIGTERM", async () => {
+  it("excludes others (exit code 3 after --wait, 5 with --no-wait, or --skip-code), and forwards SIGTERM", async () => {
     const holder = lockProcess("held", "--", "sh", "-c", "echo held; exec sleep 100");
     try {
       await holder.printed(/held/);
@@ -42,6 +42,8 @@ describe("raftkv lock", () => {
       const refused = await lock("held", "--no-wait", "--", "true");
       expect(refused.code).to.equal(5);
       expect(refused.err).to.match(/LOCK_HELD/);
+      for (const wait of ["--no-wait", "--wait=50ms"])
+        expect(await lock("held", wait, "--skip-code", "42", "--", "true")).to.include({ code: 42, err: "" });
     } finally {
       holder.child.kill("SIGTERM");
     }
@@ -63,9 +65,9 @@ describe("raftkv lock", () => {
     await held.release();
   });
 
-  it("sends SIGTERM to the command when the lock is lost, and exits with 5", async () => {
+  it("sends SIGTERM to the command when the lock is lost, and exits with 5 despite --skip-code", async () => {
     const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
-    const holder = lock("lost", "--ttl", "5s", "--", "sh", "-c", script);
+    const holder = lock("lost", "--ttl", "5s", "--no-wait", "--skip-code", "0", "--", "sh", "-c", script);
     await until("it is held", () => (existsSync(join(cwd(), "held")) ? true : null));
     const { entries } = await client.getRange({ prefix: "lost/" });
     await client.revokeLease(entries[0]?.lease ?? 0);
