@@ -2,7 +2,6 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { openSync } from "node:fs";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { visible } from "@raftkv/node/visible-text";
@@ -10,20 +9,16 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
-import { BACKGROUND_INPUT, inputOf, isShell, processRow, programOf } from "./process-table.js";
+import { processRow, programOf } from "./process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
-import { HURRY, Work, identify } from "./work.js";
+import { HURRY, Work } from "./work.js";
 import type { WorkPlan } from "./work.js";
 
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
-/** `timeout` and `su` report a killed command with these exit codes. 141 tells only of a closed pipe. */
-const meansKilled = (code: number): boolean => code === 124 || (code > 128 && code < 160 && code !== 141);
-/** The pause between two scans of running work grows with the processor time that a scan takes. */
-const SCAN_PAUSE = { leastMs: 500, factor: 200 };
 /** The polling interval for processes that are not our children, whose exit raises no event. */
 const POLL_MS = 50;
 /** How long to wait for processes that outlive the command before printing a message about them. */
@@ -40,8 +35,6 @@ export const outerTags = ({ env }: Context): string[] => env[RUN_ID_VARIABLE]?.s
 
 /** `config run` starts many commands, and warns only at the first. */
 let mustWarnOfZombies = process.pid === 1;
-/** Commands get this descriptor as their input. A /dev/null is opened anew, so that `isForeground` can tell it apart. */
-let input: number | undefined;
 
 export interface ChildOptions {
   /** The time between SIGTERM and SIGKILL. */
@@ -50,6 +43,8 @@ export interface ChildOptions {
   readonly isCommandOnly?: boolean;
   /** If true, the processes that outlive the command are terminated, even if it has exited with 0. */
   readonly endsWithCommand?: boolean;
+  /** If true, the processes that outlive the command are left alone, unless a signal has asked for its end. */
+  readonly isLeavingLeftovers?: boolean;
   /** If true, signals go where service.ts sends them, and a failure of the command terminates its other processes. */
   readonly isService?: boolean;
   /** Is called once when the stop begins. SIGTERM waits for it, unless the command has failed or time is short. */
@@ -71,7 +66,7 @@ function processesText(pids: readonly number[]): string {
 }
 
 /**
- * One run of a user's command, without a shell. The command and its descendants are the "work" (see work.ts). They get
+ * One run of a user's command, without a shell. The processes of its job are the "work" (see work.ts). They get
  * the signals that this process receives, and a guard process stops them if this process dies (see guard-main.ts).
  *
  * The run ends as soon as all of the work has exited. Until then it passes through these phases:
@@ -93,7 +88,6 @@ export class Child {
   #process: ChildProcess | null = null;
   #service: Service | null = null;
   #guardDeadlineMs: number | null = null;
-  #isShell = false;
   #mayBeEnding = false;
   #hasHadSigterm = false;
   #hungUpMs = -Infinity;
@@ -189,7 +183,6 @@ export class Child {
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
       passed.includes(fd) ? fd : "ignore",
     );
-    stdio[0] = input ??= inputOf(process.pid) === BACKGROUND_INPUT ? openSync("/dev/null", "r+") : 0;
     if (
       this.#context.env["LISTEN_PID"] === String(process.pid) &&
       !passed.includes(2 + Number(this.#context.env["LISTEN_FDS"] ?? 0))
@@ -197,18 +190,13 @@ export class Child {
       this.#say(`warning: the descriptors that LISTEN_FDS names cannot be passed on to ${this.program}`);
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
-    const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
+    const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
+    const work = new Work(identity, (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
     if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
     this.#instructGuard();
     this.#process = child;
-    if (!plan.isCommandOnly && process.platform === "linux") void this.#keepScanning();
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    // Only a command that ends by itself leaves daemons behind, which a new scan forgets. A shell's code is that
-    // of its last line, and counts only if that line may have been a `su`.
-    if (code === null || (meansKilled(code) && (!this.#isShell || work.hasSu))) work.hold();
-    else work.list();
-    this.#instructGuard();
     // The signal that has ended the command may have reached its other processes too.
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
@@ -216,7 +204,9 @@ export class Child {
     const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < this.#options.graceMs;
     const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
-    await this.#waitForLeftovers(work);
+    if (this.#options.isLeavingLeftovers !== true || this.#hasHadSigterm || this.#mayBeEnding)
+      await this.#waitForLeftovers(work);
+    // Node.js reports the code 0 for a signal that it has no name for, which is a real-time one.
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
 
@@ -227,19 +217,6 @@ export class Child {
     for (const name of Object.keys(env).filter((one) => !/^[a-z_]\w*$/i.test(one)))
       this.#say(`warning: /bin/sh sets ${names.join(" and ")}, and may drop the variable ${visible(name)}`);
     return ["/bin/sh", "-c", `export ${names.map((name) => `${name}=$$`).join(" ")}; exec "$@"`, "raftkv"];
-  }
-
-  /** A killed command leaves no trace of the sessions that it has begun, so they must be known beforehand. */
-  async #keepScanning(): Promise<void> {
-    for (let tookMs = 0; this.#work !== null;) {
-      await sleep(SCAN_PAUSE.leastMs + SCAN_PAUSE.factor * Math.min(tookMs, POLL_MS), null, { ref: false });
-      const before = process.cpuUsage();
-      this.#isShell = isShell(this.#process?.pid ?? 0);
-      this.#work?.list();
-      this.#instructGuard();
-      const { system, user } = process.cpuUsage(before);
-      tookMs = (system + user) / 1000;
-    }
   }
 
   /**
@@ -296,23 +273,19 @@ export class Child {
     void this.#prepareStop();
     this.#instructGuard();
     this.#killAfterGrace();
-    if (this.#service !== null)
-      this.#stopTimer ??= setInterval(
-        () => this.#service?.continueStop() && this.#killTimer?.refresh(),
-        2 * POLL_MS,
-      );
+    const continueStop = (): void => {
+      if (this.#service?.continueStop() === true) this.#killTimer?.refresh();
+    };
+    if (this.#service !== null) this.#stopTimer ??= setInterval(continueStop, 2 * POLL_MS);
   }
 
   #killAfterGrace(): void {
     if (this.#work === null) return;
     this.#killTimer ??= setTimeout(() => {
-      this.#sentSigkill = this.#service?.continueStop(true) !== true;
-      if (this.#sentSigkill) this.#work?.signal("SIGKILL");
-      else this.#killTimer?.refresh();
-      const sent = this.#sentSigkill
-        ? `SIGKILL to ${processesText(this.#work?.pids ?? [])}`
-        : "SIGTERM to its children";
-      this.#say(`warning: ${this.program} has not stopped within --grace; sending ${sent}`);
+      this.#sentSigkill = true;
+      this.#work?.signal("SIGKILL");
+      const processes = processesText(this.#work?.pids ?? []);
+      this.#say(`warning: ${this.program} has not stopped within --grace; sending SIGKILL to ${processes}`);
     }, this.#options.graceMs);
   }
 
@@ -325,7 +298,7 @@ export class Child {
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#sentSigkill) work.signal("SIGKILL");
       if (performance.now() >= nextNoticeMs && reportedPids !== work.pids.join()) {
-        const wasSignalled = this.#sentSigterm || this.#mayBeEnding || work.held.length > 0;
+        const wasSignalled = this.#sentSigterm || this.#mayBeEnding;
         const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
         const processes = processesText(work.pids);
         this.#say(

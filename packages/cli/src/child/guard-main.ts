@@ -8,8 +8,11 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
 import { MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
+import { hasMark } from "./marks.js";
+import { processRow, processTable } from "./process-table.js";
 import { Service } from "./service.js";
-import { HURRY, Work, findByMark } from "./work.js";
+import { HURRY, Work } from "./work.js";
+import type { WorkIdentity, WorkPlan } from "./work.js";
 
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
@@ -57,6 +60,19 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
+/** Finds the command if raftkv has died before it could send the pid. It is the oldest process that has the mark. */
+async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
+  const since = Number(processRow(process.pid)?.started);
+  const candidates = processTable()
+    .filter(
+      ({ pid, session, started }) => session === (plan.sharedSession ?? pid) && Number(started) >= since,
+    )
+    .toSorted((left, right) => Number(left.started) - Number(right.started));
+  for (const { pid, started } of candidates)
+    if (await hasMark(pid, plan.mark)) return { ...plan, pid, started };
+  return null;
+}
+
 async function killAfterGrace(
   work: Work,
   service: Service | null,
@@ -65,10 +81,10 @@ async function killAfterGrace(
 ): Promise<void> {
   let graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
-    if (service?.continueStop(machineMs() >= graceEndMs) === true) graceEndMs = machineMs() + graceMs;
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
+    else if (service?.continueStop() === true) graceEndMs = machineMs() + graceMs;
     await pause(POLL_MS);
   }
 }
@@ -77,11 +93,16 @@ async function guard(): Promise<void> {
   let work: Work | null = null;
   let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
-    const identity = "pid" in order.work ? order.work : findByMark(order.work);
+    const identity = "pid" in order.work ? order.work : await findByMark(order.work);
     if (identity === null) return;
     work ??= new Work(identity, (pid, { message }) => warnOnce(pid, message));
     work.held = order.held;
     if (work.isOver()) return;
+    // On a terminal only orphans may be left, and their marks are still being read.
+    if (work.pids.length === 0 && !work.isHidden) {
+      await pause(POLL_MS);
+      continue;
+    }
     // Ctrl-Z pauses both raftkv and the work. Paused work is harmless, so the guard waits. When the work resumes, the
     // guard waits once more, to give raftkv time to notice the lost lock and stop the work itself.
     const isStopped = work.isStopped();

@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { processRow } from "./process-table.js";
-import type { ProcessRow } from "./process-table.js";
-import { GUARD_VARIABLE } from "./work.js";
+import type { ProcessId } from "./process-table.js";
+import { GUARD_NAME } from "./work.js";
 import type { WorkIdentity, WorkPlan } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
@@ -13,7 +13,8 @@ export interface GuardOrder {
    * That order carries a `WorkPlan`, which has no pid.
    */
   readonly work: WorkPlan | WorkIdentity;
-  readonly held: readonly ProcessRow[];
+  /** See `Work.held`. */
+  readonly held: readonly ProcessId[];
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */
   readonly untilMs: number | null;
   readonly graceMs: number;
@@ -34,6 +35,8 @@ export function machineMs(): number {
 export const MESSAGES_FD = 3;
 
 const MAIN = fileURLToPath(new URL("guard-main.js", import.meta.url));
+/** An outer raftkv of 0.7.0 or 0.8.0 recognizes a guard by this variable, and not by its name. */
+const GUARD_VARIABLE = "RAFTKV_GUARD_OF_SESSION";
 
 /** A helper process that stops the command if this process is killed or stalls. See guard-main.ts. */
 export class Guard {
@@ -43,7 +46,7 @@ export class Guard {
   /** @param onGone is called if the guard fails to start, or exits before `close`. */
   constructor(onGone: (why: string) => void) {
     const session = String(processRow(process.pid)?.session);
-    this.#process = spawn(process.execPath, [MAIN], {
+    this.#process = spawn(process.execPath, [`--title=${GUARD_NAME}${session} ${MAIN}`, MAIN], {
       // In its own session, the guard survives a signal to our process group and a terminal hangup.
       detached: true,
       stdio: ["pipe", "ignore", "ignore", 2],

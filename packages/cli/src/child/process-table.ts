@@ -1,14 +1,21 @@
 import { execFileSync } from "node:child_process";
-import { lstatSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
+import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 
-export interface ProcessRow {
+export interface ProcessId {
   readonly pid: number;
+  /** The start time, which distinguishes this process from a later one with the same pid. It is null if unknown. */
+  readonly started: string | null;
+}
+
+export const idOf = ({ pid, started }: ProcessId): string => `${pid} ${started}`;
+
+export interface ProcessRow extends ProcessId {
+  /** The program's name. It is empty with `ps`. */
+  readonly name: string;
   readonly parent: number;
   readonly group: number;
   /** The session id. With `ps`, which has no portable column for it, this is the process group. */
   readonly session: number;
-  /** The start time, which distinguishes this process from a later one with the same pid. */
-  readonly started: string;
   /** `ended` means a zombie. Zombies must not count as running, since a container without init never reaps them. */
   readonly state: "running" | "stopped" | "ended";
 }
@@ -21,11 +28,14 @@ function stateOf(letter: string): ProcessRow["state"] {
   return letter === "T" ? "stopped" : "running";
 }
 
-/** Parses /proc/PID/stat (see proc(5)). Returns null if the process or /proc does not exist. */
+/**
+ * Parses /proc/PID/stat (see proc(5)), which the kernel writes without the process's memory. Returns null if the process
+ * or /proc does not exist.
+ */
 export function rowFromProc(pid: number): ProcessRow | null {
   let text: string;
   try {
-    text = readFileSync(`/proc/${pid}/stat`, "latin1");
+    text = readFileSync(`/proc/${pid}/stat`, "utf8");
   } catch {
     return null;
   }
@@ -37,6 +47,7 @@ export function rowFromProc(pid: number): ProcessRow | null {
   const hasThreads = letter === "Z" && Number(fields[17]) > 1;
   return {
     pid,
+    name: text.slice(text.indexOf("(") + 1, text.lastIndexOf(")")),
     parent: Number(parent),
     group: Number(group),
     session: Number(session),
@@ -77,6 +88,7 @@ export function tableFromPs(): ProcessRow[] {
       const [pid, parent, group, stat = "", ...started] = line.trim().split(/\s+/);
       return {
         pid: Number(pid),
+        name: "",
         parent: Number(parent),
         group: Number(group),
         session: Number(group),
@@ -86,19 +98,29 @@ export function tableFromPs(): ProcessRow[] {
     });
 }
 
+/** Checks whether /proc exists and uses our pids. In a pid namespace, it may still be the host's. */
+function hasOwnProc(): boolean {
+  try {
+    return readlinkSync("/proc/self") === String(process.pid);
+  } catch {
+    return false;
+  }
+}
+
+/** Lists the processes, or none if the system cannot. On Linux, `ps` knows no more than /proc. */
 export function processTable(): ProcessRow[] {
-  return rowFromProc(process.pid) === null ? tableFromPs() : tableFromProc();
+  if (hasOwnProc()) return tableFromProc();
+  return process.platform === "linux" ? [] : tableFromPs();
 }
 
 export function processRow(pid: number): ProcessRow | null {
-  if (rowFromProc(process.pid) !== null) return rowFromProc(pid);
-  return tableFromPs().find((row) => row.pid === pid) ?? null;
+  return hasOwnProc() ? rowFromProc(pid) : (processTable().find((row) => row.pid === pid) ?? null);
 }
 
 /** Returns a process's program name, or null. The arguments are omitted because they may contain secrets. */
 export function programOf(pid: number): string | null {
   try {
-    if (rowFromProc(process.pid) !== null) return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
+    if (hasOwnProc()) return rowFromProc(pid)?.name ?? null;
     return execFileSync("ps", ["-o", "comm=", "-p", String(pid)], { encoding: "utf8", stdio: "pipe" }).trim();
   } catch {
     return null;
@@ -123,38 +145,4 @@ export function catchesSigterm(pid: number): boolean {
   } catch {
     return true;
   }
-}
-
-function procText(pid: number, file: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, "latin1");
-  } catch {
-    return "";
-  }
-}
-
-/** Returns the `NAME=value` pairs with which a process was started, as far as they are readable. */
-export const variablesOf = (pid: number): string[] => procText(pid, "environ").split("\0");
-export const hasVariable = (pid: number, pair: string): boolean => variablesOf(pid).includes(pair);
-
-/** Returns the stack pointer of a blocked process, which tells one of its waits from another. */
-export const waitOf = (pid: number): string => procText(pid, "syscall").split(" ").at(-2) ?? "";
-
-/** A shell gives its background commands this input, which is /dev/null opened only for reading. */
-export const BACKGROUND_INPUT = "/dev/null 120500";
-
-export function inputOf(pid: number): string | null {
-  try {
-    return `${readlinkSync(`/proc/${pid}/fd/0`)} ${lstatSync(`/proc/${pid}/fd/0`).mode.toString(8)}`;
-  } catch {
-    return null;
-  }
-}
-
-/** Checks whether a process is a shell's foreground command, which has the shell's group and its `input`. */
-export function isForeground({ group, parent, pid }: ProcessRow, input = inputOf(parent)): boolean {
-  // Without a terminal, zsh's background commands keep its input too.
-  if (/\/zsh[^/\n]*$/m.test(procText(parent, "maps"))) return false;
-  const hasInput = input !== null && input !== BACKGROUND_INPUT && input === inputOf(pid);
-  return hasInput && isShell(parent) && rowFromProc(parent)?.group === group;
 }

@@ -1,17 +1,21 @@
-import {
-  hasVariable,
-  inputOf,
-  isForeground,
-  processRow,
-  processTable,
-  programOf,
-  rowFromProc,
-  variablesOf,
-} from "./process-table.js";
-import type { ProcessRow } from "./process-table.js";
+// The rule: the job is the command's session, and what a living `su`, `runuser` or `sudo` runs for it. Any other
+// process that starts a session is a daemon, which is neither signalled nor waited for. The code calls the job "work".
+//
+// - On a terminal the command shares its caller's session. Its part of that session is its descendants, and the orphans
+//   that have its mark (see marks.ts).
+// - `su` dies of the signal that stops the job, and may leave its command running. So a stop holds the sessions that it
+//   finds until they are empty. If anybody else kills `su`, its orphans are daemons.
+// - A raftkv within the job gives its own command a session. Its guard lives as long as that command, and stands for it.
+//
+// The processes are looked up only for a signal, and after the command has exited. Of a process outside the job, this
+// file reads only its row in the process table, because its other files block if it hangs (C24).
+import { Marks } from "./marks.js";
+import { idOf, processRow, processTable, rowFromProc } from "./process-table.js";
+import type { ProcessId, ProcessRow } from "./process-table.js";
 
-/** A guard has the session of its raftkv in this variable, by which a raftkv further out recognizes it. */
-export const GUARD_VARIABLE = "RAFTKV_GUARD_OF_SESSION";
+const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
+/** A guard's process name is this and the session of its raftkv. Linux keeps 15 characters of a name. */
+export const GUARD_NAME = "guard:";
 /**
  * Passes between nested raftkv commands. It tells a guard to kill its work, and a raftkv to stop its service without
  * draining. A process that does not listen for this signal ignores it.
@@ -30,64 +34,20 @@ export interface WorkPlan {
   readonly isService?: boolean;
 }
 
-export interface WorkIdentity extends WorkPlan {
-  readonly pid: number;
-  /** The command's start time (see `ProcessRow`), or null if it is unavailable. */
-  readonly started: string | null;
-}
+export type WorkIdentity = WorkPlan & ProcessId;
 
-export const idOf = ({ pid, started }: Pick<WorkIdentity, "pid" | "started">): string => `${pid} ${started}`;
-
-/** Identifies a command that has just been spawned and has not been reaped yet. */
-export function identify(plan: WorkPlan, pid: number): WorkIdentity {
-  return { ...plan, pid, started: processRow(pid)?.started ?? null };
-}
-
-/** Finds a command whose pid is unknown, as the oldest process that has the mark. Returns null if there is none. */
-export function findByMark(plan: WorkPlan): WorkIdentity | null {
-  const [oldest] = processTable()
-    .filter(({ pid, session }) => session === (plan.sharedSession ?? pid) && hasVariable(pid, plan.mark))
-    .toSorted((left, right) => Number(left.started) - Number(right.started));
-  return oldest === undefined ? null : { ...plan, pid: oldest.pid, started: oldest.started };
-}
-
-/** Checks whether a process exists, regardless of its owner. A negative number means a process group. */
-function exists(target: number): boolean {
-  try {
-    return process.kill(target, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EPERM";
-  }
-}
-
-/**
- * The command and all of its descendants. There are two cases:
- * - The command has its own session and process group (`sharedSession` is null). The work is that session, and the
- *   group is signalled as a whole.
- * - The command shares the caller's session, which has unrelated processes too. The work is then found through parents
- *   and the mark, and each process is signalled individually.
- *
- * A descendant may begin another session, as under `su -c`. That session belongs to the work while one of its processes
- * has a parent there. After that it is a daemon's, unless `hold` has kept it or the command of `su` still runs.
- *
- * A raftkv within the work may give its own command another session. Its guard lives as long as that command, and so
- * stands for it here.
- *
- * The process table is empty if the system cannot list processes.
- */
 export class Work {
   readonly identity: WorkIdentity;
+  /** The leaders of the sessions that a stop has held. */
+  held: readonly ProcessId[] = [];
+  /** Whether the kernel knows the command or its group, and the process table does not show it. */
+  isHidden = false;
   readonly #onRefused: (pid: number, error: Error) => void;
-  /** The processes found by the last scan. The next scan uses this list to recognize those whose parent has exited. */
-  #processes: readonly ProcessRow[] = [];
+  readonly #marks: Marks;
+  #hasOwnSession: boolean;
+  /** What the last scan found, with zombies. Parents come first, or a script would go on when its child is killed. */
+  #found: readonly ProcessRow[] = [];
   #innerGuards: readonly ProcessRow[] = [];
-  #otherSessions = new Set<number>();
-  #heldSessions: readonly number[] = [];
-  /** `su` waits for these processes, so they outlive it only if it was killed. */
-  #awaited = new Set<string>();
-  #hasOwnSessionEnded = false;
-  /** Whether the last scan found a `su` that waits for its command. */
-  hasSu = false;
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
@@ -95,37 +55,23 @@ export class Work {
   constructor(identity: WorkIdentity, onRefused: (pid: number, error: Error) => void) {
     this.identity = identity;
     this.#onRefused = onRefused;
+    this.#marks = new Marks(identity.mark);
+    this.#hasOwnSession = identity.sharedSession === null;
   }
 
   get pids(): number[] {
-    return [...this.#processes, ...this.#innerGuards].map(({ pid }) => pid);
-  }
-
-  /** These processes belong to the work even without a parent, which the guard cannot find out by itself. */
-  get held(): ProcessRow[] {
-    return this.#processes.filter(
-      (row) => this.#heldSessions.includes(row.session) || this.#awaited.has(idOf(row)),
-    );
-  }
-
-  set held(rows: readonly ProcessRow[]) {
-    [this.#processes, this.#heldSessions] = [
-      [...this.#processes, ...rows],
-      rows.map(({ session }) => session),
-    ];
+    return [...this.#found.filter(isAlive), ...this.#innerGuards].map(({ pid }) => pid);
   }
 
   list(): readonly ProcessRow[] {
     this.#scan();
-    return this.#processes;
+    return this.#found.filter(isAlive);
   }
 
-  /** Keeps the present sessions, or the last known ones of a dead command, since killing a parent makes no daemon. */
+  /** Begins a stop: the present sessions stay in the work, whatever becomes of `su`. */
   hold(): void {
-    if (!this.#processes.some((row) => row.pid === this.identity.pid && isStillThere(row)))
-      this.#heldSessions = [...this.#otherSessions];
     this.#scan();
-    this.#heldSessions = [...this.#otherSessions];
+    this.held = [...this.held, ...this.#found.filter((row) => isLeader(row) && !this.#keeps(row.session))];
   }
 
   /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
@@ -135,16 +81,17 @@ export class Work {
   }
 
   isOver(): boolean {
-    // While a process that cannot become a daemon is alive, there is no need to scan the whole process table.
-    const own = this.#processes.filter(({ session }) => !this.#otherSessions.has(session));
-    if (![...own, ...this.held].some(isStillThere)) this.#scan();
+    // While a process that depends on no `su` is alive, there is no need to scan the whole process table.
+    const { sharedSession } = this.identity;
+    const certain = this.#found.filter(({ session }) => session === sharedSession || this.#keeps(session));
+    if (!certain.some(isStillThere)) this.#scan();
     return this.#isOver;
   }
 
   /** Checks whether all of the processes are paused, as after Ctrl-Z. */
   isStopped(): boolean {
-    this.#scan();
-    return this.#processes.length > 0 && this.#processes.every(({ state }) => state === "stopped");
+    const rows = this.list();
+    return rows.length > 0 && rows.every(({ state }) => state === "stopped");
   }
 
   /** Sends the signal to each process once. @param skipGroup a process group that has already received the signal. */
@@ -153,20 +100,17 @@ export class Work {
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
     if (signal === "SIGKILL") for (const guard of this.#innerGuards) this.send(guard.pid, HURRY);
-    if (sharedSession === null) {
-      if (!this.#hasOwnSessionEnded) this.send(-pid, signal);
-      this.#sendOutside(pid, signal);
-    } else if (this.#processes.length > 0) {
-      this.#sendOutside(skipGroup, signal);
-    } else if (this.#innerGuards.length === 0) {
-      // Without a process table, only the command itself can be signalled.
-      this.send(pid, signal);
-    }
-  }
-
-  /** Signals the known processes, except those in a group that has the signal already. */
-  #sendOutside(signalledGroup: number | null, signal: NodeJS.Signals): void {
-    for (const row of this.#processes) if (row.group !== signalledGroup) this.send(row.pid, signal);
+    if (this.#hasOwnSession) this.send(-pid, signal);
+    else if (this.isHidden) this.send(pid, signal);
+    const signalledGroup = this.#hasOwnSession ? pid : skipGroup;
+    const sendTo = (rows: readonly ProcessRow[]): void => {
+      for (const row of rows) if (row.group !== signalledGroup) this.send(row.pid, signal);
+    };
+    sendTo(this.#found.filter(isAlive));
+    this.#marks.whenFound((orphan) => {
+      this.hold();
+      if (orphan.session === sharedSession) sendTo(withTheirWork([orphan], processTable()));
+    });
   }
 
   send(target: number, signal: NodeJS.Signals): void {
@@ -178,102 +122,80 @@ export class Work {
     }
   }
 
-  /** Updates `#processes` and `#isOver`. */
+  #keeps(session: number): boolean {
+    return (
+      (this.#hasOwnSession && session === this.identity.pid) || this.held.some(({ pid }) => pid === session)
+    );
+  }
+
   #scan(): void {
     if (this.#isOver) return;
-    const [table, known] = [processTable(), new Set(this.#processes.map(idOf))];
-    if (this.identity.sharedSession === null) this.#scanOwnSession(table);
-    else this.#scanSharedSession(table);
-    // Other systems do not show which process is a guard.
-    if (this.identity.isCommandOnly !== true && process.platform === "linux")
-      this.#scanOtherSessions(table, known);
-    this.#isOver &&= this.pids.length === 0;
+    const { isCommandOnly, pid } = this.identity;
+    const table = processTable();
+    this.#hasOwnSession &&= hasSession(this.identity, table);
+    this.held = this.held.filter((leader) => hasSession(leader, table));
+    const command = table.filter((row) => idOf(row) === idOf(this.identity));
+    if (isCommandOnly === true) this.#found = command;
+    else this.#findBeside(command, table);
+    const isGroupHidden = this.#hasOwnSession && !table.some(({ session }) => session === pid);
+    this.isHidden = isGroupHidden || (exists(pid) && processRow(pid) === null);
+    this.#isOver = this.pids.length === 0 && !this.isHidden && !this.#marks.isAsking;
   }
 
-  #scanOtherSessions(table: readonly ProcessRow[], known: ReadonlySet<string>): void {
-    const { mark, pid, sharedSession } = this.identity;
-    const alive = table.filter(({ state }) => state !== "ended");
-    const leaders = alive.filter((row) => row.pid === row.session);
-    const marks = leaders.map((row) => variablesOf(row.pid).find((one) => one.startsWith(GUARD_VARIABLE)));
-    const guardsOf = (session: number) =>
-      leaders.filter((_, index) => marks[index] === `${GUARD_VARIABLE}=${session}`);
-    const guards = guardsOf(sharedSession ?? pid).filter(
-      (row) => sharedSession === null || hasVariable(row.pid, mark),
+  #findBeside(command: readonly ProcessRow[], table: readonly ProcessRow[]): void {
+    const { pid, sharedSession, started } = this.identity;
+    const known = new Set([...this.#found, ...this.#innerGuards].map(idOf));
+    const isKnown = (row: ProcessRow): boolean => known.has(idOf(row)) || this.#marks.isOn(row);
+    const shared = table.filter(({ session }) => session === sharedSession);
+    const kept = table.filter(({ session }) => this.#keeps(session));
+    this.#found = withTheirWork([...command, ...shared.filter(isKnown), ...kept], table);
+
+    // A guard belongs to the work through its raftkv, or else through the session in which that raftkv was.
+    const pids = new Set([pid, ...this.#found.map((row) => row.pid), ...this.held.map((row) => row.pid)]);
+    const guards = table.filter((row) => isAlive(row) && row.name.startsWith(GUARD_NAME));
+    this.#innerGuards = guards.filter(
+      (row) => isKnown(row) || pids.has(row.parent) || pids.has(sessionOfGuard(row)),
     );
-    const [found, sessions] = [new Set(this.#processes), new Set<number>()];
-    const adopt = (session: number): void => {
-      if (session === (sharedSession ?? pid) || sessions.has(session)) return;
-      sessions.add(session);
-      guards.push(...guardsOf(session));
-      for (const row of alive) if (row.session === session) found.add(row);
-    };
-    // The id of an empty session is free for a stranger, and an unknown leader is one.
-    this.#heldSessions = this.#heldSessions.filter(
-      (id) =>
-        alive.some((row) => row.session === id) &&
-        leaders.every((row) => row.pid !== id || known.has(idOf(row))),
-    );
-    this.#heldSessions.forEach(adopt);
-    const awaited = alive.filter((row) => this.#awaited.has(idOf(row)));
-    for (const { session } of awaited) adopt(session);
-    // A zombie counts as a link, since `su` leaves its shell as one while the shell's children run on.
-    for (const parent of found)
-      if (!guards.some((guard) => guard.parent === parent.pid))
-        for (const row of table) if (row.parent === parent.pid) adopt(row.session);
-    // A `su` in a session of its own may be a daemon itself.
-    const isOwnSu = (id: number): boolean =>
-      [...this.#processes, ...awaited].some((row) => row.pid === id) &&
-      /^(?:su|runuser)$/.test(programOf(id) ?? "");
-    const underSu = table.filter((row) => sessions.has(row.pid) && isOwnSu(row.parent));
-    this.hasSu = underSu.length > 0;
-    for (const leader of underSu)
-      awaited.push(
-        leader,
-        ...alive.filter((row) => row.parent === leader.pid && isForeground(row, inputOf(leader.parent))),
-      );
-    this.#awaited = new Set(awaited.map(idOf));
-    [this.#processes, this.#innerGuards, this.#otherSessions] = [[...found], guards, sessions];
-  }
 
-  #scanSharedSession(table: readonly ProcessRow[]): void {
-    this.#processes = this.#descendants(table);
-    this.#isOver = table.length === 0 ? !exists(this.identity.pid) : this.#processes.length === 0;
-  }
-
-  #scanOwnSession(table: readonly ProcessRow[]): void {
-    const { pid, started } = this.identity;
-    // The command leads its own session, whose id is the command's pid. The kernel does not reuse that pid while the
-    // session has any process. So if another process now has the pid, the session has ended.
-    this.#hasOwnSessionEnded ||=
-      started !== null && table.some((row) => row.pid === pid && row.started !== started);
-    const inSession = this.#hasOwnSessionEnded ? [] : table.filter(({ session }) => session === pid);
-    this.#processes = inSession.filter(({ state }) => state !== "ended");
-    // Other users' processes may be hidden (hidepid in proc(5)), but the kernel still reports that their group exists.
-    const isHidden = !this.#hasOwnSessionEnded && inSession.length === 0 && exists(-pid);
-    this.#isOver = this.#hasOwnSessionEnded = this.#processes.length === 0 && !isHidden;
-  }
-
-  /**
-   * Returns the command and its descendants, parents first, which is the order in which they are signalled. If a child
-   * were killed before its parent script, the script would go on to run its next line.
-   */
-  #descendants(table: readonly ProcessRow[]): ProcessRow[] {
-    const alive = table.filter(({ state }) => state !== "ended");
-    const known = new Set([...this.#processes, this.identity].map(idOf));
-    const isKnown = (row: ProcessRow): boolean => known.has(idOf(row));
-    const inSession = alive.filter(({ session }) => session === this.identity.sharedSession);
-    const descendants = new Set(alive.filter((row) => row.pid === this.identity.pid && isKnown(row)));
-    if (this.identity.isCommandOnly === true) return [...descendants];
-    for (const row of inSession)
-      if (isKnown(row) || hasVariable(row.pid, this.identity.mark)) descendants.add(row);
-    // Iterating over a Set also visits the elements that are added during the loop.
-    for (const { pid } of descendants)
-      for (const row of inSession) if (row.parent === pid) descendants.add(row);
-    return [...descendants];
+    // In the shared session, only an orphan that is no older than the command can be ours without our knowing it.
+    const isOrphan = ({ parent }: ProcessRow): boolean =>
+      parent === 1 || !shared.some((row) => row.pid === parent);
+    for (const row of [...shared, ...guards.filter((guard) => sessionOfGuard(guard) === sharedSession)])
+      if (!pids.has(row.pid) && isOrphan(row) && Number(row.started) >= Number(started)) this.#marks.ask(row);
   }
 }
 
+/** Applies the rule: adds children in the same session, the children of `su`, and the sessions that these lead. */
+function withTheirWork(rows: readonly ProcessRow[], table: readonly ProcessRow[]): ProcessRow[] {
+  const found = new Map(rows.map((row) => [row.pid, row]));
+  // Iterating over a Map also visits the entries that are added during the loop.
+  for (const { name, pid, session } of found.values())
+    for (const row of table)
+      if (row.session === pid || (row.parent === pid && (row.session === session || SWITCHES_USER.has(name))))
+        found.set(row.pid, row);
+  return [...found.values()];
+}
+
+/** A session's id is its leader's pid, which the kernel does not reuse while the session has any process. */
+function hasSession({ pid, started }: ProcessId, table: readonly ProcessRow[]): boolean {
+  const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
+  return !isReused && (table.some(({ session }) => session === pid) || exists(-pid));
+}
+
+/** Asks the kernel, since the table may hide a process (hidepid in proc(5)). A negative number means a group. */
+function exists(target: number): boolean {
+  try {
+    return process.kill(target, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EPERM";
+  }
+}
+
+const isAlive = ({ state }: ProcessRow): boolean => state !== "ended";
+const isLeader = ({ pid, session }: ProcessRow): boolean => pid === session;
+const sessionOfGuard = ({ name }: ProcessRow): number => Number.parseInt(name.slice(GUARD_NAME.length));
+
 function isStillThere({ pid, started, session }: ProcessRow): boolean {
-  const currentRow = rowFromProc(pid);
-  return currentRow?.started === started && currentRow.session === session && currentRow.state !== "ended";
+  const now = rowFromProc(pid);
+  return now?.started === started && now.session === session && isAlive(now);
 }

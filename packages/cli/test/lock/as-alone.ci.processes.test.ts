@@ -8,7 +8,7 @@ import type { ServerResponse } from "node:http";
 import { constants, userInfo } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { closeWithTest, until } from "@raftkv/kit";
+import { byTier, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
@@ -26,14 +26,11 @@ const WRAPPERS = {
   lock: ["lock", "locks/a"],
 };
 type Nesting = readonly (keyof typeof WRAPPERS)[];
-const NESTINGS: readonly Nesting[] = [
-  ["register"],
-  ["run"],
-  ["run", "register"],
-  ["register", "run"],
-  ["lock", "register"],
-  ["lock", "run", "register"],
-];
+const DEEPEST: Nesting = ["lock", "run", "register"];
+const NESTINGS = byTier<readonly Nesting[]>(
+  [DEEPEST],
+  [["register"], ["run"], ["run", "register"], ["register", "run"], ["lock", "register"], DEEPEST],
+);
 /** A signal that must not come gets this long to do its harm. */
 const SETTLE_MS = 600;
 
@@ -180,7 +177,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
         const { command, files } = launch(`'${server.command.join("' '")}'`);
         return { ...server, command, files: { ...server.files, ...files } };
       };
-      compare(launched, ["SIGTERM"], [["run"], ["lock", "run", "register"]]);
+      compare(launched, ["SIGTERM"], byTier<Nesting[]>([["run"]], [["run"], DEEPEST]));
 
       it("has ended before lock alone lets the next holder in", async () => {
         expect((await observe(launched, ["lock"], ["SIGTERM"])).signals).to.include("worker got SIGTERM");
@@ -264,7 +261,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
         console.log(`      skipped: there is no ${real.name}`);
         this.skip();
       });
-      const nestings: readonly Nesting[] = [["register"], ["run"], ["lock", "run", "register"]];
+      const nestings = byTier<Nesting[]>([["register"]], [["register"], ["run"], DEEPEST]);
       compare(real, ["SIGHUP", "SIGUSR1", "SIGTERM"], nestings);
       for (const step of ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"] as const)
         compare(real, [step], nestings);

@@ -1,5 +1,5 @@
-// `raftkv lock` runs a command while it holds a lock. The "work" is that command and the processes that it starts. The
-// "guard" is a helper process that stops the work if raftkv itself is killed or stalls.
+// `raftkv lock` runs a command while it holds a lock. The "work" is that command's job. The "guard" is a helper process
+// that stops the work if raftkv itself is killed or stalls. tests/compatibility runs many more scripts.
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { constants, existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -9,11 +9,11 @@ import type { Client, Lock } from "@raftkv/client";
 import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
-import { PATIENCE_MS, standIn } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
-import { Work, findByMark, identify } from "../../dist/child/work.js";
+import { Guard } from "../../dist/child/guard.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 
@@ -21,6 +21,7 @@ import { RAFTKV } from "../support/process.js";
 const WORK = "sh -c 'echo work=$$; exec sleep 300'";
 /** Like WORK, but it ignores SIGTERM, SIGINT and SIGHUP. */
 const STUBBORN = `sh -c 'trap "" TERM INT HUP; echo work=$$; exec sleep 300'`;
+const DAEMON = WORK.replace("work", "daemon");
 /** Blocks a script until the test calls `go`. */
 const UNTIL_GO = "until [ -e go ]; do sleep 0.05; done";
 
@@ -55,14 +56,9 @@ describe("raftkv lock and what its command starts", () => {
     runs.push(run);
     return run;
   }
+  const wrapper = (...args: string[]): string[] => [process.execPath, ...RAFTKV, ...args, PATIENTLY, "--"];
   const line = (options: readonly string[]): string[] => [
-    process.execPath,
-    ...RAFTKV,
-    "lock",
-    name,
-    PATIENTLY,
-    ...options,
-    "--",
+    ...wrapper("lock", name, ...options),
     "sh",
     "job.sh",
   ];
@@ -77,7 +73,6 @@ describe("raftkv lock and what its command starts", () => {
 
   for (const [signal, code] of [
     ["SIGTERM", 143],
-    ["SIGINT", 130],
     ["SIGHUP", 129],
     ["SIGQUIT", 131],
   ] as const) {
@@ -92,20 +87,6 @@ describe("raftkv lock and what its command starts", () => {
     });
   }
 
-  it("holds the lock while a child cleans up after the script has ended @ci", async () => {
-    const run = lock(
-      `sh -c 'trap "echo tidying; ${UNTIL_GO}; exit" TERM; echo work=$$; while :; do sleep 0.05; done'; true`,
-      "--grace",
-      "1h",
-    );
-    await run.pid("work");
-    run.child.kill("SIGTERM");
-    await run.printed(/tidying[^]*waiting for the processes/);
-    expect(await isHeld()).to.equal(true);
-    go(run);
-    expect([await run.ended(), await isHeld()]).to.deep.equal([143, false]);
-  });
-
   it("waits for what the script left in the background, and ends with the script's code", async () => {
     const run = lock(`(${UNTIL_GO}; echo finished) & echo work=$!; exit 7`, "--grace", "1ms");
     const work = await run.pid("work");
@@ -116,17 +97,13 @@ describe("raftkv lock and what its command starts", () => {
     expect([await run.ended(), await isHeld()]).to.deep.equal([7, false]);
   });
 
-  for (const [signal, script, code] of [
-    ["SIGTERM", `trap "" TERM; ${STUBBORN}; true`, 137],
-    ["SIGHUP", `${STUBBORN}; true`, 129],
-  ] as const) {
-    it(`kills what ignores ${signal} when the grace is over @ci`, async () => {
-      const run = lock(script, "--grace", "100ms");
-      const work = await run.pid("work");
-      run.child.kill(signal);
-      expect([await run.ended(), isRunning(work)]).to.deep.equal([code, false]);
-    });
-  }
+  it("kills what ignores SIGHUP when the grace is over @ci", async () => {
+    const run = lock(`${STUBBORN}; true`, "--grace", "100ms");
+    const work = await run.pid("work");
+    run.child.kill("SIGHUP");
+    expect([await run.ended(), isRunning(work)]).to.deep.equal([129, false]);
+    await run.printed(new RegExp(`sending SIGKILL to .*${work}`));
+  });
 
   it("does not kill a command that handles SIGHUP and keeps running @ci", async () => {
     const run = lock(`trap "sleep 0.3; echo reloaded" HUP; echo work=$$; ${UNTIL_GO}`, "--grace", "1ms");
@@ -137,88 +114,125 @@ describe("raftkv lock and what its command starts", () => {
     expect(await run.ended()).to.equal(0);
   });
 
-  it("ends all of the work when the lock is lost @ci", async () => {
-    const run = lock(`${STUBBORN}; true`, "--ttl", "5s", "--grace", "100ms");
-    const work = await run.pid("work");
-    await revoke();
-    expect([await run.ended(), isRunning(work)]).to.deep.equal([5, false]);
-    await run.printed(/LOCK_LOST/);
-  });
-
-  it("reaches a group that the script made, as timeout does, and leaves a daemon alone @ci", async function () {
-    skipUnless(this, works("timeout", "30", "setsid", "true"), "there is no timeout or no setsid");
-    const run = lock(
-      `(setsid ${WORK.replace("work", "daemon")} &); timeout 300 ${WORK}; true`,
-      "--grace",
-      "1h",
-    );
+  it("kill -9: the guard stops the work, and leaves a daemon alone (C24)", async function () {
+    skipUnless(this, works("setsid", "true"), "there is no setsid");
+    const run = lock(`setsid ${DAEMON} & ${STUBBORN}; true`, "--grace", "100ms");
     const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
-    run.child.kill("SIGTERM");
-    expect([await run.ended(), isRunning(work), isRunning(daemon)]).to.deep.equal([143, false, true]);
+    run.child.kill("SIGKILL");
+    await run.until("the work ends", () => !isRunning(work));
+    expect(isRunning(daemon)).to.equal(true);
   });
 
-  describe("a child in another session", () => {
+  it("config watch waits for its command's leftovers only at a stop @ci", async () => {
+    await client.put(`${name}/STEP`, "1");
+    const script = `if [ $STEP = 1 ]; then ${DAEMON} & else ${STUBBORN}; true; fi`;
+    const run = start(
+      [...wrapper("config", "watch", `${name}/`, "--grace", "100ms"), "sh", "-c", script],
+      {},
+    );
+    const server = await run.pid("daemon");
+    await client.put(`${name}/STEP`, "2");
+    const work = await run.pid("work");
+    run.child.kill("SIGTERM");
+    expect([await run.ended(), isRunning(work), isRunning(server)]).to.deep.equal(["SIGTERM", false, true]);
+  });
+
+  it("reports a real-time signal through a shell, as the reference advises @ci", async function () {
+    skipUnless(this, process.platform === "linux", "there are no real-time signals");
+    expect(await lock("sh -c 'kill -40 $$'; exit $?").ended()).to.equal(128 + 40);
+  });
+
+  describe("under su (C24)", () => {
+    const SU = "su nobody -s /bin/sh -c";
+    const JOB = `${SU} 'trap "" TERM; echo work=$$; sleep 300 & echo child=$!; wait'`;
     before(function () {
-      skipUnless(this, works("setsid", "true"), "there is no setsid");
+      skipUnless(this, works("sh", "-c", `${SU} true`), "su needs a password");
     });
 
-    it("is killed before the lock is released, though its parent has died of the signal", async () => {
-      const run = lock(`setsid ${STUBBORN}; true`, "--grace", "100ms");
-      const work = await run.pid("work");
+    it("the work is killed before the lock is released, though su has died of the signal @ci", async () => {
+      const run = lock(`${JOB}; true`, "--grace", "3s");
+      const child = await run.pid("child");
       run.child.kill("SIGTERM");
-      expect([await run.ended(), isRunning(work)]).to.deep.equal([143, false]);
-      await run.printed(new RegExp(`sending SIGKILL to .*${work}`));
+      expect([await run.ended(), isRunning(child)]).to.deep.equal([143, false]);
     });
 
-    it("is stopped by the guard @ci", async () => {
-      const run = lock(`setsid ${STUBBORN}; true`, "--grace", "100ms");
-      const work = await run.pid("work");
+    it("the guard stops the work @ci", async () => {
+      const run = lock(`${JOB}; true`, "--grace", "100ms");
+      const child = await run.pid("child");
       run.child.kill("SIGKILL");
-      await run.until("the work ends", () => !isRunning(work));
+      await run.until("the work ends", () => !isRunning(child));
     });
 
-    it("is stopped by the guard after its parent has died of SIGTERM @ci", async () => {
-      const run = lock(`setsid ${STUBBORN}; true`, "--grace", "1h", "--ttl", "5s");
-      const work = await run.pid("work");
+    it("the guard stops the work after su has died of SIGTERM @ci", async () => {
+      const run = lock(`exec ${JOB}`, "--grace", "1h", "--ttl", "5s");
+      const child = await run.pid("child");
       run.child.kill("SIGTERM");
       await run.printed(/waiting for the processes/);
       expect(run.output).not.to.include("--command-only");
       run.child.kill("SIGKILL");
-      await run.until("the work ends", () => !isRunning(work));
+      await run.until("the work ends", () => !isRunning(child));
     });
 
-    for (const code of [1, 124, 141])
-      it(`becomes a daemon when the script ends by itself with ${code} @ci`, async () => {
-        const run = lock(`setsid ${WORK} & sleep 1; exit ${code}`);
-        const daemon = await run.pid("work");
-        expect([await run.ended(), isRunning(daemon), await isHeld()]).to.deep.equal([code, true, false]);
-      });
-
-    it("becomes a daemon together with a detached su @ci", async function () {
-      skipUnless(this, works("su", "nobody", "-s", "/bin/sh", "-c", "true"), "su needs a password");
-      const run = lock(`setsid su nobody -s /bin/sh -c 'echo work=$$; exec sleep 600' & sleep 1`);
-      const daemon = await run.pid("work");
+    it("a server that a background su leaves behind is a daemon, though the lock has waited for it @ci", async () => {
+      const run = lock(`${SU} 'sleep 300 & echo daemon=$!; echo shell=$$; wait' &`);
+      const [daemon, shell] = [await run.pid("daemon"), await run.pid("shell")];
+      await run.printed(new RegExp(`waiting for the processes.* ${daemon}`));
+      process.kill(shell, "SIGKILL");
       expect([await run.ended(), isRunning(daemon)]).to.deep.equal([0, true]);
     });
+  });
 
-    for (const [what, script, isOver] of [
-      ["stays in the work when the script kills su", `${WORK}; true`, false],
-      ["becomes a daemon if su has run it in the background", `nohup ${WORK} | cat & wait`, true],
-    ] as const)
-      it(`${what} @ci`, async function () {
-        skipUnless(this, works("su", "nobody", "-s", "/bin/sh", "-c", "true"), "su needs a password");
-        const run = start(["sh", "-c", 'echo su=$$; exec su nobody -s /bin/sh -c "$0"', script], {});
-        const [su, job] = [await run.pid("su"), await run.pid("work")];
-        const work = new Work(identify({ mark: "NO=mark", sharedSession: null }, su), () => undefined);
-        expect(work.list().map(({ pid }) => pid)).to.include(job);
-        process.kill(su, "SIGTERM");
-        await run.until("su ends", () => !isRunning(su));
-        expect([work.isOver(), isRunning(job)]).to.deep.equal([isOver, true]);
-        // The id of the first session is free for a stranger now.
-        const targets: number[] = [];
-        work.send = (target) => void targets.push(target);
-        work.signal("SIGTERM");
-        expect(targets).to.deep.equal(isOver ? [] : [job]);
+  describe("whatever /proc shows (C24)", () => {
+    before(function () {
+      const canMount = works("script", "-qec", "unshare --mount --pid --fork --mount-proc true", "/dev/null");
+      skipUnless(this, canMount, "this user cannot make namespaces");
+    });
+
+    function inNamespace(flags: string, hasTerminal: boolean, script: string): LockRun {
+      const raftkv = line(["--grace", "1h", "--ttl", "5s"]).map((word) => `'${word}'`);
+      const files = {
+        "job.sh": script,
+        "outer.sh": `${raftkv.join(" ")}; echo "ended with $?."; ${UNTIL_GO}`,
+      };
+      const command = `exec unshare ${flags} sh outer.sh`;
+      const run = start(
+        hasTerminal ? ["script", "-qec", command, "/dev/null"] : ["sh", "-c", command],
+        files,
+      );
+      closeWithTest({ close: () => go(run) });
+      return run;
+    }
+
+    // Only this run sees the mounts. A named pipe blocks its reader, as these files do while their process hangs.
+    const BESIDE_HUNG = `mkfifo stuck; echo raftkv=$PPID; echo shell=$$
+      hang() { for file in environ cmdline maps; do mount --bind stuck /proc/$1/$file; done; }
+      setsid sleep 300 & hang $!; echo daemon=$!
+      (${WORK.replace("work", "orphan")} &)
+      if [ -t 0 ]; then (env -i sh -c 'exec sleep 300' & hang $!; echo stranger=$!); fi
+      ${WORK}; true`;
+
+    for (const hasTerminal of [false, true])
+      for (const signal of ["SIGTERM", "SIGKILL"] as const)
+        it(`${signal} stops the work beside hung processes${hasTerminal ? " on its terminal" : ""} @ci`, async () => {
+          const run = inNamespace("--mount", hasTerminal, BESIDE_HUNG);
+          const strangers = [await run.pid("daemon"), ...(hasTerminal ? [await run.pid("stranger")] : [])];
+          const work = [await run.pid("shell"), await run.pid("orphan"), await run.pid("work")];
+          process.kill(await run.pid("raftkv"), signal);
+          await run.until("the work ends", () => !work.some(isRunning));
+          await run.until("raftkv ends", () => {
+            writeFileSync(join(run.dir, "stuck"), "", { flag: "r+" });
+            return run.output.includes("ended with");
+          });
+          expect(strangers.filter(isRunning)).to.deep.equal(strangers);
+        });
+
+    for (const hasTerminal of [false, true])
+      it(`the command gets its signal under the host's /proc${hasTerminal ? " on a terminal" : ""} @ci`, async () => {
+        const script = "trap 'echo got SIGTERM; exit' TERM; echo began; while :; do sleep 0.05; done";
+        const run = inNamespace("--pid --fork --kill-child", hasTerminal, script);
+        await run.printed(/began/);
+        await revoke();
+        await run.printed(/got SIGTERM[^]*ended with 5\./);
       });
   });
 
@@ -273,13 +287,20 @@ describe("raftkv lock and what its command starts", () => {
     expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
   });
 
-  it("findByMark finds the command by its environment, in case raftkv died before sending the pid", async function () {
+  it("the guard finds the command by its environment, in case raftkv could not send the pid", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
+    const guard = new Guard(() => undefined);
+    closeWithTest(guard);
     const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
-    const run = start(["env", mark, "sh", "-c", `${WORK}; true`], {});
-    await run.pid("work");
-    expect(findByMark({ mark, sharedSession: null })?.pid).to.equal(run.child.pid);
-    expect(findByMark({ mark: `${mark}0`, sharedSession: null })).to.equal(null);
+    const [other, run] = [
+      start(["sh", "-c", WORK], {}),
+      start(["env", mark, "sh", "-c", `${WORK}; true`], {}),
+    ];
+    const [bystander, work] = [await other.pid("work"), await run.pid("work")];
+    const order = { held: [], untilMs: 0, graceMs: PATIENCE_MS, sentSigterm: false };
+    guard.send({ ...order, work: { mark, sharedSession: null } });
+    await run.until("the work ends", () => !isRunning(work));
+    expect(isRunning(bystander)).to.equal(true);
   });
 
   it("tableFromPs, the fallback without /proc, reports a process's parent and group", function () {

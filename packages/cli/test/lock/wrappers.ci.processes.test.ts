@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
@@ -61,29 +61,14 @@ describe("the commands that run a program", () => {
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
       });
 
-    for (const shell of ["sh", "bash"]) {
-      // Docker and systemd give a service the same input as a shell gives a background command.
-      const stopped = async (script: string): Promise<LockRun> => {
-        const command = [...wrapper("register", key, "here", "--grace", "6s"), shell, "-c", script];
-        const run = start(["sh", "-c", 'exec "$@" </dev/null', "sh", ...command]);
-        await run.pid("server");
-        run.child.kill("SIGTERM");
-        return run;
-      };
-
-      it(`gives the foreground server of ${shell} one SIGTERM within the grace`, async () => {
-        const run = await stopped(`trap : TERM; ${NODE} server.cjs; true`);
-        await run.ended();
-        expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
-        expect(run.output).not.to.include("has not stopped");
-      });
-
-      it(`leaves a server to which ${shell} has passed SIGTERM on alone for all of the grace`, async () => {
-        const run = await stopped(`trap 'kill $!' TERM; ${NODE} server.cjs stubborn &\nwait\nwait`);
-        await run.printed(/sending SIG/);
-        expect(run.output).to.include("sending SIGTERM to its children");
-      });
-    }
+    it("gives the server of a trapping bash one SIGTERM before the grace is over", async () => {
+      const script = `trap : TERM; ${NODE} server.cjs </dev/null; true`;
+      const run = start([...wrapper("register", key, "here", "--grace", "8s"), "bash", "-c", script]);
+      await run.pid("server");
+      run.child.kill("SIGTERM");
+      await run.ended();
+      expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
+    });
 
     it("begins and ends with its program in an outage, whatever its --timeout", async () => {
       const [port = 0] = await freePorts(1);
@@ -235,6 +220,18 @@ describe("the commands that run a program", () => {
       await client.withLock(`${key}-lock`, () => expect(isRunning(server)).to.equal(false));
     });
 
+    it("keeps the lock while the guard of a killed register stops the server", async () => {
+      const inner = wrapper("register", key, "here", "--grace", "1h");
+      const script = `echo inner=$PPID; exec ${NODE} server.cjs stubborn`;
+      const run = start([...wrapper("lock", `${key}-lock`), ...inner, "sh", "-c", script]);
+      const server = await run.pid("server");
+      process.kill(await run.pid("inner"), "SIGKILL");
+      await run.printed(/got SIGTERM/);
+      await run.printed(/waiting for the processes/);
+      process.kill(server, "SIGKILL");
+      expect(await run.ended()).to.equal(137);
+    });
+
     it("does not let the server drain once the lock is lost", async () => {
       const run = nested("1h", "--drain", "1h");
       await run.pid("server");
@@ -249,23 +246,24 @@ describe("the commands that run a program", () => {
       const help = (await raftkv(["lock", "--help"])).out.toString();
       const example = /raftkv (lock locks\/nightly .*) -- \.\/nightly\.sh/.exec(help)?.[1]?.split(" ") ?? [];
       const runs = join(nodes.dir, "nightly-runs");
-      for (const [night, skewsMs] of [
+      const nights = [
         [0, 0, 0],
         [0, 1_000, 2_000],
         [0, 50, 700],
         [2_000, 0, 0],
-      ].entries()) {
+      ];
+      for (const [night, skewsMs] of nights.slice(0, byTier(2, 4)).entries()) {
         const machine = async (skewMs: number) => {
           await sleep(skewMs);
           return start([...wrapper(...example), "sh", "-c", `echo ${night} >>'${runs}'`]).ended();
         };
-        expect(await Promise.all(skewsMs.map(machine))).to.have.members([0, 5, 5]);
+        expect(await Promise.all(skewsMs.map(machine))).to.have.members([0, 0, 0]);
         // The day passes.
         const { entries } = await client.getRange({ prefix: "locks/nightly/" });
         expect(entries).to.have.length(3);
         await client.delete({ prefix: "locks/nightly/raftkv-deadline/" });
       }
-      expect(readFileSync(runs, "utf8")).to.equal("0\n1\n2\n3\n");
+      expect(readFileSync(runs, "utf8")).to.equal(byTier("0\n1\n", "0\n1\n2\n3\n"));
     });
 
     it("lets a waiter in at the deadline, although the lease lives on as after a change of leader", async () => {

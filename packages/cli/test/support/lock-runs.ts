@@ -14,7 +14,7 @@ export class LockRun {
   readonly child: ChildProcess;
   readonly dir: string;
   output = "";
-  readonly #seen = new Map<number, string | undefined>();
+  readonly #seen = new Map<number, string | null | undefined>();
 
   /** @param files are written into its folder first. */
   constructor(

@@ -88,7 +88,7 @@ async function watch(context: Context, argv: WatchArguments, command: readonly s
       if (signal.aborted) break;
       const env = target === null ? unlessSet(variablesOf(state.values, warn), context.env) : {};
       // A command may start a server in the background, which must not hold up the next release.
-      const child = new Child(command, context, { graceMs, env, isCommandOnly: true });
+      const child = new Child(command, context, { graceMs, env, isLeavingLeftovers: true });
       const hung = `${command[0]} has run for ${formatDuration(HUNG_MS)} at revision ${state.revision}, and later changes wait until it ends`;
       const timer = setTimeout(warn, HUNG_MS, hung);
       const code = await child.run().finally(() => clearTimeout(timer));
