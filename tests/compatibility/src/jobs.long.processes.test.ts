@@ -1,0 +1,71 @@
+// Runs each script of jobs/scripts.ts alone, under 0.7.0 and under this build. It compares which programs survive, which
+// signals they get, and which of them the lock waits for.
+import { spawnSync } from "node:child_process";
+import { PATIENCE_MS, byTier } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { TODAY } from "./build.js";
+import type { Build } from "./build.js";
+import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
+import { ENDINGS, SCRIPTS } from "./jobs/scripts.js";
+import type { Ending, Script } from "./jobs/scripts.js";
+import { Trial } from "./jobs/trial.js";
+import type { Place } from "./jobs/trial.js";
+import { RELEASES } from "./releases.js";
+
+const RELEASE = RELEASES[6];
+const SCRIPTS_AT_ONCE = 4;
+const TOOLS = "script -qec 'timeout 30 setsid flock /dev/null true' /dev/null";
+
+const works = (line: string): boolean =>
+  spawnSync("sh", ["-c", line], { stdio: "ignore", timeout: PATIENCE_MS }).status === 0;
+
+describe(`a script runs under this build as under ${RELEASE.version}, and its daemons as alone (C24)`, function () {
+  this.timeout(300_000);
+  let place: Place;
+  let released: Build;
+  before(async function () {
+    const obstacle = whyNoReleasedBuild(RELEASE) ?? (works(TOOLS) ? null : "util-linux is needed");
+    if (obstacle !== null) {
+      process.stderr.write(`skipped: ${obstacle}\n`);
+      this.skip();
+    }
+    released = await releasedBuild(RELEASE);
+    const nodes = await startCluster({ nodes: 1 });
+    place = { client: await nodes.connect(), dir: nodes.dir, endpoint: nodes.endpoint("n1") };
+    await place.client.put("shop/POOL", "20");
+  });
+
+  async function compare(title: string, script: Script, ending: Ending): Promise<void> {
+    if (script.needs !== undefined && !works(script.needs))
+      return console.log(`      skipped: ${title}, because \`${script.needs}\` fails`);
+    const under = (build: Build | null) => new Trial(place, script, ending, build).outcome();
+    const [alone, before, today] = await Promise.all([under(null), under(released), under(TODAY)]);
+    const all = `${title}: ${JSON.stringify({ alone, before, today })}`;
+    if (script.differs?.at.includes(ending) === true) {
+      expect(today.programs, all).not.to.deep.equal(before.programs);
+      expect(today.code, all).to.equal(before.code);
+      console.log(`      ${title} differs, because ${script.differs.because}`);
+    } else expect(today, all).to.deep.equal(before);
+    if (ending === "a normal end") expect(today.code, all).to.equal(alone.code);
+    for (const [name, fate] of Object.entries(today.programs)) {
+      if (name === "daemon") expect(fate, all).to.deep.equal(alone.programs[name]);
+      else expect(fate.end, all).not.to.equal("survives");
+      expect(fate.signals, all).to.equal(alone.programs[name]?.signals || fate.signals);
+    }
+  }
+
+  for (const ending of ENDINGS)
+    it(`through ${ending}`, async () => {
+      const waiting = Object.entries(SCRIPTS).filter(([, { endings }]) =>
+        byTier(endings.slice(0, 1), endings).includes(ending),
+      );
+      const failures: string[] = [];
+      const lane = async (): Promise<void> => {
+        for (let next = waiting.pop(); next !== undefined; next = waiting.pop())
+          await compare(...next, ending).catch((error: unknown) => failures.push((error as Error).message));
+      };
+      await Promise.all(Array.from({ length: SCRIPTS_AT_ONCE }, lane));
+      expect(failures.length, failures.join("\n\n")).to.equal(0);
+    });
+});
