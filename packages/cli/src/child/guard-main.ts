@@ -6,16 +6,19 @@ import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
-import { MESSAGES_FD, machineMs } from "./guard.js";
+import { GUARD_VARIABLE, MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
 import { hasMark } from "./marks.js";
 import { processRow, processTable } from "./process-table.js";
 import { Service } from "./service.js";
-import { HURRY, Work } from "./work.js";
+import { GUARD_NAME, HURRY, Work } from "./work.js";
 import type { WorkIdentity, WorkPlan } from "./work.js";
 
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
+
+// An outer raftkv looks for this name. The option --title cannot set it, because Node.js 24 then renames its thread.
+process.title = `${GUARD_NAME}${process.env[GUARD_VARIABLE]} ${process.argv[1]}`;
 
 /** What is known of the raftkv process: its latest order (null before the first), and whether it has exited. */
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };

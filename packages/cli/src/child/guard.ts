@@ -3,7 +3,6 @@ import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { processRow } from "./process-table.js";
 import type { ProcessId } from "./process-table.js";
-import { GUARD_NAME } from "./work.js";
 import type { WorkIdentity, WorkPlan } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
@@ -35,8 +34,8 @@ export function machineMs(): number {
 export const MESSAGES_FD = 3;
 
 const MAIN = fileURLToPath(new URL("guard-main.js", import.meta.url));
-/** An outer raftkv of 0.7.0 or 0.8.0 recognizes a guard by this variable, and not by its name. */
-const GUARD_VARIABLE = "RAFTKV_GUARD_OF_SESSION";
+/** Tells a guard the session of its raftkv. An outer raftkv of 0.7.0 or 0.8.0 recognizes a guard by this variable. */
+export const GUARD_VARIABLE = "RAFTKV_GUARD_OF_SESSION";
 
 /** A helper process that stops the command if this process is killed or stalls. See guard-main.ts. */
 export class Guard {
@@ -46,7 +45,7 @@ export class Guard {
   /** @param onGone is called if the guard fails to start, or exits before `close`. */
   constructor(onGone: (why: string) => void) {
     const session = String(processRow(process.pid)?.session);
-    this.#process = spawn(process.execPath, [`--title=${GUARD_NAME}${session} ${MAIN}`, MAIN], {
+    this.#process = spawn(process.execPath, [MAIN], {
       // In its own session, the guard survives a signal to our process group and a terminal hangup.
       detached: true,
       stdio: ["pipe", "ignore", "ignore", 2],

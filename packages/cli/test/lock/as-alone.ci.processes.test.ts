@@ -28,7 +28,7 @@ const WRAPPERS = {
 type Nesting = readonly (keyof typeof WRAPPERS)[];
 const DEEPEST: Nesting = ["lock", "run", "register"];
 const NESTINGS = byTier<readonly Nesting[]>(
-  [DEEPEST],
+  [["register"]],
   [["register"], ["run"], ["run", "register"], ["register", "run"], ["lock", "register"], DEEPEST],
 );
 /** A signal that must not come gets this long to do its harm. */
@@ -150,7 +150,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   }
 
   describe("a server that reports the signals of each process", () => {
-    compare(ownServer, ["SIGHUP", "SIGQUIT", "SIGUSR1", "SIGTERM"]);
+    compare(ownServer, ["SIGHUP", "SIGQUIT", "SIGUSR1", "SIGTERM"], byTier([DEEPEST], NESTINGS));
     compare(ownServer, ["SIGINT"]);
     compare(ownServer, ["systemd's stop"], [...NESTINGS, ["lock"]]);
     compare(ownServer, ["a crash"]);
@@ -165,7 +165,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   });
 
   for (const [name, launch] of Object.entries(LAUNCHERS))
-    describe(`a server that is started through ${name}`, () => {
+    describe(`a server that is started through ${name}${name.includes("su") ? "" : " @long"}`, () => {
       before(async function () {
         const { command, files } = launch("true");
         if ((await start(["sh", "-c", '"$@" </dev/null', "sh", ...command], "", files).ended()) === 0) return;
@@ -232,7 +232,10 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
       closeWithTest({ close: () => mute.close().closeAllConnections() });
       const inLine = (): Promise<number> => client.count({ prefix: "locks/a/" });
       await client.withLock("locks/a", async () => {
-        for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const) {
+        for (const signal of byTier<NodeJS.Signals[]>(
+          ["SIGTERM"],
+          ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"],
+        )) {
           dials = 0;
           const command = [
             "sh",
@@ -255,7 +258,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     });
 
   for (const real of [gunicorn, nginx])
-    describe(real.name, () => {
+    describe(real === nginx ? real.name : `${real.name} @long`, () => {
       before(function () {
         if (spawnSync(real.name, ["-v"]).status === 0) return;
         console.log(`      skipped: there is no ${real.name}`);
@@ -263,7 +266,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
       });
       const nestings = byTier<Nesting[]>([["register"]], [["register"], ["run"], DEEPEST]);
       compare(real, ["SIGHUP", "SIGUSR1", "SIGTERM"], nestings);
-      for (const step of ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"] as const)
+      for (const step of byTier<Step[]>([], ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"]))
         compare(real, [step], nestings);
     });
 });

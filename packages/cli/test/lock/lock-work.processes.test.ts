@@ -174,8 +174,9 @@ describe("raftkv lock and what its command starts", () => {
     });
 
     it("a server that a background su leaves behind is a daemon, though the lock has waited for it @ci", async () => {
-      const run = lock(`${SU} 'sleep 300 & echo daemon=$!; echo shell=$$; wait' &`);
+      const run = lock(`${SU} 'sleep 300 & echo daemon=$!; echo shell=$$; wait' & ${UNTIL_GO}`);
       const [daemon, shell] = [await run.pid("daemon"), await run.pid("shell")];
+      go(run);
       await run.printed(new RegExp(`waiting for the processes.* ${daemon}`));
       process.kill(shell, "SIGKILL");
       expect([await run.ended(), isRunning(daemon)]).to.deep.equal([0, true]);

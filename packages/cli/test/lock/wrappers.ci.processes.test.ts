@@ -11,6 +11,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
+import { processRow, processTable } from "../../dist/child/process-table.js";
 import { probeReady } from "../../dist/connect/probe.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
@@ -70,7 +71,7 @@ describe("the commands that run a program", () => {
       expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
     });
 
-    it("begins and ends with its program in an outage, whatever its --timeout", async () => {
+    it("begins and ends with its program in an outage, whatever its --timeout @long", async () => {
       const [port = 0] = await freePorts(1);
       const endpoints = `--endpoints=127.0.0.1:${port}`;
       const outer = [
@@ -213,9 +214,17 @@ describe("the commands that run a program", () => {
         "stubborn",
       ]);
 
+    /** Waits for the server, and until the guard beside it has taken its name. */
+    async function guarded(run: LockRun): Promise<number> {
+      const server = await run.pid("server");
+      const inner = processRow(server)?.parent;
+      await until("the guard has its name", () => processTable().some(({ name, parent }) => parent === inner && name.startsWith("guard:")));
+      return server;
+    }
+
     it("kills the server before it frees the lock", async () => {
       const run = nested("1s");
-      const server = await run.pid("server");
+      const server = await guarded(run);
       run.child.kill("SIGTERM");
       await client.withLock(`${key}-lock`, () => expect(isRunning(server)).to.equal(false));
     });
@@ -224,7 +233,7 @@ describe("the commands that run a program", () => {
       const inner = wrapper("register", key, "here", "--grace", "1h");
       const script = `echo inner=$PPID; exec ${NODE} server.cjs stubborn`;
       const run = start([...wrapper("lock", `${key}-lock`), ...inner, "sh", "-c", script]);
-      const server = await run.pid("server");
+      const server = await guarded(run);
       process.kill(await run.pid("inner"), "SIGKILL");
       await run.printed(/got SIGTERM/);
       await run.printed(/waiting for the processes/);
@@ -234,7 +243,7 @@ describe("the commands that run a program", () => {
 
     it("does not let the server drain once the lock is lost", async () => {
       const run = nested("1h", "--drain", "1h");
-      await run.pid("server");
+      await guarded(run);
       const { entries } = await client.getRange({ prefix: `${key}-lock/` });
       await client.revokeLease(entries[0]?.lease ?? 0);
       await run.printed(/got SIGTERM/);
@@ -247,12 +256,12 @@ describe("the commands that run a program", () => {
       const example = /raftkv (lock locks\/nightly .*) -- \.\/nightly\.sh/.exec(help)?.[1]?.split(" ") ?? [];
       const runs = join(nodes.dir, "nightly-runs");
       const nights = [
+        [0, 50, 700],
         [0, 0, 0],
         [0, 1_000, 2_000],
-        [0, 50, 700],
         [2_000, 0, 0],
       ];
-      for (const [night, skewsMs] of nights.slice(0, byTier(2, 4)).entries()) {
+      for (const [night, skewsMs] of nights.slice(0, byTier(1, 4)).entries()) {
         const machine = async (skewMs: number) => {
           await sleep(skewMs);
           return start([...wrapper(...example), "sh", "-c", `echo ${night} >>'${runs}'`]).ended();
@@ -263,7 +272,7 @@ describe("the commands that run a program", () => {
         expect(entries).to.have.length(3);
         await client.delete({ prefix: "locks/nightly/raftkv-deadline/" });
       }
-      expect(readFileSync(runs, "utf8")).to.equal(byTier("0\n1\n", "0\n1\n2\n3\n"));
+      expect(readFileSync(runs, "utf8")).to.equal(byTier("0\n", "0\n1\n2\n3\n"));
     });
 
     it("lets a waiter in at the deadline, although the lease lives on as after a change of leader", async () => {
@@ -274,7 +283,7 @@ describe("the commands that run a program", () => {
       expect(await waiter.ended()).to.equal(0);
     });
 
-    it("removes an overdue reservation that a waiter has not seen at first", async () => {
+    it("removes an overdue reservation that a waiter has not seen at first @long", async () => {
       const first = await client.lock(key);
       const waiter = start([...wrapper("lock", key), "true"]);
       await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);

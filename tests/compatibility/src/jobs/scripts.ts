@@ -8,9 +8,11 @@ export interface Script {
   readonly text: string;
   /** The endings that apply. The short form of the test takes only the first. */
   readonly endings: readonly Ending[];
+  /** If true, the short form leaves the script out. */
+  readonly isRare?: boolean;
   /** The commands that run the script, from the outside in. The default is `lock`. */
   readonly under?: readonly Wrapper[];
-  /** The innermost `--grace`, for a script whose stop lasts until that has run out. */
+  /** The innermost `--grace`, for a script whose programs raftkv alone must bring to an end. */
   readonly grace?: string;
   /** A command that must succeed on this machine. */
   readonly needs?: string;
@@ -39,33 +41,38 @@ const UNDER_SU = {
 
 export const SCRIPTS: Readonly<Record<string, Script>> = {
   "one program": { text: "exec ./act step", endings: CTRL_C },
-  "a failing script": { text: "./act step; exit 3", endings: NORMAL },
-  "a pipeline": { text: "./act step | cat | cat", endings: LOST },
+  "a failing script": { text: "./act step; exit 3", endings: NORMAL, isRare: true },
+  "a pipeline": { text: "./act step | cat | cat", endings: LOST, isRare: true },
   "a background job": { text: "./act helper & ./act step", endings: NORMAL },
-  "parallel jobs": { text: "./act helper & ./act step & wait $!", endings: CTRL_C },
+  "parallel jobs": { text: "./act helper & ./act step & wait $!", endings: CTRL_C, isRare: true },
   "an orphan": { text: "(./act helper &); ./act step", endings: CTRL_C },
   nohup: { text: `nohup ./act helper ${QUIETLY} & ./act step`, endings: TERM },
   "a cleared environment": { text: 'env -i PATH="$PATH" ./act step; true', endings: LOST },
   "a slow cleanup": { text: "./act step slowly; true", endings: WITHOUT_CTRL_C },
-  "a trap that exits": { text: "trap 'exit 9' TERM INT; ./act step", endings: LOST },
+  "a trap that exits": { text: "trap 'exit 9' TERM INT; ./act step", endings: LOST, isRare: true },
   "a trap that stops its helper": {
     text: "./act helper & trap 'kill $! 2>/dev/null' EXIT; trap 'exit 9' TERM INT; ./act step",
     endings: NORMAL,
+    isRare: true,
   },
   "a step that ignores signals": {
     text: "(trap '' TERM INT; exec ./act step); true",
     endings: WITHOUT_CTRL_C,
     grace: "100ms",
   },
-  "a step under timeout": { text: "timeout --foreground 300 ./act step; true", endings: CTRL_C },
+  "a step under timeout": {
+    text: "timeout --foreground 300 ./act step; true",
+    endings: CTRL_C,
+    isRare: true,
+  },
   "a background job under timeout": { text: "timeout 300 ./act helper & ./act step", endings: NORMAL },
-  xargs: { text: "echo one | xargs -I{} ./act step; true", endings: TERM },
-  flock: { text: "flock file ./act step; true", endings: LOST },
+  xargs: { text: "echo one | xargs -I{} ./act step; true", endings: TERM, isRare: true },
+  flock: { text: "flock file ./act step; true", endings: LOST, isRare: true },
   "a deploy that starts a server": {
     text: `setsid nohup ./act daemon ${QUIETLY} & ./act step`,
     endings: TERM,
   },
-  "a daemon that forks twice": { text: "(setsid ./act daemon &); ./act step", endings: LOST },
+  "a daemon that forks twice": { text: "(setsid ./act daemon &); ./act step", endings: LOST, isRare: true },
   "a deploy that times out": {
     // SIGALRM is how timeout learns that its time is up.
     text: "exec timeout 300 sh -c 'setsid ./act daemon & ./act step && kill -ALRM $PPID && exec sleep 300'",
@@ -75,6 +82,7 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
   "a build tool with a daemon": {
     text: `'${process.execPath}' -e 'child_process.spawn("./act", ["daemon"], { detached: true, stdio: "ignore" }).unref()'; ./act step`,
     endings: CTRL_C,
+    isRare: true,
   },
   "a database that lets its workers finish": {
     text: "setsid ./act daemon & trap 'echo exit >daemon.in; wait' EXIT; trap 'exit 9' TERM INT; ./act step",
@@ -115,8 +123,17 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
   "a service that traps SIGTERM, with a server in the background": {
     text: "trap 'exit 9' TERM; ./act step & wait",
     endings: LOST,
+    isRare: true,
     under: ["lock", "register"],
     grace: "6s",
+  },
+  "a service under su": {
+    text: `exec ${SU} './act step; true'`,
+    endings: ["SIGTERM", "a lost lock", "a normal end"],
+    under: ["lock", "register"],
+    grace: "1h",
+    needs: `${SU} true`,
+    differs: UNDER_SU,
   },
   "a reload": {
     text: "setsid ./act daemon & ./act step; true",

@@ -57,8 +57,8 @@ describe(`a script runs under this build as under ${RELEASE.version}, and its da
 
   for (const ending of ENDINGS)
     it(`through ${ending}`, async () => {
-      const waiting = Object.entries(SCRIPTS).filter(([, { endings }]) =>
-        byTier(endings.slice(0, 1), endings).includes(ending),
+      const waiting = Object.entries(SCRIPTS).filter(([, { endings, isRare }]) =>
+        byTier(isRare === true ? [] : endings.slice(0, 1), endings).includes(ending),
       );
       const failures: string[] = [];
       const lane = async (): Promise<void> => {
