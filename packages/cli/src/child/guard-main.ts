@@ -18,7 +18,7 @@ const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
 
 // An outer raftkv looks for this name. The option --title cannot set it, because Node.js 24 then renames its thread.
-process.title = `${GUARD_NAME}${process.env[GUARD_VARIABLE]} ${process.argv[1]}`;
+process.title = `${GUARD_NAME}${process.env[GUARD_VARIABLE]}`.padEnd(16) + "raftkv guard-main.js";
 
 /** What is known of the raftkv process: its latest order (null before the first), and whether it has exited. */
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };

@@ -120,7 +120,7 @@ export function processRow(pid: number): ProcessRow | null {
 /** Returns a process's program name, or null. The arguments are omitted because they may contain secrets. */
 export function programOf(pid: number): string | null {
   try {
-    if (hasOwnProc()) return rowFromProc(pid)?.name ?? null;
+    if (hasOwnProc()) return rowFromProc(pid)?.name.trim() ?? null;
     return execFileSync("ps", ["-o", "comm=", "-p", String(pid)], { encoding: "utf8", stdio: "pipe" }).trim();
   } catch {
     return null;
