@@ -218,7 +218,9 @@ describe("the commands that run a program", () => {
     async function guarded(run: LockRun): Promise<number> {
       const server = await run.pid("server");
       const inner = processRow(server)?.parent;
-      await until("the guard has its name", () => processTable().some(({ name, parent }) => parent === inner && name.startsWith("guard:")));
+      await until("the guard has its name", () =>
+        processTable().some(({ name, parent }) => parent === inner && name.startsWith("guard:")),
+      );
       return server;
     }
 
