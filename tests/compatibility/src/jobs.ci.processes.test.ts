@@ -42,9 +42,10 @@ describe(`a script runs under this build as under ${RELEASE.version}, and its da
     const under = (build: Build | null) => new Trial(place, script, ending, build).outcome();
     const [alone, before, today] = await Promise.all([under(null), under(released), under(TODAY)]);
     const all = `${title}: ${JSON.stringify({ alone, before, today })}`;
-    if (script.differs?.at.includes(ending) === true) {
-      expect(today.programs, all).not.to.deep.equal(before.programs);
-      expect(today.code, all).to.equal(before.code);
+    const step = script.differs?.at[ending];
+    if (script.differs !== undefined && step !== undefined) {
+      expect(before.programs["step"], all).to.deep.equal(script.differs.before);
+      expect(today, all).to.deep.equal({ ...before, programs: { ...before.programs, step } });
       console.log(`      ${title} differs, because ${script.differs.because}`);
     } else expect(today, all).to.deep.equal(before);
     if (ending === "a normal end") expect(today.code, all).to.equal(alone.code);
@@ -57,8 +58,8 @@ describe(`a script runs under this build as under ${RELEASE.version}, and its da
 
   for (const ending of ENDINGS)
     it(`through ${ending}`, async () => {
-      const waiting = Object.entries(SCRIPTS).filter(([, { endings, isRare }]) =>
-        byTier(isRare === true ? [] : endings.slice(0, 1), endings).includes(ending),
+      const waiting = Object.entries(SCRIPTS).filter(([, { endings, isBrief }]) =>
+        byTier(isBrief === true ? endings.slice(0, 1) : [], endings).includes(ending),
       );
       const failures: string[] = [];
       const lane = async (): Promise<void> => {

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { openSync } from "node:fs";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { visible } from "@raftkv/node/visible-text";
@@ -9,7 +10,7 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
-import { processRow, programOf } from "./process-table.js";
+import { BACKGROUND_INPUT, exists, inputOf, processRow, programOf } from "./process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
@@ -35,6 +36,8 @@ export const outerTags = ({ env }: Context): string[] => env[RUN_ID_VARIABLE]?.s
 
 /** `config run` starts many commands, and warns only at the first. */
 let mustWarnOfZombies = process.pid === 1;
+/** Commands get this descriptor as their input. A /dev/null is opened anew, so that `isForeground` can tell it apart. */
+let input: number | undefined;
 
 export interface ChildOptions {
   /** The time between SIGTERM and SIGKILL. */
@@ -81,7 +84,6 @@ export class Child {
   readonly #args: readonly string[];
   readonly #context: Context;
   readonly #options: ChildOptions;
-  readonly #unsignallablePids = new Set<number>();
   /** The guard and the work are null before the command is spawned, and after the run. */
   #guard: Guard | null = null;
   #work: Work | null = null;
@@ -124,7 +126,8 @@ export class Child {
           "zombies; start the container with an init, as `docker run --init` does",
       );
     }
-    const detached = this.#options.isCommandOnly !== true && !hasTerminal();
+    // What a command leaves behind must stay in our session, which may be the job of an outer raftkv.
+    const detached = !this.#options.isCommandOnly && !this.#options.isLeavingLeftovers && !hasTerminal();
     const probe = new GroupSignalProbe(detached);
     const onSignal = (signal: NodeJS.Signals): void => void this.#forward(signal, probe);
     const onHurry = (): void => this.hurry();
@@ -183,6 +186,7 @@ export class Child {
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
       passed.includes(fd) ? fd : "ignore",
     );
+    stdio[0] = input ??= inputOf(process.pid) === BACKGROUND_INPUT ? openSync("/dev/null", "r+") : 0;
     if (
       this.#context.env["LISTEN_PID"] === String(process.pid) &&
       !passed.includes(2 + Number(this.#context.env["LISTEN_FDS"] ?? 0))
@@ -191,7 +195,7 @@ export class Child {
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
     const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
-    const work = new Work(identity, (pid, error) => this.#warnUnsignalled(pid, error));
+    const work = new Work(identity, (line) => this.#say(line));
     this.#work = work;
     if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
     this.#instructGuard();
@@ -228,7 +232,9 @@ export class Child {
     const isReload = signal === "SIGHUP" && (IGNORES_HANGUP || this.#service !== null);
     this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
-    if (!isUserSignal && !isReload) this.#work?.hold();
+    // The group of a job with a session of its own gets the signal before any scan (see `Work.signal`).
+    const isShared = this.#work?.identity.sharedSession !== null;
+    if (!isUserSignal && !isReload && (isShared || this.#service !== null)) this.#work?.hold();
     this.#instructGuard();
     // A second SIGTERM cuts the preparation short, and takes the place of the first.
     const preparation = signal === "SIGTERM" && !this.#hasHadSigterm ? this.#prepareStop() : null;
@@ -243,12 +249,12 @@ export class Child {
     }
     const work = this.#work;
     if (work === null) return;
-    const isShared = work.identity.sharedSession !== null;
     const group = hasReached && isShared ? (processRow(process.pid)?.group ?? null) : null;
     const hasSignal: HasSignal = (row) => hasReached && (!isShared || row.group === group);
     if (this.#service !== null) this.#service.signal(signal, hasSignal);
     else if (isUserSignal && !hasReached) this.#process?.kill(signal);
     else if (!isUserSignal && (isShared || !hasReached)) work.signal(signal, group);
+    else if (!isUserSignal) work.hold();
     if (signal === "SIGTERM") this.#onSigtermSent();
     if (signal === "SIGINT") this.#onInterrupted();
   }
@@ -282,10 +288,14 @@ export class Child {
   #killAfterGrace(): void {
     if (this.#work === null) return;
     this.#killTimer ??= setTimeout(() => {
+      const warning = `warning: ${this.program} has not stopped within --grace; sending`;
+      const hasSentSigterm = this.#service?.continueStop(true) === true;
+      if (hasSentSigterm) this.#say(`${warning} SIGTERM to its children`);
+      if (hasSentSigterm || this.#work?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
       this.#sentSigkill = true;
+      const processes = processesText(this.#work?.pids.filter(exists) ?? []);
       this.#work?.signal("SIGKILL");
-      const processes = processesText(this.#work?.pids ?? []);
-      this.#say(`warning: ${this.program} has not stopped within --grace; sending SIGKILL to ${processes}`);
+      this.#say(`${warning} SIGKILL to ${processes}`);
     }, this.#options.graceMs);
   }
 
@@ -297,13 +307,11 @@ export class Child {
       if (this.#mayBeEnding && this.#service === null) this.#killAfterGrace();
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#sentSigkill) work.signal("SIGKILL");
-      if (performance.now() >= nextNoticeMs && reportedPids !== work.pids.join()) {
+      if (performance.now() >= nextNoticeMs && !work.marks.isAsking && reportedPids !== work.pids.join()) {
         const wasSignalled = this.#sentSigterm || this.#mayBeEnding;
         const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
-        const processes = processesText(work.pids);
-        this.#say(
-          `${this.program} has ended; waiting for the processes that it started: ${processes}${hint}`,
-        );
+        const list = processesText(work.pids) + hint;
+        this.#say(`${this.program} has ended; waiting for the processes that it started: ${list}`);
         reportedPids = work.pids.join();
         nextNoticeMs = performance.now() + NEXT_NOTICE_MS;
       }
@@ -313,14 +321,8 @@ export class Child {
 
   #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
     if (work === undefined) return;
-    const [{ graceMs }, held] = [this.#options, this.#work?.held ?? []];
-    this.#guard?.send({
-      work,
-      held,
-      untilMs: this.#guardDeadlineMs,
-      graceMs,
-      sentSigterm: this.#sentSigterm,
-    });
+    const [{ graceMs }, held, untilMs] = [this.#options, this.#work?.held ?? [], this.#guardDeadlineMs];
+    this.#guard?.send({ work, held, untilMs, graceMs, sentSigterm: this.#sentSigterm });
   }
 
   async #reportSpawnFailure(child: ChildProcess): Promise<number> {
@@ -328,13 +330,6 @@ export class Child {
     if (error.code !== "ENOENT" && error.code !== "EACCES") throw error;
     this.#say(`error: ${this.program} cannot be run: ${error.message} (${error.code})`);
     return error.code === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE;
-  }
-
-  /** Warns once about a process that cannot be signalled. The run lasts as long as that process. */
-  #warnUnsignalled(pid: number, error: Error): void {
-    if (!this.#unsignallablePids.has(pid))
-      this.#say(`warning: process ${pid} could not be signalled: ${error.message}`);
-    this.#unsignallablePids.add(pid);
   }
 
   #say(line: string): void {

@@ -8,7 +8,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
 import { GUARD_VARIABLE, MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
-import { hasMark } from "./marks.js";
+import { Marks } from "./marks.js";
 import { processRow, processTable } from "./process-table.js";
 import { Service } from "./service.js";
 import { GUARD_NAME, HURRY, Work } from "./work.js";
@@ -38,13 +38,6 @@ function say(line: string): void {
   write(MESSAGES_FD, `${line}\n`, () => undefined);
 }
 
-const unsignallablePids = new Set<number>();
-
-function warnOnce(pid: number, why: string): void {
-  if (!unsignallablePids.has(pid)) say(`warning: process ${pid} could not be signalled: ${why}`);
-  unsignallablePids.add(pid);
-}
-
 async function pause(ms: number): Promise<void> {
   await sleep(ms);
   // Timers fire before I/O, so after this process was suspended, newer orders may still be unread. One more event-loop
@@ -67,13 +60,12 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
 async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
   const since = Number(processRow(process.pid)?.started);
   const candidates = processTable()
-    .filter(
-      ({ pid, session, started }) => session === (plan.sharedSession ?? pid) && Number(started) >= since,
-    )
+    .filter((row) => row.session === (plan.sharedSession ?? row.pid) && Number(row.started) >= since)
     .toSorted((left, right) => Number(left.started) - Number(right.started));
-  for (const { pid, started } of candidates)
-    if (await hasMark(pid, plan.mark)) return { ...plan, pid, started };
-  return null;
+  const marks = new Marks(plan.mark);
+  await marks.ask(candidates);
+  const command = candidates.find((row) => marks.isOn(row));
+  return command === undefined ? null : { ...plan, pid: command.pid, started: command.started };
 }
 
 async function killAfterGrace(
@@ -84,10 +76,12 @@ async function killAfterGrace(
 ): Promise<void> {
   let graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
+    const isLate = machineMs() >= graceEndMs;
+    if (service?.continueStop(isLate) === true || (isLate && work.grantsSecondGrace()))
+      graceEndMs = machineMs() + graceMs;
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
-    else if (service?.continueStop() === true) graceEndMs = machineMs() + graceMs;
     await pause(POLL_MS);
   }
 }
@@ -98,7 +92,7 @@ async function guard(): Promise<void> {
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
     const identity = "pid" in order.work ? order.work : await findByMark(order.work);
     if (identity === null) return;
-    work ??= new Work(identity, (pid, { message }) => warnOnce(pid, message));
+    work ??= new Work(identity, say);
     work.held = order.held;
     if (work.isOver()) return;
     // On a terminal only orphans may be left, and their marks are still being read.
@@ -116,9 +110,9 @@ async function guard(): Promise<void> {
       continue;
     }
     const service = identity.isService === true ? new Service(work, order.graceMs) : null;
-    if (order.untilMs !== null) work.hurry();
     if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
+    if (order.untilMs !== null) work.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
     else say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);

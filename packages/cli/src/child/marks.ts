@@ -1,58 +1,66 @@
 // A process that has lost its parent is recognized by a mark, which is a variable in its environment. Reading the
 // environment of a process blocks while that process hangs, as on a dead network mount. So `grep` reads it for us.
 import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { idOf } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 
-/** A process whose environment cannot be read within this time counts as unmarked. */
-const ANSWER_MS = 10_000;
+/**
+ * Prints the files that contain `$0`, and then an empty line. One `grep` reads them all. If that takes a second, each
+ * file gets its own, so that a hung one hides no other. A file that has not been read 9 seconds later has no mark.
+ */
+const SEARCH = `end() { echo; kill -9 0; }
+  (sleep 1; for file; do grep -lF "$0" "$file" & done; sleep 9; end) &
+  grep -lF "$0" "$@"; end`;
 
-export async function hasMark(pid: number, mark: string): Promise<boolean> {
-  const grep = spawn("grep", ["-qF", mark, `/proc/${pid}/environ`], {
-    // In its own session, it is safe from Ctrl-C.
-    detached: true,
-    stdio: "ignore",
-    env: { PATH: `/usr/bin:/bin:${process.env["PATH"] ?? ""}` },
-    signal: AbortSignal.timeout(ANSWER_MS),
-    killSignal: "SIGKILL",
-  });
-  const [code] = (await once(grep, "exit").catch(() => [null])) as [number | null];
-  grep.unref();
-  return code === 0;
-}
+type OnFound = (rows: readonly ProcessRow[]) => void;
 
 /** Asks once for each process whether it has the mark, and remembers the answers. */
 export class Marks {
   readonly #mark: string;
   readonly #answers = new Map<string, boolean>();
-  readonly #questions = new Map<ProcessRow, Promise<boolean>>();
+  /** Each running search has a list of listeners. */
+  readonly #searches = new Set<OnFound[]>();
 
   constructor(mark: string) {
     this.#mark = mark;
   }
 
   get isAsking(): boolean {
-    return this.#questions.size > 0;
+    return this.#searches.size > 0;
   }
 
   isOn(row: ProcessRow): boolean {
     return this.#answers.get(idOf(row)) === true;
   }
 
-  ask(row: ProcessRow): void {
-    if (this.#answers.has(idOf(row))) return;
-    this.#answers.set(idOf(row), false);
-    const answer = hasMark(row.pid, this.#mark).then((isMarked) => {
-      this.#answers.set(idOf(row), isMarked);
-      this.#questions.delete(row);
-      return isMarked;
-    });
-    this.#questions.set(row, answer);
+  async ask(candidates: readonly ProcessRow[]): Promise<void> {
+    const rows = candidates.filter((row) => !this.#answers.has(idOf(row)));
+    if (rows.length === 0) return;
+    for (const row of rows) this.#answers.set(idOf(row), false);
+    const listeners: OnFound[] = [];
+    this.#searches.add(listeners);
+    const search = spawn("/bin/sh", ["-c", SEARCH, this.#mark, ...rows.map(fileOf)], {
+      // In its own session, it is safe from Ctrl-C, and `kill 0` reaches nobody else.
+      detached: true,
+      stdio: ["ignore", "pipe", "ignore"],
+      env: { PATH: `/usr/bin:/bin:${process.env["PATH"] ?? ""}` },
+    }).on("error", () => undefined);
+    let text = "";
+    for await (const chunk of search.stdout) {
+      text += String(chunk);
+      const found = rows.filter((row) => !this.isOn(row) && text.includes(fileOf(row)));
+      for (const row of found) this.#answers.set(idOf(row), true);
+      if (found.length > 0) for (const onFound of listeners) onFound(found);
+      // A hung `grep` may survive SIGKILL, and keep the pipe open.
+      if (/(?:^|\n)\n/.test(text)) break;
+    }
+    this.#searches.delete(listeners);
   }
 
-  /** Calls `onFound` for each process whose open question is answered with yes. */
-  whenFound(onFound: (row: ProcessRow) => void): void {
-    for (const [row, answer] of this.#questions) void answer.then((isMarked) => isMarked && onFound(row));
+  /** Calls `onFound` with each batch of processes that a running search finds. */
+  whenFound(onFound: OnFound): void {
+    for (const listeners of this.#searches) listeners.push(onFound);
   }
 }
+
+const fileOf = ({ pid }: ProcessRow): string => `/proc/${pid}/environ`;

@@ -1,4 +1,4 @@
-import { catchesSigterm, idOf, isShell } from "./process-table.js";
+import { catchesSigterm, idOf, isForeground, isShell, waitOf } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 import type { Work } from "./work.js";
 
@@ -16,16 +16,18 @@ export class Service {
   readonly #terminated = new Set<string>();
   /** The processes at the beginning of the stop. A shell's later children are its cleanup, and are left alone. */
   #present: ReadonlySet<string> | null = null;
-  #halfTimeMs = Infinity;
   #mainIsShell = false;
   /** These processes of `#present` had a handler for SIGTERM. A living process without one has not had the signal. */
   #catching: ReadonlySet<string> = new Set();
-  /** These orphans may be handling a signal already, and so get no SIGTERM in the first half of the grace period. */
+  /** These orphans may be handling a signal already, and so get no SIGTERM within the grace period. */
   #spared: ReadonlySet<string> = new Set();
+  /** The foreground commands of `#present`, each with the wait of its shell. */
+  #foreground: ReadonlyMap<string, string> = new Map();
+  #halfTimeMs = Infinity;
 
   constructor(work: Work, graceMs: number) {
-    this.#work = work;
     this.#graceMs = graceMs;
+    this.#work = work;
   }
 
   /** Passes a signal on. SIGTERM also begins the stop, which `continueStop` carries on. */
@@ -57,17 +59,19 @@ export class Service {
   }
 
   /**
-   * Sends SIGTERM to the processes that nobody else will stop: new orphans, and after half of the grace period the
-   * children of shells, because a shell runs its trap only once its foreground command has ended. Returns true if such
-   * a child has had the signal only now, since its grace period must begin anew.
+   * Sends SIGTERM to new orphans, which nobody else will stop. A shell runs no trap while it waits for a foreground
+   * command, so that gets the signal after half of the grace period. Its other children may have had it from the trap,
+   * and get it only in place of SIGKILL. Returns true in both cases, since the grace must then begin anew.
    */
-  continueStop(): boolean {
+  continueStop(isGraceOver = false): boolean {
     if (this.#present === null) return false;
     let wasHeldUp = false;
-    const isLate = performance.now() >= this.#halfTimeMs;
+    const isHalfOver = performance.now() >= this.#halfTimeMs;
+    // A raftkv that has lost its lock grants no second grace period.
+    const isLate = isGraceOver || (isHalfOver && this.#work.isHurried);
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
-      isLate &&
+      (isLate || (isHalfOver && this.#foreground.get(idOf(row)) === waitOf(row.parent))) &&
       this.#present?.has(idOf(row)) === true &&
       rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
       isShell(row.parent);
@@ -78,7 +82,7 @@ export class Service {
       // A process that has given up its handler is stopping already, and would die of another signal.
       if (this.#catching.has(idOf(row)) && !catchesSigterm(row.pid)) continue;
       this.#work.send(row.pid, "SIGTERM");
-      wasHeldUp ||= isHeldUp(row);
+      wasHeldUp ||= (isLate || !this.#isHead(row, rows)) && this.#present.has(idOf(row));
     }
     return wasHeldUp;
   }
@@ -87,6 +91,7 @@ export class Service {
     if (this.#present !== null) return;
     this.#present = new Set(rows.map(idOf));
     this.#catching = new Set(rows.filter(({ pid }) => catchesSigterm(pid)).map(idOf));
+    this.#foreground = new Map(rows.filter(isForeground).map((row) => [idOf(row), waitOf(row.parent)]));
     this.#halfTimeMs = performance.now() + this.#graceMs / 2;
     this.#mainIsShell = rows.some(({ pid }) => pid === this.#work.identity.pid && isShell(pid));
   }

@@ -8,9 +8,9 @@
 // - A raftkv within the job gives its own command a session. Its guard lives as long as that command, and stands for it.
 //
 // The processes are looked up only for a signal, and after the command has exited. Of a process outside the job, this
-// file reads only its row in the process table, because its other files block if it hangs (C24).
+// file reads only its row in the process table, because its other files block whenever it hangs (C24).
 import { Marks } from "./marks.js";
-import { idOf, processRow, processTable, rowFromProc } from "./process-table.js";
+import { exists, hasSession, idOf, processRow, processTable, stateNow, tableOfOne } from "./process-table.js";
 import type { ProcessId, ProcessRow } from "./process-table.js";
 
 const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
@@ -42,21 +42,25 @@ export class Work {
   held: readonly ProcessId[] = [];
   /** Whether the kernel knows the command or its group, and the process table does not show it. */
   isHidden = false;
-  readonly #onRefused: (pid: number, error: Error) => void;
-  readonly #marks: Marks;
+  /** Whether a lock is lost, here or in a raftkv further out. */
+  isHurried = false;
+  readonly marks: Marks;
+  readonly #say: (line: string) => void;
+  readonly #unsignallablePids = new Set<number>();
+  #hasHadSecondGrace = false;
   #hasOwnSession: boolean;
   /** What the last scan found, with zombies. Parents come first, or a script would go on when its child is killed. */
-  #found: readonly ProcessRow[] = [];
+  #found: readonly ProcessRow[];
   #innerGuards: readonly ProcessRow[] = [];
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
-  /** @param onRefused is called for a process that we may not signal, such as one started through sudo. */
-  constructor(identity: WorkIdentity, onRefused: (pid: number, error: Error) => void) {
+  constructor(identity: WorkIdentity, say: (line: string) => void) {
     this.identity = identity;
-    this.#onRefused = onRefused;
-    this.#marks = new Marks(identity.mark);
+    this.#say = say;
+    this.marks = new Marks(identity.mark);
     this.#hasOwnSession = identity.sharedSession === null;
+    this.#found = tableOfOne(identity).filter((row) => idOf(row) === idOf(identity));
   }
 
   get pids(): number[] {
@@ -76,49 +80,64 @@ export class Work {
 
   /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
   hurry(): void {
+    this.isHurried = true;
     for (const { pid } of this.list())
       if (this.#innerGuards.some(({ parent }) => parent === pid)) this.send(pid, HURRY);
+  }
+
+  /** Grants a raftkv within the work one more grace period, since its last SIGTERM may be due only now (service.ts). */
+  grantsSecondGrace(): boolean {
+    if (this.isHurried || this.#hasHadSecondGrace) return false;
+    this.#hasHadSecondGrace = true;
+    this.#scan();
+    return this.#innerGuards.length > 0;
   }
 
   isOver(): boolean {
     // While a process that depends on no `su` is alive, there is no need to scan the whole process table.
     const { sharedSession } = this.identity;
     const certain = this.#found.filter(({ session }) => session === sharedSession || this.#keeps(session));
-    if (!certain.some(isStillThere)) this.#scan();
+    if (!certain.some((row) => stateNow(row) !== "ended")) this.#scan();
     return this.#isOver;
   }
 
   /** Checks whether all of the processes are paused, as after Ctrl-Z. */
   isStopped(): boolean {
+    if (this.#found.some((row) => stateNow(row) === "running")) return false;
     const rows = this.list();
     return rows.length > 0 && rows.every(({ state }) => state === "stopped");
   }
 
   /** Sends the signal to each process once. @param skipGroup a process group that has already received the signal. */
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
-    this.hold();
     if (this.#isOver) return;
-    const { pid, sharedSession } = this.identity;
-    if (signal === "SIGKILL") for (const guard of this.#innerGuards) this.send(guard.pid, HURRY);
-    if (this.#hasOwnSession) this.send(-pid, signal);
-    else if (this.isHidden) this.send(pid, signal);
-    const signalledGroup = this.#hasOwnSession ? pid : skipGroup;
+    const { pid } = this.identity;
+    // Even a row may block, so the command's group comes first. In a shared session only the scan can tell the work.
+    const hasGroup = this.#hasOwnSession && hasSession(this.identity, tableOfOne(this.identity));
+    if (hasGroup) this.send(-pid, signal);
+    this.hold();
+    if (!hasGroup && this.isHidden) this.send(pid, signal);
     const sendTo = (rows: readonly ProcessRow[]): void => {
-      for (const row of rows) if (row.group !== signalledGroup) this.send(row.pid, signal);
+      for (const row of rows) if (row.group !== (hasGroup ? pid : skipGroup)) this.send(row.pid, signal);
     };
     sendTo(this.#found.filter(isAlive));
-    this.#marks.whenFound((orphan) => {
+    // SIGKILL is repeated, and so needs no listener.
+    if (signal === "SIGKILL") return this.#innerGuards.forEach((guard) => this.send(guard.pid, HURRY));
+    this.marks.whenFound((orphans) => {
       this.hold();
-      if (orphan.session === sharedSession) sendTo(withTheirWork([orphan], processTable()));
+      sendTo(withTheirWork(orphans, this.#found).filter((row) => !isGuard(row)));
     });
   }
 
+  /** Warns once about a process that we may not signal, such as one started through sudo. It is still waited for. */
   send(target: number, signal: NodeJS.Signals): void {
     try {
       process.kill(target, signal);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ESRCH")
-        this.#onRefused(Math.abs(target), error as Error);
+      const [{ code, message }, pid] = [error as NodeJS.ErrnoException, Math.abs(target)];
+      if (code === "ESRCH" || this.#unsignallablePids.has(pid)) return;
+      this.#unsignallablePids.add(pid);
+      this.#say(`warning: process ${pid} could not be signalled: ${message}`);
     }
   }
 
@@ -130,38 +149,36 @@ export class Work {
 
   #scan(): void {
     if (this.#isOver) return;
-    const { isCommandOnly, pid } = this.identity;
-    const table = processTable();
+    const { isCommandOnly, pid, sharedSession, started } = this.identity;
+    const table = isCommandOnly === true ? tableOfOne(this.identity) : processTable();
     this.#hasOwnSession &&= hasSession(this.identity, table);
     this.held = this.held.filter((leader) => hasSession(leader, table));
-    const command = table.filter((row) => idOf(row) === idOf(this.identity));
-    if (isCommandOnly === true) this.#found = command;
-    else this.#findBeside(command, table);
-    const isGroupHidden = this.#hasOwnSession && !table.some(({ session }) => session === pid);
-    this.isHidden = isGroupHidden || (exists(pid) && processRow(pid) === null);
-    this.#isOver = this.pids.length === 0 && !this.isHidden && !this.#marks.isAsking;
-  }
-
-  #findBeside(command: readonly ProcessRow[], table: readonly ProcessRow[]): void {
-    const { pid, sharedSession, started } = this.identity;
     const known = new Set([...this.#found, ...this.#innerGuards].map(idOf));
-    const isKnown = (row: ProcessRow): boolean => known.has(idOf(row)) || this.#marks.isOn(row);
+    const isKnown = (row: ProcessRow): boolean => known.has(idOf(row)) || this.marks.isOn(row);
     const shared = table.filter(({ session }) => session === sharedSession);
     const kept = table.filter(({ session }) => this.#keeps(session));
+    const command = table.filter((row) => idOf(row) === idOf(this.identity));
     this.#found = withTheirWork([...command, ...shared.filter(isKnown), ...kept], table);
 
     // A guard belongs to the work through its raftkv, or else through the session in which that raftkv was.
-    const pids = new Set([pid, ...this.#found.map((row) => row.pid), ...this.held.map((row) => row.pid)]);
-    const guards = table.filter((row) => isAlive(row) && row.name.startsWith(GUARD_NAME));
+    const pids = new Set(this.#found.map((row) => row.pid));
+    const sessions = new Set(this.#found.map(({ session }) => session)).add(sharedSession ?? pid);
+    const isOurs = (session: number): boolean => session !== sharedSession && sessions.has(session);
+    const guards = table.filter((row) => isAlive(row) && isGuard(row));
     this.#innerGuards = guards.filter(
-      (row) => isKnown(row) || pids.has(row.parent) || pids.has(sessionOfGuard(row)),
+      (row) => isKnown(row) || pids.has(row.parent) || isOurs(sessionOfGuard(row)),
     );
 
     // In the shared session, only an orphan that is no older than the command can be ours without our knowing it.
     const isOrphan = ({ parent }: ProcessRow): boolean =>
       parent === 1 || !shared.some((row) => row.pid === parent);
-    for (const row of [...shared, ...guards.filter((guard) => sessionOfGuard(guard) === sharedSession)])
-      if (!pids.has(row.pid) && isOrphan(row) && Number(row.started) >= Number(started)) this.#marks.ask(row);
+    const near = [...shared, ...guards.filter((guard) => sessionOfGuard(guard) === sharedSession)];
+    const strange = near.filter((row) => !pids.has(row.pid) && Number(row.started) >= Number(started));
+    void this.marks.ask(strange.filter(isOrphan));
+
+    const isGroupHidden = this.#hasOwnSession && !table.some(({ session }) => session === pid);
+    this.isHidden = isGroupHidden || (exists(pid) && processRow(pid) === null);
+    this.#isOver = this.pids.length === 0 && !this.isHidden && !this.marks.isAsking;
   }
 }
 
@@ -176,26 +193,7 @@ function withTheirWork(rows: readonly ProcessRow[], table: readonly ProcessRow[]
   return [...found.values()];
 }
 
-/** A session's id is its leader's pid, which the kernel does not reuse while the session has any process. */
-function hasSession({ pid, started }: ProcessId, table: readonly ProcessRow[]): boolean {
-  const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
-  return !isReused && (table.some(({ session }) => session === pid) || exists(-pid));
-}
-
-/** Asks the kernel, since the table may hide a process (hidepid in proc(5)). A negative number means a group. */
-function exists(target: number): boolean {
-  try {
-    return process.kill(target, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EPERM";
-  }
-}
-
+const isGuard = ({ name }: ProcessRow): boolean => name.startsWith(GUARD_NAME);
 const isAlive = ({ state }: ProcessRow): boolean => state !== "ended";
 const isLeader = ({ pid, session }: ProcessRow): boolean => pid === session;
 const sessionOfGuard = ({ name }: ProcessRow): number => Number.parseInt(name.slice(GUARD_NAME.length));
-
-function isStillThere({ pid, started, session }: ProcessRow): boolean {
-  const now = rowFromProc(pid);
-  return now?.started === started && now.session === session && isAlive(now);
-}

@@ -150,12 +150,11 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   }
 
   describe("a server that reports the signals of each process", () => {
-    compare(ownServer, ["SIGHUP", "SIGQUIT", "SIGUSR1", "SIGTERM"], byTier([DEEPEST], NESTINGS));
-    compare(ownServer, ["SIGINT"]);
-    compare(ownServer, ["systemd's stop"], [...NESTINGS, ["lock"]]);
-    compare(ownServer, ["a crash"]);
+    compare(ownServer, ["SIGHUP", "SIGQUIT", "SIGUSR1", "SIGTERM"]);
+    compare(ownServer, ["systemd's stop"], [...NESTINGS, ...byTier<Nesting[]>([], [["lock"]])]);
+    for (const step of byTier<Step[]>([], ["SIGINT", "a crash"])) compare(ownServer, [step]);
 
-    it("under lock alone, every process gets SIGTERM, and the main one SIGUSR1", async () => {
+    it("under lock alone, every process gets SIGTERM, and the main one SIGUSR1 @long", async () => {
       expect(await observe(ownServer, ["lock"], ["SIGUSR1", "SIGTERM"])).to.deep.equal({
         signals: ["main got SIGTERM", "main got SIGUSR1", "worker got SIGTERM"],
         isAnswered: false,
@@ -165,7 +164,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   });
 
   for (const [name, launch] of Object.entries(LAUNCHERS))
-    describe(`a server that is started through ${name}${name.includes("su") ? "" : " @long"}`, () => {
+    describe(`a server that is started through ${name} @long`, () => {
       before(async function () {
         const { command, files } = launch("true");
         if ((await start(["sh", "-c", '"$@" </dev/null', "sh", ...command], "", files).ended()) === 0) return;
@@ -177,7 +176,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
         const { command, files } = launch(`'${server.command.join("' '")}'`);
         return { ...server, command, files: { ...server.files, ...files } };
       };
-      compare(launched, ["SIGTERM"], byTier<Nesting[]>([["run"]], [["run"], DEEPEST]));
+      compare(launched, ["SIGTERM"], [["run"], DEEPEST]);
 
       it("has ended before lock alone lets the next holder in", async () => {
         expect((await observe(launched, ["lock"], ["SIGTERM"])).signals).to.include("worker got SIGTERM");
@@ -224,7 +223,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   });
 
   for (const name of ["lock", "register", "run"] as const)
-    it(`${name} outlives SIGUSR1 and SIGUSR2 while it still waits, and the other signals end it`, async () => {
+    it(`${name} outlives SIGUSR1 and SIGUSR2 while it still waits, and the other signals end it @long`, async () => {
       const [port = 0] = await freePorts(1);
       let dials = 0;
       const mute = createServer(() => undefined).on("connection", () => (dials += 1));
@@ -232,10 +231,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
       closeWithTest({ close: () => mute.close().closeAllConnections() });
       const inLine = (): Promise<number> => client.count({ prefix: "locks/a/" });
       await client.withLock("locks/a", async () => {
-        for (const signal of byTier<NodeJS.Signals[]>(
-          ["SIGTERM"],
-          ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"],
-        )) {
+        for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const) {
           dials = 0;
           const command = [
             "sh",
@@ -258,15 +254,15 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     });
 
   for (const real of [gunicorn, nginx])
-    describe(real === nginx ? real.name : `${real.name} @long`, () => {
+    describe(`${real.name} @long`, () => {
       before(function () {
         if (spawnSync(real.name, ["-v"]).status === 0) return;
         console.log(`      skipped: there is no ${real.name}`);
         this.skip();
       });
-      const nestings = byTier<Nesting[]>([["register"]], [["register"], ["run"], DEEPEST]);
+      const nestings: readonly Nesting[] = [["register"], ["run"], DEEPEST];
       compare(real, ["SIGHUP", "SIGUSR1", "SIGTERM"], nestings);
-      for (const step of byTier<Step[]>([], ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"]))
+      for (const step of ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"] as const)
         compare(real, [step], nestings);
     });
 });

@@ -76,7 +76,7 @@ describe("raftkv lock and what its command starts", () => {
     ["SIGHUP", 129],
     ["SIGQUIT", 131],
   ] as const) {
-    it(`${signal} reaches all of the work, and the lock is then released${signal === "SIGTERM" ? "" : " @ci"}`, async () => {
+    it(`${signal} reaches all of the work, and the lock is then released${signal === "SIGTERM" ? "" : " @long"}`, async () => {
       // Bash ignores SIGQUIT unless the script traps it.
       const run = lock(`trap 'exit 131' QUIT; ${WORK}; echo went on`, "--grace", "1h");
       const work = await run.pid("work");
@@ -105,7 +105,7 @@ describe("raftkv lock and what its command starts", () => {
     await run.printed(new RegExp(`sending SIGKILL to .*${work}`));
   });
 
-  it("does not kill a command that handles SIGHUP and keeps running @ci", async () => {
+  it("does not kill a command that handles SIGHUP and keeps running @long", async () => {
     const run = lock(`trap "sleep 0.3; echo reloaded" HUP; echo work=$$; ${UNTIL_GO}`, "--grace", "1ms");
     await run.pid("work");
     run.child.kill("SIGHUP");
@@ -137,7 +137,17 @@ describe("raftkv lock and what its command starts", () => {
     expect([await run.ended(), isRunning(work), isRunning(server)]).to.deep.equal(["SIGTERM", false, true]);
   });
 
-  it("reports a real-time signal through a shell, as the reference advises @ci", async function () {
+  it("a lost lock stops what the command of a config watch has left behind @ci", async () => {
+    const script = `echo command=$$; ${WORK} &`;
+    const watch = [...wrapper("config", "watch", "shop/"), "sh", "-c", script];
+    const run = start([...wrapper("lock", name, "--ttl", "5s"), ...watch], {});
+    const [command, server] = [await run.pid("command"), await run.pid("work")];
+    await run.until("the command ends", () => !isRunning(command));
+    await revoke();
+    expect([await run.ended(), isRunning(server)]).to.deep.equal([5, false]);
+  });
+
+  it("reports a real-time signal through a shell, as the reference advises @long", async function () {
     skipUnless(this, process.platform === "linux", "there are no real-time signals");
     expect(await lock("sh -c 'kill -40 $$'; exit $?").ended()).to.equal(128 + 40);
   });
@@ -156,7 +166,7 @@ describe("raftkv lock and what its command starts", () => {
       expect([await run.ended(), isRunning(child)]).to.deep.equal([143, false]);
     });
 
-    it("the guard stops the work @ci", async () => {
+    it("the guard stops the work @long", async () => {
       const run = lock(`${JOB}; true`, "--grace", "100ms");
       const child = await run.pid("child");
       run.child.kill("SIGKILL");
@@ -173,7 +183,7 @@ describe("raftkv lock and what its command starts", () => {
       await run.until("the work ends", () => !isRunning(child));
     });
 
-    it("a server that a background su leaves behind is a daemon, though the lock has waited for it @ci", async () => {
+    it("a server that a background su leaves behind is a daemon, though the lock has waited for it @long", async () => {
       const run = lock(`${SU} 'sleep 300 & echo daemon=$!; echo shell=$$; wait' & ${UNTIL_GO}`);
       const [daemon, shell] = [await run.pid("daemon"), await run.pid("shell")];
       go(run);
@@ -208,13 +218,13 @@ describe("raftkv lock and what its command starts", () => {
     const BESIDE_HUNG = `mkfifo stuck; echo raftkv=$PPID; echo shell=$$
       hang() { for file in environ cmdline maps; do mount --bind stuck /proc/$1/$file; done; }
       setsid sleep 300 & hang $!; echo daemon=$!
-      (${WORK.replace("work", "orphan")} &)
       if [ -t 0 ]; then (env -i sh -c 'exec sleep 300' & hang $!; echo stranger=$!); fi
+      (${WORK.replace("work", "orphan")} &)
       ${WORK}; true`;
 
     for (const hasTerminal of [false, true])
       for (const signal of ["SIGTERM", "SIGKILL"] as const)
-        it(`${signal} stops the work beside hung processes${hasTerminal ? " on its terminal" : ""} @ci`, async () => {
+        it(`${signal} stops the work beside hung processes${hasTerminal ? " on its terminal" : ""} @${hasTerminal === (signal === "SIGTERM") ? "ci" : "long"}`, async () => {
           const run = inNamespace("--mount", hasTerminal, BESIDE_HUNG);
           const strangers = [await run.pid("daemon"), ...(hasTerminal ? [await run.pid("stranger")] : [])];
           const work = [await run.pid("shell"), await run.pid("orphan"), await run.pid("work")];
@@ -225,10 +235,27 @@ describe("raftkv lock and what its command starts", () => {
             return run.output.includes("ended with");
           });
           expect(strangers.filter(isRunning)).to.deep.equal(strangers);
+          expect(run.output).not.to.include("hidden");
         });
 
+    for (const signal of ["SIGTERM", "SIGKILL"] as const)
+      it(`${signal} stops the work although a stranger's row in the process table blocks @ci`, async () => {
+        const script = `mkfifo stuck; echo raftkv=$PPID
+          setsid sleep 300 & mount --bind stuck /proc/$!/stat; echo daemon=$!; ${WORK}; true`;
+        const run = inNamespace("--mount", false, script);
+        const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
+        process.kill(await run.pid("raftkv"), signal);
+        await run.until("the work ends", () => !isRunning(work));
+        process.kill(daemon, "SIGKILL");
+        await run.until("the stranger is gone", () => !existsSync(`/proc/${daemon}`));
+        await run.until("the scan goes on", () => {
+          writeFileSync(join(run.dir, "stuck"), "", { flag: "r+" });
+          return run.output.includes(signal === "SIGTERM" ? "ended with" : "lock has exited");
+        });
+      });
+
     for (const hasTerminal of [false, true])
-      it(`the command gets its signal under the host's /proc${hasTerminal ? " on a terminal" : ""} @ci`, async () => {
+      it(`the command gets its signal under the host's /proc${hasTerminal ? " on a terminal @ci" : " @long"}`, async () => {
         const script = "trap 'echo got SIGTERM; exit' TERM; echo began; while :; do sleep 0.05; done";
         const run = inNamespace("--pid --fork --kill-child", hasTerminal, script);
         await run.printed(/began/);
@@ -245,7 +272,7 @@ describe("raftkv lock and what its command starts", () => {
     expect(await isHeld()).to.equal(true);
   });
 
-  it("kill -9: work that ignores SIGTERM is killed by the lock's TTL, however long --grace is @ci", async () => {
+  it("kill -9: work that ignores SIGTERM is killed by the lock's TTL, however long --grace is @long", async () => {
     const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
     const work = await run.pid("work");
     run.child.kill("SIGKILL");
@@ -277,7 +304,7 @@ describe("raftkv lock and what its command starts", () => {
     expect((await held).wasStalled).to.equal(true);
   });
 
-  it("the guard leaves standard error blocking, which the command shares with it @ci", async function () {
+  it("the guard leaves standard error blocking, which the command shares with it @long", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
     // Once the guard has printed its message, it does nothing more with stderr.
     const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
@@ -345,7 +372,7 @@ describe("raftkv lock and what its command starts", () => {
       expect(pids.map(isRunning)).to.deep.equal([false, false, true]);
     });
 
-    it("kill -9 ends the work, and nobody else in the group @ci", async () => {
+    it("kill -9 ends the work, and nobody else in the group @long", async () => {
       const run = atTerminal(`${WORK}; true`);
       const [work, bystander] = [await run.pid("work"), await run.pid("bystander")];
       process.kill(await run.pid("raftkv"), "SIGKILL");

@@ -1,9 +1,13 @@
+import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
+import { createServer, connect as dial } from "node:net";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { startCommand } from "../support/process.js";
 
@@ -50,6 +54,29 @@ describe("raftkv lock", () => {
     expect(await holder.ended()).to.equal(143);
     expect(await lock("held", "--no-wait", "--", "true")).to.include({ code: 0 });
     expect(await lock("held", "--", "true")).to.include({ code: 0 });
+  });
+
+  it("does not take an outage that ends --wait for a skip @ci", async () => {
+    const cluster = await startCluster({ nodes: 1 });
+    const [host = "", port] = cluster.endpoint("n1").split(":");
+    // The outage begins with the first request for the lock, which the node never gets.
+    let outage: Promise<unknown> | undefined;
+    const relay = createServer((socket) => {
+      const onward = dial(Number(port), host);
+      for (const end of [socket, onward]) end.on("error", () => undefined);
+      onward.pipe(socket);
+      socket.on("close", () => onward.destroy());
+      socket.on("data", (bytes) => {
+        if (bytes.includes("outage")) outage ??= cluster.stop("n1");
+        if (outage === undefined) onward.write(bytes);
+      });
+    });
+    await once(relay.listen(0, "127.0.0.1"), "listening");
+    closeWithTest({ close: () => void relay.close() });
+    const options = [`--endpoints=127.0.0.1:${(relay.address() as AddressInfo).port}`, "--timeout=2s"];
+    const { code, err } = await lock("outage", ...options, "--wait=50ms", "--skip-code=0", "--", "true");
+    await outage;
+    expect([code, err.startsWith("error: ")], err).to.deep.equal([3, true]);
   });
 
   it("removes its key from the lock's queue when it gets SIGINT while waiting", async () => {

@@ -38,7 +38,7 @@ describe("raftkv register (C24)", () => {
     }
   });
 
-  it("withdraws the key at SIGTERM, while its command is still ending @ci", async () => {
+  it("withdraws the key at SIGTERM, while its command is still ending @long", async () => {
     const script =
       "trap 'echo ending; until [ -e go ]; do sleep 0.05; done; exit 3' TERM; trap 'echo rotated' USR1; echo up; while :; do sleep 0.05; done";
     const registrar = start("b", "2", "--ttl", "1h", "--grace", "1h", "--", "sh", "-c", script);

@@ -52,7 +52,7 @@ describe("the commands that run a program", () => {
     for (const [shell, script] of Object.entries({
       "dies of it": `${NODE} server.cjs; true`,
       "passes it on and exits": `trap 'kill $!' TERM; ${NODE} server.cjs & wait`,
-      "has left": `${NODE} server.cjs &`,
+      "has left @long": `${NODE} server.cjs &`,
     }))
       it(`gives a server one SIGTERM if its shell ${shell}`, async () => {
         const run = register(script, "--grace", "1h");
@@ -62,14 +62,46 @@ describe("the commands that run a program", () => {
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
       });
 
-    it("gives the server of a trapping bash one SIGTERM before the grace is over", async () => {
-      const script = `trap : TERM; ${NODE} server.cjs </dev/null; true`;
-      const run = start([...wrapper("register", key, "here", "--grace", "8s"), "bash", "-c", script]);
-      await run.pid("server");
-      run.child.kill("SIGTERM");
-      await run.ended();
-      expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
-    });
+    for (const shell of ["sh", "bash"]) {
+      const tier = shell === "sh" ? "" : " @long";
+      // Docker and systemd give a service the same input as a shell gives a background command.
+      const stopped = async (script: string, grace: string): Promise<LockRun> => {
+        const command = [...wrapper("register", key, "here", "--grace", grace), shell, "-c", script];
+        const run = start(["sh", "-c", 'exec "$@" </dev/null', "sh", ...command]);
+        await run.pid("server");
+        run.child.kill("SIGTERM");
+        return run;
+      };
+
+      it(`gives the foreground server of ${shell} one SIGTERM within the grace${tier}`, async () => {
+        const run = await stopped(`trap : TERM; ${NODE} server.cjs; true`, "8s");
+        await run.ended();
+        expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
+        expect(run.output).not.to.include("has not stopped");
+      });
+
+      it(`leaves a server to which ${shell} has passed SIGTERM on alone for all of the grace${tier}`, async () => {
+        const run = await stopped(`trap 'kill $!' TERM; ${NODE} server.cjs stubborn &\nwait\nwait`, "2s");
+        await run.printed(/sending SIG/);
+        expect(run.output).to.include("sending SIGTERM to its children");
+      });
+    }
+
+    for (const outer of [
+      ["config", "run", "shop/"],
+      ["lock", "outer"],
+    ])
+      it(`has time for its last SIGTERM under ${outer[0]} with the same grace${outer[0] === "lock" ? " @long" : ""}`, async () => {
+        const wrappers = [
+          ...wrapper(...outer, "--grace=6s"),
+          ...wrapper("register", key, "here", "--grace=6s"),
+        ];
+        const run = start([...wrappers, "sh", "-c", `trap : TERM; ${NODE} server.cjs </dev/null; true`]);
+        await run.pid("server");
+        run.child.kill("SIGTERM");
+        await run.ended();
+        expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
+      });
 
     it("begins and ends with its program in an outage, whatever its --timeout @long", async () => {
       const [port = 0] = await freePorts(1);
@@ -82,7 +114,7 @@ describe("the commands that run a program", () => {
       expect(await start([...outer, ...inner, "--", "sh", "-c", "exit 9"]).ended()).to.equal(9);
     });
 
-    it("starts its program in an outage only under a config run of the same cluster", async () => {
+    it("starts its program in an outage only under a config run of the same cluster @long", async () => {
       const cluster = await startCluster({ nodes: 1 });
       const endpoint = cluster.endpoint("n1");
       const inner = [
@@ -115,12 +147,12 @@ describe("the commands that run a program", () => {
       expect([await run.ended(), await (await cluster.connect()).get(key)]).to.deep.equal([0, null]);
     });
 
-    it("makes a config run inside it warn", async () => {
+    it("makes a config run inside it warn @long", async () => {
       const run = start([...wrapper("register", key, "here"), ...wrapper("config", "run", "shop/"), "true"]);
       await run.printed(/warning: inside `register`/);
     });
 
-    it("does not wait for a process that a trap has left behind, if it cannot be draining", async () => {
+    it("does not wait for a process that a trap has left behind, if it cannot be draining @long", async () => {
       const run = register(
         "trap 'exit 7' TERM; sh -c 'echo helper=$$; exec sleep 300' & wait",
         "--grace",
@@ -131,7 +163,7 @@ describe("the commands that run a program", () => {
       expect([await run.ended(), isRunning(helper)]).to.deep.equal([7, false]);
     });
 
-    it("keeps a start script's server listed through a reload, and stops it at SIGINT", async () => {
+    it("keeps a start script's server listed through a reload, and stops it at SIGINT @long", async () => {
       const run = register(`${NODE} server.cjs &`, "--grace", "1s");
       const server = await run.pid("server");
       await run.printed(/waiting for the processes/);
@@ -166,7 +198,7 @@ describe("the commands that run a program", () => {
       expect([await run.ended(), heard(run)]).to.deep.equal([0, ["got SIGHUP", "got SIGTERM", "drained"]]);
     });
 
-    it("keeps the key through fewer than --failures failed or late checks", async () => {
+    it("keeps the key through fewer than --failures failed or late checks @long", async () => {
       const [port = 0] = await freePorts(1);
       const answers = [500, 200, 500, null, 200, 500, 500, 200];
       const listed: Promise<boolean>[] = [];
@@ -183,7 +215,7 @@ describe("the commands that run a program", () => {
       expect(await Promise.all(listed.slice(0, 12))).to.deep.equal(expected);
     });
 
-    it("with --cluster-id, warns and keeps its program once the cluster is replaced", async () => {
+    it("with --cluster-id, warns and keeps its program once the cluster is replaced @long", async () => {
       const [cluster, other] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1 })];
       const [port = 0] = await freePorts(1);
       const { clusterId } = await cluster.status("n1");
@@ -231,7 +263,7 @@ describe("the commands that run a program", () => {
       await client.withLock(`${key}-lock`, () => expect(isRunning(server)).to.equal(false));
     });
 
-    it("keeps the lock while the guard of a killed register stops the server", async () => {
+    it("keeps the lock while the guard of a killed register stops the server @long", async () => {
       const inner = wrapper("register", key, "here", "--grace", "1h");
       const script = `echo inner=$PPID; exec ${NODE} server.cjs stubborn`;
       const run = start([...wrapper("lock", `${key}-lock`), ...inner, "sh", "-c", script]);
@@ -277,7 +309,7 @@ describe("the commands that run a program", () => {
       expect(readFileSync(runs, "utf8")).to.equal(byTier("0\n", "0\n1\n2\n3\n"));
     });
 
-    it("lets a waiter in at the deadline, although the lease lives on as after a change of leader", async () => {
+    it("lets a waiter in at the deadline, although the lease lives on as after a change of leader @long", async () => {
       expect(await start([...wrapper("lock", key, "--at-least", "1h"), "true"]).ended()).to.equal(0);
       const waiter = start([...wrapper("lock", key), "true"]);
       await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);
@@ -293,7 +325,7 @@ describe("the commands that run a program", () => {
       expect(await waiter.ended()).to.equal(0);
     });
 
-    it("frees the lock by itself, and no earlier for a client that was already waiting", async () => {
+    it("frees the lock by itself, and no earlier for a client that was already waiting @long", async () => {
       const first = await client.lock(key);
       const run = start([...wrapper("lock", key, "--at-least", "2s"), "sh", "-c", "exit 4"]);
       const lineHas = (length: number) =>
@@ -318,8 +350,8 @@ describe("the commands that run a program", () => {
     const job = ["sh", "-c", `trap 'exit 6' USR1; echo job=$$; ${UNTIL_GO}`];
     for (const [trace, script] of Object.entries({
       "the shell's $_": '_=/usr/bin/nohup exec nohup "$@"',
-      "an input that cannot be read": 'exec nohup "$@" 0>/dev/null',
-      "a parent that ignores SIGHUP": 'trap "" HUP; "$@" & echo raftkv=$!; wait $!',
+      "an input that cannot be read @long": 'exec nohup "$@" 0>/dev/null',
+      "a parent that ignores SIGHUP @long": 'trap "" HUP; "$@" & echo raftkv=$!; wait $!',
     }))
       it(`a locked job outlives SIGHUP, given ${trace}`, async () => {
         const run = start(["sh", "-c", script, "sh", ...wrapper("lock", key), ...job]);
@@ -333,7 +365,7 @@ describe("the commands that run a program", () => {
         expect(await run.ended()).to.equal(6);
       });
 
-    it("a node outlives SIGHUP and the signals of log rotation", async () => {
+    it("a node outlives SIGHUP and the signals of log rotation @long", async () => {
       const { endpoint, start: args } = await oneNodeArguments();
       const run = start(["nohup", process.execPath, ...RAFTKV, ...args]);
       await until("it serves", async () => (await probeReady(endpoint, PATIENCE_MS)).ok);
@@ -343,7 +375,7 @@ describe("the commands that run a program", () => {
     });
   });
 
-  it("elect warns that it runs no program", async () => {
+  it("elect warns that it runs no program @long", async () => {
     await start([...wrapper("elect", key), "./scheduler.sh"]).printed(/warning: .*raftkv lock/);
   });
 });

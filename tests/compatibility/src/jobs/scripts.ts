@@ -1,22 +1,29 @@
 // Ordinary scripts, and the only ways in which this build may run them differently from 0.7.0.
 // `./act NAME` stands for a program (see trial.ts). The script ends normally once `step` does, and `daemon` must be left alone.
+import type { Fate } from "./trial.js";
+
 export const ENDINGS = ["a normal end", "SIGTERM", "Ctrl-C", "a lost lock"] as const;
 export type Ending = (typeof ENDINGS)[number];
 export type Wrapper = "lock" | "register" | "config run" | "config watch";
 
 export interface Script {
   readonly text: string;
-  /** The endings that apply. The short form of the test takes only the first. */
+  /** The endings that apply. */
   readonly endings: readonly Ending[];
-  /** If true, the short form leaves the script out. */
-  readonly isRare?: boolean;
+  /** If true, the short form of the test runs the script too, through its first ending. */
+  readonly isBrief?: boolean;
   /** The commands that run the script, from the outside in. The default is `lock`. */
   readonly under?: readonly Wrapper[];
   /** The innermost `--grace`, for a script whose programs raftkv alone must bring to an end. */
   readonly grace?: string;
   /** A command that must succeed on this machine. */
   readonly needs?: string;
-  readonly differs?: { readonly at: readonly Ending[]; readonly because: string };
+  /** What becomes of `step` under this build, at the endings where that differs from 0.7.0. Nothing else may differ. */
+  readonly differs?: {
+    readonly before: Fate;
+    readonly at: Partial<Record<Ending, Fate>>;
+    readonly because: string;
+  };
 }
 
 const first = (ending: Ending): Ending[] => [ending, ...ENDINGS.filter((other) => other !== ending)];
@@ -34,26 +41,34 @@ const WITHOUT_CTRL_C: readonly Ending[] = ["SIGTERM", "a lost lock", "a normal e
 const [SU, RUNUSER] = ["su nobody -s /bin/sh -c", "runuser nobody -s /bin/sh -c"];
 const QUIETLY = ">/dev/null 2>&1 </dev/null";
 
-const UNDER_SU = {
-  at: ["SIGTERM", "Ctrl-C", "a lost lock"],
+const SURVIVES: Fate = { signals: "", end: "survives" };
+const STOPS: Fate = { signals: "TERM", end: "ends" };
+
+const underSu = (stopped: Fate) => ({
+  before: SURVIVES,
+  at: { SIGTERM: stopped, "Ctrl-C": { ...stopped, signals: "INT" }, "a lost lock": stopped },
   because: "what a living su or runuser runs belongs to the job, and 0.7.0 left it running without the lock",
+});
+const IF_FORWARDED = {
+  before: STOPS,
+  at: { SIGTERM: { ...STOPS, isLate: true } },
+  because: "the trap may have passed SIGTERM on, and 0.7.0 then sent a second one after half of the grace",
 } as const;
 
 export const SCRIPTS: Readonly<Record<string, Script>> = {
   "one program": { text: "exec ./act step", endings: CTRL_C },
-  "a failing script": { text: "./act step; exit 3", endings: NORMAL, isRare: true },
-  "a pipeline": { text: "./act step | cat | cat", endings: LOST, isRare: true },
+  "a failing script": { text: "./act step; exit 3", endings: NORMAL },
+  "a pipeline": { text: "./act step | cat | cat", endings: LOST },
   "a background job": { text: "./act helper & ./act step", endings: NORMAL },
-  "parallel jobs": { text: "./act helper & ./act step & wait $!", endings: CTRL_C, isRare: true },
-  "an orphan": { text: "(./act helper &); ./act step", endings: CTRL_C },
+  "parallel jobs": { text: "./act helper & ./act step & wait $!", endings: CTRL_C },
+  "an orphan": { text: "(./act helper &); ./act step", endings: CTRL_C, isBrief: true },
   nohup: { text: `nohup ./act helper ${QUIETLY} & ./act step`, endings: TERM },
-  "a cleared environment": { text: 'env -i PATH="$PATH" ./act step; true', endings: LOST },
+  "a cleared environment": { text: 'env -i PATH="$PATH" ./act step; true', endings: LOST, isBrief: true },
   "a slow cleanup": { text: "./act step slowly; true", endings: WITHOUT_CTRL_C },
-  "a trap that exits": { text: "trap 'exit 9' TERM INT; ./act step", endings: LOST, isRare: true },
+  "a trap that exits": { text: "trap 'exit 9' TERM INT; ./act step", endings: LOST },
   "a trap that stops its helper": {
     text: "./act helper & trap 'kill $! 2>/dev/null' EXIT; trap 'exit 9' TERM INT; ./act step",
     endings: NORMAL,
-    isRare: true,
   },
   "a step that ignores signals": {
     text: "(trap '' TERM INT; exec ./act step); true",
@@ -63,26 +78,26 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
   "a step under timeout": {
     text: "timeout --foreground 300 ./act step; true",
     endings: CTRL_C,
-    isRare: true,
   },
   "a background job under timeout": { text: "timeout 300 ./act helper & ./act step", endings: NORMAL },
-  xargs: { text: "echo one | xargs -I{} ./act step; true", endings: TERM, isRare: true },
-  flock: { text: "flock file ./act step; true", endings: LOST, isRare: true },
+  xargs: { text: "echo one | xargs -I{} ./act step; true", endings: TERM },
+  flock: { text: "flock file ./act step; true", endings: LOST },
   "a deploy that starts a server": {
     text: `setsid nohup ./act daemon ${QUIETLY} & ./act step`,
     endings: TERM,
+    isBrief: true,
   },
-  "a daemon that forks twice": { text: "(setsid ./act daemon &); ./act step", endings: LOST, isRare: true },
+  "a daemon that forks twice": { text: "(setsid ./act daemon &); ./act step", endings: LOST },
   "a deploy that times out": {
     // SIGALRM is how timeout learns that its time is up.
     text: "exec timeout 300 sh -c 'setsid ./act daemon & ./act step && kill -ALRM $PPID && exec sleep 300'",
     endings: NORMAL,
+    isBrief: true,
   },
   "a deploy that is killed": { text: "setsid ./act daemon & ./act step; kill -KILL $$", endings: NORMAL },
   "a build tool with a daemon": {
     text: `'${process.execPath}' -e 'child_process.spawn("./act", ["daemon"], { detached: true, stdio: "ignore" }).unref()'; ./act step`,
     endings: CTRL_C,
-    isRare: true,
   },
   "a database that lets its workers finish": {
     text: "setsid ./act daemon & trap 'echo exit >daemon.in; wait' EXIT; trap 'exit 9' TERM INT; ./act step",
@@ -91,14 +106,15 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
   "a step under su": {
     text: `${SU} './act step; true'; true`,
     endings: TERM,
+    isBrief: true,
     needs: `${SU} true`,
-    differs: UNDER_SU,
+    differs: underSu(STOPS),
   },
   "a slow cleanup under runuser": {
     text: `${RUNUSER} './act step slowly; true'; true`,
     endings: WITHOUT_CTRL_C,
     needs: `${RUNUSER} true`,
-    differs: UNDER_SU,
+    differs: underSu({ signals: "TERM", end: "holds" }),
   },
   "a server that su has left": {
     text: `${SU} 'nohup ./act daemon ${QUIETLY} &'; ./act step`,
@@ -110,22 +126,30 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     text: "exec setsid sh -c './act step & wait'",
     endings: ["Ctrl-C"],
     differs: {
-      at: ["Ctrl-C"],
+      before: SURVIVES,
+      at: { "Ctrl-C": { signals: "", end: "holds" } },
       because: "the command's session is the job, and 0.7.0 signalled only its leader",
     },
   },
   "a service that traps SIGTERM, with a server in the foreground": {
+    text: "trap 'exit 9' TERM INT; ./act step",
+    endings: TERM,
+    under: ["lock", "register"],
+    grace: "6s",
+  },
+  "a service that traps SIGTERM, with a server that has no input": {
     text: "trap 'exit 9' TERM INT; ./act step </dev/null",
     endings: TERM,
     under: ["lock", "config run", "register"],
     grace: "6s",
+    differs: IF_FORWARDED,
   },
   "a service that traps SIGTERM, with a server in the background": {
     text: "trap 'exit 9' TERM; ./act step & wait",
     endings: LOST,
-    isRare: true,
     under: ["lock", "register"],
     grace: "6s",
+    differs: IF_FORWARDED,
   },
   "a service under su": {
     text: `exec ${SU} './act step; true'`,
@@ -133,14 +157,15 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     under: ["lock", "register"],
     grace: "1h",
     needs: `${SU} true`,
-    differs: UNDER_SU,
+    differs: underSu(STOPS),
   },
   "a reload": {
     text: "setsid ./act daemon & ./act step; true",
     endings: ["SIGTERM", "Ctrl-C"],
     under: ["config watch"],
     differs: {
-      at: ["SIGTERM"],
+      before: SURVIVES,
+      at: { SIGTERM: STOPS },
       because: "config watch stops its command's whole job, and 0.7.0 stopped only the main process",
     },
   },

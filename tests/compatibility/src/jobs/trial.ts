@@ -25,6 +25,8 @@ export interface Fate {
   readonly signals: string;
   /** A program `holds` if it outlives the command and is waited for. It `survives` if it runs once the lock is free. */
   readonly end: "ends" | "holds" | "survives";
+  /** Is set if raftkv has let all of the grace period pass before it sent SIGTERM. */
+  readonly isLate?: true;
 }
 
 export interface Outcome {
@@ -134,6 +136,7 @@ export class Trial {
     const fateOf = (name: string): Fate => ({
       signals: this.#read(`${name}.signals`).replaceAll("\n", " "),
       end: survivors.includes(name) ? "survives" : holders.includes(name) ? "holds" : "ends",
+      ...(this.#output.includes("sending SIGTERM to its children") ? { isLate: true } : {}),
     });
     return { code, programs: Object.fromEntries(this.#names.map((name) => [name, fateOf(name)])) };
   }

@@ -1,6 +1,6 @@
 import { get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { byTier, closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
@@ -56,14 +56,14 @@ describe("services under raftkv register (C24)", () => {
         outcomes.push(await outcomeAt(addresses[turn % addresses.length] ?? "127.0.0.1:1"));
       }
     };
-    const callers = Array.from({ length: byTier(3, 8) }, (_, index) => call(index));
-    for (const [index, name] of names.slice(0, byTier(1, 3)).entries()) {
+    const callers = Array.from({ length: 8 }, (_, index) => call(index));
+    for (const [index, name] of names.entries()) {
       runs[index]?.child.kill("SIGTERM");
       const [code] = await Promise.all([runs[index]?.ended(), cluster.restart(name)]);
       expect(code).to.equal(0);
       await start(ports[index] ?? 0);
       const count = outcomes.length;
-      await until("more requests are served", () => outcomes.length > count + byTier(10, 50));
+      await until("more requests are served", () => outcomes.length > count + 50);
     }
     done.abort();
     await Promise.all(callers);

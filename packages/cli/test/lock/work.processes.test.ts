@@ -1,0 +1,100 @@
+// These tests drive `Work` and `Service` directly, on real processes, and so need neither a cluster nor a timer.
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { closeWithTest } from "@raftkv/kit";
+import { expect } from "chai";
+import { processRow, programOf } from "../../dist/child/process-table.js";
+import { Service } from "../../dist/child/service.js";
+import { Work } from "../../dist/child/work.js";
+import { LockRun, isRunning } from "../support/lock-runs.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+describe("the work of a command (C24)", () => {
+  const below = temporaryDirectory();
+  const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
+  before(function () {
+    if (process.platform === "linux") return;
+    console.log("      skipped: there is no /proc");
+    this.skip();
+  });
+
+  function start(script: string, shell = "sh"): LockRun {
+    const run = new LockRun([shell, "-c", script], { below: below(), endpoint: "" }, {});
+    closeWithTest(run);
+    return run;
+  }
+  function workOf(pid: number, sharedSession: number | null = null): Work {
+    const work = new Work(
+      { mark, sharedSession, pid, started: processRow(pid)?.started ?? null },
+      expect.fail,
+    );
+    closeWithTest({ close: () => work.signal("SIGKILL") });
+    return work;
+  }
+  async function guardOf(session: number): Promise<void> {
+    const run = start(`printf guard:${session} >/proc/$$/comm; echo named; read line`);
+    await run.printed(/named/);
+  }
+
+  it("finds any number of orphans in a shared session with one search", async () => {
+    const command =
+      "for i in $(seq 100); do (sleep 300 & echo orphan=$!); done; echo main=$$; exec sleep 300";
+    const run = start(
+      `echo shell=$$; ${mark} sh -c '${command}' & (sleep 300 & echo stranger=$!); read line`,
+    );
+    const [work, stranger] = [
+      workOf(await run.pid("main"), await run.pid("shell")),
+      await run.pid("stranger"),
+    ];
+    const orphans = [...run.output.matchAll(/orphan=(\d+)/g)].map(([, pid]) => Number(pid));
+    let spawns = 0;
+    const count = (): void => void (spawns += 1);
+    subscribe("child_process", count);
+    work.signal("SIGTERM");
+    unsubscribe("child_process", count);
+    await run.until("the orphans end", () => !orphans.some(isRunning));
+    expect([orphans.length, spawns, isRunning(stranger)]).to.deep.equal([100, 1, true]);
+  });
+
+  it("knows an inner guard by a session of the job, and by no other of its pids", async () => {
+    const run = start("sleep 300 & echo child=$!; echo main=$$; wait");
+    const [child, main] = [await run.pid("child"), await run.pid("main")];
+    await guardOf(child);
+    expect(workOf(main).grantsSecondGrace()).to.equal(false);
+    await guardOf(main);
+    expect(workOf(main).grantsSecondGrace()).to.equal(true);
+  });
+
+  it("grants an inner raftkv a second grace period once, and none after a lost lock", async () => {
+    const main = await start("echo main=$$; exec sleep 300").pid("main");
+    await guardOf(main);
+    const [work, lost] = [workOf(main), workOf(main)];
+    lost.hurry();
+    expect([work, work, lost].map((one) => one.grantsSecondGrace())).to.deep.equal([true, false, false]);
+  });
+
+  for (const shell of ["sh", "bash"])
+    for (const [ending, isLost, expected] of [
+      ["; true", false, "half"],
+      ["</dev/null; true", false, "all"],
+      ["& wait; wait", false, "all"],
+      ["& wait; wait", true, "half"],
+    ] as const)
+      it(`\`x ${ending}\` in a trapping ${shell} gets SIGTERM after ${expected} of the grace${isLost ? " if a lock is lost" : ""}`, async () => {
+        const run = start(`trap : TERM; echo main=$$; sh -c 'echo x=$$; exec sleep 300' ${ending}`, shell);
+        const [main, x] = [await run.pid("main"), await run.pid("x")];
+        const waits = (): boolean =>
+          programOf(x) === "sleep" && /\) S /.test(readFileSync(`/proc/${main}/stat`, "utf8"));
+        await run.until("the shell waits", waits);
+        const work = workOf(main);
+        // Half of this grace period is over at once.
+        const service = new Service(work, 0);
+        service.signal("SIGTERM");
+        if (isLost) work.hurry();
+        await run.until("the shell waits again", waits);
+        const sent = [service.continueStop(), service.continueStop(true)];
+        expect(sent).to.deep.equal([expected === "half", expected === "all"]);
+        await run.until("x ends", () => !isRunning(x));
+      });
+});
