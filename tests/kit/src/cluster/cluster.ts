@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client, ConnectOptions } from "@raftkv/client";
@@ -179,6 +179,8 @@ export abstract class Cluster {
   protected removeOwnDirectory(): void {
     // A node that was just killed may still create a file.
     if (this.#ownsDir) rmSync(this.dir, { recursive: true, force: true, maxRetries: 3 });
+    // If the last stat was of a named pipe, Node.js's `realpathSync` stops early and the next import fails.
+    statSync("/");
   }
 
   #settled(needed: readonly string[]): Promise<NodeStatus> {
