@@ -25,9 +25,8 @@ describe("the work of a command (C24)", () => {
     return run;
   }
   function workOf(pid: number, sharedSession: number | null = null): Work {
-    const work = new Work(
-      { mark, sharedSession, pid, started: processRow(pid)?.started ?? null },
-      expect.fail,
+    const work = new Work({ mark, sharedSession, pid, started: processRow(pid)?.started ?? null }, (line) =>
+      expect.fail(line),
     );
     closeWithTest({ close: () => work.signal("SIGKILL") });
     return work;

@@ -132,7 +132,8 @@ export const SCRIPTS: Readonly<Record<string, Script>> = {
     },
   },
   "a service that traps SIGTERM, with a server in the foreground": {
-    text: "trap 'exit 9' TERM INT; ./act step",
+    // `act` changes its own input, and `timeout` keeps the shell's.
+    text: "trap 'exit 9' TERM INT; timeout --foreground 300 ./act step",
     endings: TERM,
     under: ["lock", "register"],
     grace: "6s",
