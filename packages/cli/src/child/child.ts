@@ -10,20 +10,16 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
-import { BACKGROUND_INPUT, inputOf, isShell, processRow, programOf } from "./process-table.js";
+import { BACKGROUND_INPUT, exists, inputOf, processRow, programOf } from "./process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
-import { HURRY, Work, identify } from "./work.js";
+import { HURRY, Work } from "./work.js";
 import type { WorkPlan } from "./work.js";
 
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
-/** `timeout` and `su` report a killed command with these exit codes. 141 tells only of a closed pipe. */
-const meansKilled = (code: number): boolean => code === 124 || (code > 128 && code < 160 && code !== 141);
-/** The pause between two scans of running work grows with the processor time that a scan takes. */
-const SCAN_PAUSE = { leastMs: 500, factor: 200 };
 /** The polling interval for processes that are not our children, whose exit raises no event. */
 const POLL_MS = 50;
 /** How long to wait for processes that outlive the command before printing a message about them. */
@@ -50,6 +46,8 @@ export interface ChildOptions {
   readonly isCommandOnly?: boolean;
   /** If true, the processes that outlive the command are terminated, even if it has exited with 0. */
   readonly endsWithCommand?: boolean;
+  /** If true, the processes that outlive the command are left alone, unless a signal has asked for its end. */
+  readonly isLeavingLeftovers?: boolean;
   /** If true, signals go where service.ts sends them, and a failure of the command terminates its other processes. */
   readonly isService?: boolean;
   /** Is called once when the stop begins. SIGTERM waits for it, unless the command has failed or time is short. */
@@ -71,7 +69,7 @@ function processesText(pids: readonly number[]): string {
 }
 
 /**
- * One run of a user's command, without a shell. The command and its descendants are the "work" (see work.ts). They get
+ * One run of a user's command, without a shell. The processes of its job are the "work" (see work.ts). They get
  * the signals that this process receives, and a guard process stops them if this process dies (see guard-main.ts).
  *
  * The run ends as soon as all of the work has exited. Until then it passes through these phases:
@@ -86,14 +84,12 @@ export class Child {
   readonly #args: readonly string[];
   readonly #context: Context;
   readonly #options: ChildOptions;
-  readonly #unsignallablePids = new Set<number>();
   /** The guard and the work are null before the command is spawned, and after the run. */
   #guard: Guard | null = null;
   #work: Work | null = null;
   #process: ChildProcess | null = null;
   #service: Service | null = null;
   #guardDeadlineMs: number | null = null;
-  #isShell = false;
   #mayBeEnding = false;
   #hasHadSigterm = false;
   #hungUpMs = -Infinity;
@@ -130,7 +126,8 @@ export class Child {
           "zombies; start the container with an init, as `docker run --init` does",
       );
     }
-    const detached = this.#options.isCommandOnly !== true && !hasTerminal();
+    // What a command leaves behind must stay in our session, which may be the job of an outer raftkv.
+    const detached = !this.#options.isCommandOnly && !this.#options.isLeavingLeftovers && !hasTerminal();
     const probe = new GroupSignalProbe(detached);
     const onSignal = (signal: NodeJS.Signals): void => void this.#forward(signal, probe);
     const onHurry = (): void => this.hurry();
@@ -197,18 +194,13 @@ export class Child {
       this.#say(`warning: the descriptors that LISTEN_FDS names cannot be passed on to ${this.program}`);
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
-    const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
+    const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
+    const work = new Work(identity, (line) => this.#say(line));
     this.#work = work;
     if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
     this.#instructGuard();
     this.#process = child;
-    if (!plan.isCommandOnly && process.platform === "linux") void this.#keepScanning();
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    // Only a command that ends by itself leaves daemons behind, which a new scan forgets. A shell's code is that
-    // of its last line, and counts only if that line may have been a `su`.
-    if (code === null || (meansKilled(code) && (!this.#isShell || work.hasSu))) work.hold();
-    else work.list();
-    this.#instructGuard();
     // The signal that has ended the command may have reached its other processes too.
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
@@ -216,7 +208,9 @@ export class Child {
     const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < this.#options.graceMs;
     const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
-    await this.#waitForLeftovers(work);
+    if (this.#options.isLeavingLeftovers !== true || this.#hasHadSigterm || this.#mayBeEnding)
+      await this.#waitForLeftovers(work);
+    // Node.js reports the code 0 for a signal that it has no name for, which is a real-time one.
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
 
@@ -229,19 +223,6 @@ export class Child {
     return ["/bin/sh", "-c", `export ${names.map((name) => `${name}=$$`).join(" ")}; exec "$@"`, "raftkv"];
   }
 
-  /** A killed command leaves no trace of the sessions that it has begun, so they must be known beforehand. */
-  async #keepScanning(): Promise<void> {
-    for (let tookMs = 0; this.#work !== null;) {
-      await sleep(SCAN_PAUSE.leastMs + SCAN_PAUSE.factor * Math.min(tookMs, POLL_MS), null, { ref: false });
-      const before = process.cpuUsage();
-      this.#isShell = isShell(this.#process?.pid ?? 0);
-      this.#work?.list();
-      this.#instructGuard();
-      const { system, user } = process.cpuUsage(before);
-      tookMs = (system + user) / 1000;
-    }
-  }
-
   /**
    * Forwards a signal to the command. Only SIGTERM starts the grace period before SIGKILL, because a program may handle
    * the other signals (to reload, for example) and keep running.
@@ -251,7 +232,9 @@ export class Child {
     const isReload = signal === "SIGHUP" && (IGNORES_HANGUP || this.#service !== null);
     this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
-    if (!isUserSignal && !isReload) this.#work?.hold();
+    // The group of a job with a session of its own gets the signal before any scan (see `Work.signal`).
+    const isShared = this.#work?.identity.sharedSession !== null;
+    if (!isUserSignal && !isReload && (isShared || this.#service !== null)) this.#work?.hold();
     this.#instructGuard();
     // A second SIGTERM cuts the preparation short, and takes the place of the first.
     const preparation = signal === "SIGTERM" && !this.#hasHadSigterm ? this.#prepareStop() : null;
@@ -266,12 +249,12 @@ export class Child {
     }
     const work = this.#work;
     if (work === null) return;
-    const isShared = work.identity.sharedSession !== null;
     const group = hasReached && isShared ? (processRow(process.pid)?.group ?? null) : null;
     const hasSignal: HasSignal = (row) => hasReached && (!isShared || row.group === group);
     if (this.#service !== null) this.#service.signal(signal, hasSignal);
     else if (isUserSignal && !hasReached) this.#process?.kill(signal);
     else if (!isUserSignal && (isShared || !hasReached)) work.signal(signal, group);
+    else if (!isUserSignal) work.hold();
     if (signal === "SIGTERM") this.#onSigtermSent();
     if (signal === "SIGINT") this.#onInterrupted();
   }
@@ -296,23 +279,23 @@ export class Child {
     void this.#prepareStop();
     this.#instructGuard();
     this.#killAfterGrace();
-    if (this.#service !== null)
-      this.#stopTimer ??= setInterval(
-        () => this.#service?.continueStop() && this.#killTimer?.refresh(),
-        2 * POLL_MS,
-      );
+    const continueStop = (): void => {
+      if (this.#service?.continueStop() === true) this.#killTimer?.refresh();
+    };
+    if (this.#service !== null) this.#stopTimer ??= setInterval(continueStop, 2 * POLL_MS);
   }
 
   #killAfterGrace(): void {
     if (this.#work === null) return;
     this.#killTimer ??= setTimeout(() => {
-      this.#sentSigkill = this.#service?.continueStop(true) !== true;
-      if (this.#sentSigkill) this.#work?.signal("SIGKILL");
-      else this.#killTimer?.refresh();
-      const sent = this.#sentSigkill
-        ? `SIGKILL to ${processesText(this.#work?.pids ?? [])}`
-        : "SIGTERM to its children";
-      this.#say(`warning: ${this.program} has not stopped within --grace; sending ${sent}`);
+      const warning = `warning: ${this.program} has not stopped within --grace; sending`;
+      const hasSentSigterm = this.#service?.continueStop(true) === true;
+      if (hasSentSigterm) this.#say(`${warning} SIGTERM to its children`);
+      if (hasSentSigterm || this.#work?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
+      this.#sentSigkill = true;
+      const processes = processesText(this.#work?.pids.filter(exists) ?? []);
+      this.#work?.signal("SIGKILL");
+      this.#say(`${warning} SIGKILL to ${processes}`);
     }, this.#options.graceMs);
   }
 
@@ -324,13 +307,11 @@ export class Child {
       if (this.#mayBeEnding && this.#service === null) this.#killAfterGrace();
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#sentSigkill) work.signal("SIGKILL");
-      if (performance.now() >= nextNoticeMs && reportedPids !== work.pids.join()) {
-        const wasSignalled = this.#sentSigterm || this.#mayBeEnding || work.held.length > 0;
+      if (performance.now() >= nextNoticeMs && !work.marks.isAsking && reportedPids !== work.pids.join()) {
+        const wasSignalled = this.#sentSigterm || this.#mayBeEnding;
         const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
-        const processes = processesText(work.pids);
-        this.#say(
-          `${this.program} has ended; waiting for the processes that it started: ${processes}${hint}`,
-        );
+        const list = processesText(work.pids) + hint;
+        this.#say(`${this.program} has ended; waiting for the processes that it started: ${list}`);
         reportedPids = work.pids.join();
         nextNoticeMs = performance.now() + NEXT_NOTICE_MS;
       }
@@ -340,14 +321,8 @@ export class Child {
 
   #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
     if (work === undefined) return;
-    const [{ graceMs }, held] = [this.#options, this.#work?.held ?? []];
-    this.#guard?.send({
-      work,
-      held,
-      untilMs: this.#guardDeadlineMs,
-      graceMs,
-      sentSigterm: this.#sentSigterm,
-    });
+    const [{ graceMs }, held, untilMs] = [this.#options, this.#work?.held ?? [], this.#guardDeadlineMs];
+    this.#guard?.send({ work, held, untilMs, graceMs, sentSigterm: this.#sentSigterm });
   }
 
   async #reportSpawnFailure(child: ChildProcess): Promise<number> {
@@ -355,13 +330,6 @@ export class Child {
     if (error.code !== "ENOENT" && error.code !== "EACCES") throw error;
     this.#say(`error: ${this.program} cannot be run: ${error.message} (${error.code})`);
     return error.code === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE;
-  }
-
-  /** Warns once about a process that cannot be signalled. The run lasts as long as that process. */
-  #warnUnsignalled(pid: number, error: Error): void {
-    if (!this.#unsignallablePids.has(pid))
-      this.#say(`warning: process ${pid} could not be signalled: ${error.message}`);
-    this.#unsignallablePids.add(pid);
   }
 
   #say(line: string): void {

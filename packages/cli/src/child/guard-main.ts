@@ -6,13 +6,19 @@ import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
-import { MESSAGES_FD, machineMs } from "./guard.js";
+import { GUARD_VARIABLE, MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
+import { Marks } from "./marks.js";
+import { processRow, processTable } from "./process-table.js";
 import { Service } from "./service.js";
-import { HURRY, Work, findByMark } from "./work.js";
+import { GUARD_NAME, HURRY, Work } from "./work.js";
+import type { WorkIdentity, WorkPlan } from "./work.js";
 
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
+
+// An outer raftkv looks for this name. The option --title cannot set it, because Node.js 24 then renames its thread.
+process.title = `${GUARD_NAME}${process.env[GUARD_VARIABLE]}`.padEnd(16) + "raftkv guard-main.js";
 
 /** What is known of the raftkv process: its latest order (null before the first), and whether it has exited. */
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };
@@ -30,13 +36,6 @@ createInterface({ input: process.stdin })
 function say(line: string): void {
   // Nobody is left to tell if standard error is closed.
   write(MESSAGES_FD, `${line}\n`, () => undefined);
-}
-
-const unsignallablePids = new Set<number>();
-
-function warnOnce(pid: number, why: string): void {
-  if (!unsignallablePids.has(pid)) say(`warning: process ${pid} could not be signalled: ${why}`);
-  unsignallablePids.add(pid);
 }
 
 async function pause(ms: number): Promise<void> {
@@ -57,6 +56,18 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
+/** Finds the command if raftkv has died before it could send the pid. It is the oldest process that has the mark. */
+async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
+  const since = Number(processRow(process.pid)?.started);
+  const candidates = processTable()
+    .filter((row) => row.session === (plan.sharedSession ?? row.pid) && Number(row.started) >= since)
+    .toSorted((left, right) => Number(left.started) - Number(right.started));
+  const marks = new Marks(plan.mark);
+  await marks.ask(candidates);
+  const command = candidates.find((row) => marks.isOn(row));
+  return command === undefined ? null : { ...plan, pid: command.pid, started: command.started };
+}
+
 async function killAfterGrace(
   work: Work,
   service: Service | null,
@@ -65,7 +76,9 @@ async function killAfterGrace(
 ): Promise<void> {
   let graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
-    if (service?.continueStop(machineMs() >= graceEndMs) === true) graceEndMs = machineMs() + graceMs;
+    const isLate = machineMs() >= graceEndMs;
+    if (service?.continueStop(isLate) === true || (isLate && work.grantsSecondGrace()))
+      graceEndMs = machineMs() + graceMs;
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
@@ -77,11 +90,16 @@ async function guard(): Promise<void> {
   let work: Work | null = null;
   let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
-    const identity = "pid" in order.work ? order.work : findByMark(order.work);
+    const identity = "pid" in order.work ? order.work : await findByMark(order.work);
     if (identity === null) return;
-    work ??= new Work(identity, (pid, { message }) => warnOnce(pid, message));
+    work ??= new Work(identity, say);
     work.held = order.held;
     if (work.isOver()) return;
+    // On a terminal only orphans may be left, and their marks are still being read.
+    if (work.pids.length === 0 && !work.isHidden) {
+      await pause(POLL_MS);
+      continue;
+    }
     // Ctrl-Z pauses both raftkv and the work. Paused work is harmless, so the guard waits. When the work resumes, the
     // guard waits once more, to give raftkv time to notice the lost lock and stop the work itself.
     const isStopped = work.isStopped();
@@ -92,9 +110,9 @@ async function guard(): Promise<void> {
       continue;
     }
     const service = identity.isService === true ? new Service(work, order.graceMs) : null;
-    if (order.untilMs !== null) work.hurry();
     if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
+    if (order.untilMs !== null) work.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
     else say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);

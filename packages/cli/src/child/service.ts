@@ -1,6 +1,5 @@
-import { catchesSigterm, isForeground, isShell, waitOf } from "./process-table.js";
+import { catchesSigterm, idOf, isForeground, isShell, waitOf } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
-import { idOf } from "./work.js";
 import type { Work } from "./work.js";
 
 /** Tells whether a process has a signal already, because the sender did not address raftkv alone. */
@@ -39,8 +38,8 @@ export class Service {
       this.#beginStop(rows);
       for (const row of rows) if (hasSignal(row) || this.#isHead(row, rows)) this.#terminated.add(idOf(row));
     }
-    // Without a process table, the main process cannot be told from the others.
-    if (rows.length === 0) this.#work.signal(signal);
+    // A hidden main process cannot be told from the others.
+    if (this.#work.isHidden) return this.#work.signal(signal);
     const targets = new Set(rows.filter((row) => this.#isHead(row, rows)));
     // A shell that gets SIGINT waits for its command, which it expects to have had the same Ctrl-C.
     for (const { pid } of signal === "SIGINT" ? targets : [])
@@ -62,15 +61,17 @@ export class Service {
   /**
    * Sends SIGTERM to new orphans, which nobody else will stop. A shell runs no trap while it waits for a foreground
    * command, so that gets the signal after half of the grace period. Its other children may have had it from the trap,
-   * and get it only in place of SIGKILL (`isLate`). Returns true in both cases, since the grace must then begin anew.
+   * and get it only in place of SIGKILL. Returns true in both cases, since the grace must then begin anew.
    */
-  continueStop(isLate = false): boolean {
+  continueStop(isGraceOver = false): boolean {
     if (this.#present === null) return false;
     let wasHeldUp = false;
+    const isHalfOver = performance.now() >= this.#halfTimeMs;
+    // A raftkv that has lost its lock grants no second grace period.
+    const isLate = isGraceOver || (isHalfOver && this.#work.isHurried);
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
-      (isLate ||
-        (performance.now() >= this.#halfTimeMs && this.#foreground.get(idOf(row)) === waitOf(row.parent))) &&
+      (isLate || (isHalfOver && this.#foreground.get(idOf(row)) === waitOf(row.parent))) &&
       this.#present?.has(idOf(row)) === true &&
       rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
       isShell(row.parent);
@@ -90,11 +91,9 @@ export class Service {
     if (this.#present !== null) return;
     this.#present = new Set(rows.map(idOf));
     this.#catching = new Set(rows.filter(({ pid }) => catchesSigterm(pid)).map(idOf));
-    this.#foreground = new Map(
-      rows.filter((row) => isForeground(row)).map((row) => [idOf(row), waitOf(row.parent)]),
-    );
+    this.#foreground = new Map(rows.filter(isForeground).map((row) => [idOf(row), waitOf(row.parent)]));
     this.#halfTimeMs = performance.now() + this.#graceMs / 2;
-    this.#mainIsShell = isShell(this.#work.identity.pid);
+    this.#mainIsShell = rows.some(({ pid }) => pid === this.#work.identity.pid && isShell(pid));
   }
 
   #isHead(row: ProcessRow, rows: readonly ProcessRow[]): boolean {

@@ -8,7 +8,7 @@ import type { ServerResponse } from "node:http";
 import { constants, userInfo } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { closeWithTest, until } from "@raftkv/kit";
+import { byTier, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
@@ -26,14 +26,11 @@ const WRAPPERS = {
   lock: ["lock", "locks/a"],
 };
 type Nesting = readonly (keyof typeof WRAPPERS)[];
-const NESTINGS: readonly Nesting[] = [
-  ["register"],
-  ["run"],
-  ["run", "register"],
-  ["register", "run"],
-  ["lock", "register"],
-  ["lock", "run", "register"],
-];
+const DEEPEST: Nesting = ["lock", "run", "register"];
+const NESTINGS = byTier<readonly Nesting[]>(
+  [["register"]],
+  [["register"], ["run"], ["run", "register"], ["register", "run"], ["lock", "register"], DEEPEST],
+);
 /** A signal that must not come gets this long to do its harm. */
 const SETTLE_MS = 600;
 
@@ -154,11 +151,10 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
 
   describe("a server that reports the signals of each process", () => {
     compare(ownServer, ["SIGHUP", "SIGQUIT", "SIGUSR1", "SIGTERM"]);
-    compare(ownServer, ["SIGINT"]);
-    compare(ownServer, ["systemd's stop"], [...NESTINGS, ["lock"]]);
-    compare(ownServer, ["a crash"]);
+    compare(ownServer, ["systemd's stop"], [...NESTINGS, ...byTier<Nesting[]>([], [["lock"]])]);
+    for (const step of byTier<Step[]>([], ["SIGINT", "a crash"])) compare(ownServer, [step]);
 
-    it("under lock alone, every process gets SIGTERM, and the main one SIGUSR1", async () => {
+    it("under lock alone, every process gets SIGTERM, and the main one SIGUSR1 @long", async () => {
       expect(await observe(ownServer, ["lock"], ["SIGUSR1", "SIGTERM"])).to.deep.equal({
         signals: ["main got SIGTERM", "main got SIGUSR1", "worker got SIGTERM"],
         isAnswered: false,
@@ -168,7 +164,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   });
 
   for (const [name, launch] of Object.entries(LAUNCHERS))
-    describe(`a server that is started through ${name}`, () => {
+    describe(`a server that is started through ${name} @long`, () => {
       before(async function () {
         const { command, files } = launch("true");
         if ((await start(["sh", "-c", '"$@" </dev/null', "sh", ...command], "", files).ended()) === 0) return;
@@ -180,7 +176,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
         const { command, files } = launch(`'${server.command.join("' '")}'`);
         return { ...server, command, files: { ...server.files, ...files } };
       };
-      compare(launched, ["SIGTERM"], [["run"], ["lock", "run", "register"]]);
+      compare(launched, ["SIGTERM"], [["run"], DEEPEST]);
 
       it("has ended before lock alone lets the next holder in", async () => {
         expect((await observe(launched, ["lock"], ["SIGTERM"])).signals).to.include("worker got SIGTERM");
@@ -227,7 +223,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   });
 
   for (const name of ["lock", "register", "run"] as const)
-    it(`${name} outlives SIGUSR1 and SIGUSR2 while it still waits, and the other signals end it`, async () => {
+    it(`${name} outlives SIGUSR1 and SIGUSR2 while it still waits, and the other signals end it @long`, async () => {
       const [port = 0] = await freePorts(1);
       let dials = 0;
       const mute = createServer(() => undefined).on("connection", () => (dials += 1));
@@ -258,13 +254,13 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
     });
 
   for (const real of [gunicorn, nginx])
-    describe(real.name, () => {
+    describe(`${real.name} @long`, () => {
       before(function () {
         if (spawnSync(real.name, ["-v"]).status === 0) return;
         console.log(`      skipped: there is no ${real.name}`);
         this.skip();
       });
-      const nestings: readonly Nesting[] = [["register"], ["run"], ["lock", "run", "register"]];
+      const nestings: readonly Nesting[] = [["register"], ["run"], DEEPEST];
       compare(real, ["SIGHUP", "SIGUSR1", "SIGTERM"], nestings);
       for (const step of ["SIGQUIT", "SIGINT", "systemd's stop", "a crash"] as const)
         compare(real, [step], nestings);

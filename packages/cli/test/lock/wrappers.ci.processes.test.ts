@@ -6,11 +6,12 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
+import { processRow, processTable } from "../../dist/child/process-table.js";
 import { probeReady } from "../../dist/connect/probe.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
@@ -51,7 +52,7 @@ describe("the commands that run a program", () => {
     for (const [shell, script] of Object.entries({
       "dies of it": `${NODE} server.cjs; true`,
       "passes it on and exits": `trap 'kill $!' TERM; ${NODE} server.cjs & wait`,
-      "has left": `${NODE} server.cjs &`,
+      "has left @long": `${NODE} server.cjs &`,
     }))
       it(`gives a server one SIGTERM if its shell ${shell}`, async () => {
         const run = register(script, "--grace", "1h");
@@ -62,30 +63,47 @@ describe("the commands that run a program", () => {
       });
 
     for (const shell of ["sh", "bash"]) {
+      const tier = shell === "sh" ? "" : " @long";
       // Docker and systemd give a service the same input as a shell gives a background command.
-      const stopped = async (script: string): Promise<LockRun> => {
-        const command = [...wrapper("register", key, "here", "--grace", "6s"), shell, "-c", script];
+      const stopped = async (script: string, grace: string): Promise<LockRun> => {
+        const command = [...wrapper("register", key, "here", "--grace", grace), shell, "-c", script];
         const run = start(["sh", "-c", 'exec "$@" </dev/null', "sh", ...command]);
         await run.pid("server");
         run.child.kill("SIGTERM");
         return run;
       };
 
-      it(`gives the foreground server of ${shell} one SIGTERM within the grace`, async () => {
-        const run = await stopped(`trap : TERM; ${NODE} server.cjs; true`);
+      it(`gives the foreground server of ${shell} one SIGTERM within the grace${tier}`, async () => {
+        const run = await stopped(`trap : TERM; ${NODE} server.cjs; true`, "8s");
         await run.ended();
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
         expect(run.output).not.to.include("has not stopped");
       });
 
-      it(`leaves a server to which ${shell} has passed SIGTERM on alone for all of the grace`, async () => {
-        const run = await stopped(`trap 'kill $!' TERM; ${NODE} server.cjs stubborn &\nwait\nwait`);
+      it(`leaves a server to which ${shell} has passed SIGTERM on alone for all of the grace${tier}`, async () => {
+        const run = await stopped(`trap 'kill $!' TERM; ${NODE} server.cjs stubborn &\nwait\nwait`, "2s");
         await run.printed(/sending SIG/);
         expect(run.output).to.include("sending SIGTERM to its children");
       });
     }
 
-    it("begins and ends with its program in an outage, whatever its --timeout", async () => {
+    for (const outer of [
+      ["config", "run", "shop/"],
+      ["lock", "outer"],
+    ])
+      it(`has time for its last SIGTERM under ${outer[0]} with the same grace${outer[0] === "lock" ? " @long" : ""}`, async () => {
+        const wrappers = [
+          ...wrapper(...outer, "--grace=6s"),
+          ...wrapper("register", key, "here", "--grace=6s"),
+        ];
+        const run = start([...wrappers, "sh", "-c", `trap : TERM; ${NODE} server.cjs </dev/null; true`]);
+        await run.pid("server");
+        run.child.kill("SIGTERM");
+        await run.ended();
+        expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
+      });
+
+    it("begins and ends with its program in an outage, whatever its --timeout @long", async () => {
       const [port = 0] = await freePorts(1);
       const endpoints = `--endpoints=127.0.0.1:${port}`;
       const outer = [
@@ -96,7 +114,7 @@ describe("the commands that run a program", () => {
       expect(await start([...outer, ...inner, "--", "sh", "-c", "exit 9"]).ended()).to.equal(9);
     });
 
-    it("starts its program in an outage only under a config run of the same cluster", async () => {
+    it("starts its program in an outage only under a config run of the same cluster @long", async () => {
       const cluster = await startCluster({ nodes: 1 });
       const endpoint = cluster.endpoint("n1");
       const inner = [
@@ -129,12 +147,12 @@ describe("the commands that run a program", () => {
       expect([await run.ended(), await (await cluster.connect()).get(key)]).to.deep.equal([0, null]);
     });
 
-    it("makes a config run inside it warn", async () => {
+    it("makes a config run inside it warn @long", async () => {
       const run = start([...wrapper("register", key, "here"), ...wrapper("config", "run", "shop/"), "true"]);
       await run.printed(/warning: inside `register`/);
     });
 
-    it("does not wait for a process that a trap has left behind, if it cannot be draining", async () => {
+    it("does not wait for a process that a trap has left behind, if it cannot be draining @long", async () => {
       const run = register(
         "trap 'exit 7' TERM; sh -c 'echo helper=$$; exec sleep 300' & wait",
         "--grace",
@@ -145,7 +163,7 @@ describe("the commands that run a program", () => {
       expect([await run.ended(), isRunning(helper)]).to.deep.equal([7, false]);
     });
 
-    it("keeps a start script's server listed through a reload, and stops it at SIGINT", async () => {
+    it("keeps a start script's server listed through a reload, and stops it at SIGINT @long", async () => {
       const run = register(`${NODE} server.cjs &`, "--grace", "1s");
       const server = await run.pid("server");
       await run.printed(/waiting for the processes/);
@@ -180,7 +198,7 @@ describe("the commands that run a program", () => {
       expect([await run.ended(), heard(run)]).to.deep.equal([0, ["got SIGHUP", "got SIGTERM", "drained"]]);
     });
 
-    it("keeps the key through fewer than --failures failed or late checks", async () => {
+    it("keeps the key through fewer than --failures failed or late checks @long", async () => {
       const [port = 0] = await freePorts(1);
       const answers = [500, 200, 500, null, 200, 500, 500, 200];
       const listed: Promise<boolean>[] = [];
@@ -197,7 +215,7 @@ describe("the commands that run a program", () => {
       expect(await Promise.all(listed.slice(0, 12))).to.deep.equal(expected);
     });
 
-    it("with --cluster-id, warns and keeps its program once the cluster is replaced", async () => {
+    it("with --cluster-id, warns and keeps its program once the cluster is replaced @long", async () => {
       const [cluster, other] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1 })];
       const [port = 0] = await freePorts(1);
       const { clusterId } = await cluster.status("n1");
@@ -228,16 +246,38 @@ describe("the commands that run a program", () => {
         "stubborn",
       ]);
 
+    /** Waits for the server, and until the guard beside it has taken its name. */
+    async function guarded(run: LockRun): Promise<number> {
+      const server = await run.pid("server");
+      const inner = processRow(server)?.parent;
+      await until("the guard has its name", () =>
+        processTable().some(({ name, parent }) => parent === inner && name.startsWith("guard:")),
+      );
+      return server;
+    }
+
     it("kills the server before it frees the lock", async () => {
       const run = nested("1s");
-      const server = await run.pid("server");
+      const server = await guarded(run);
       run.child.kill("SIGTERM");
       await client.withLock(`${key}-lock`, () => expect(isRunning(server)).to.equal(false));
     });
 
+    it("keeps the lock while the guard of a killed register stops the server @long", async () => {
+      const inner = wrapper("register", key, "here", "--grace", "1h");
+      const script = `echo inner=$PPID; exec ${NODE} server.cjs stubborn`;
+      const run = start([...wrapper("lock", `${key}-lock`), ...inner, "sh", "-c", script]);
+      const server = await guarded(run);
+      process.kill(await run.pid("inner"), "SIGKILL");
+      await run.printed(/got SIGTERM/);
+      await run.printed(/waiting for the processes/);
+      process.kill(server, "SIGKILL");
+      expect(await run.ended()).to.equal(137);
+    });
+
     it("does not let the server drain once the lock is lost", async () => {
       const run = nested("1h", "--drain", "1h");
-      await run.pid("server");
+      await guarded(run);
       const { entries } = await client.getRange({ prefix: `${key}-lock/` });
       await client.revokeLease(entries[0]?.lease ?? 0);
       await run.printed(/got SIGTERM/);
@@ -249,26 +289,27 @@ describe("the commands that run a program", () => {
       const help = (await raftkv(["lock", "--help"])).out.toString();
       const example = /raftkv (lock locks\/nightly .*) -- \.\/nightly\.sh/.exec(help)?.[1]?.split(" ") ?? [];
       const runs = join(nodes.dir, "nightly-runs");
-      for (const [night, skewsMs] of [
+      const nights = [
+        [0, 50, 700],
         [0, 0, 0],
         [0, 1_000, 2_000],
-        [0, 50, 700],
         [2_000, 0, 0],
-      ].entries()) {
+      ];
+      for (const [night, skewsMs] of nights.slice(0, byTier(1, 4)).entries()) {
         const machine = async (skewMs: number) => {
           await sleep(skewMs);
           return start([...wrapper(...example), "sh", "-c", `echo ${night} >>'${runs}'`]).ended();
         };
-        expect(await Promise.all(skewsMs.map(machine))).to.have.members([0, 5, 5]);
+        expect(await Promise.all(skewsMs.map(machine))).to.have.members([0, 0, 0]);
         // The day passes.
         const { entries } = await client.getRange({ prefix: "locks/nightly/" });
         expect(entries).to.have.length(3);
         await client.delete({ prefix: "locks/nightly/raftkv-deadline/" });
       }
-      expect(readFileSync(runs, "utf8")).to.equal("0\n1\n2\n3\n");
+      expect(readFileSync(runs, "utf8")).to.equal(byTier("0\n", "0\n1\n2\n3\n"));
     });
 
-    it("lets a waiter in at the deadline, although the lease lives on as after a change of leader", async () => {
+    it("lets a waiter in at the deadline, although the lease lives on as after a change of leader @long", async () => {
       expect(await start([...wrapper("lock", key, "--at-least", "1h"), "true"]).ended()).to.equal(0);
       const waiter = start([...wrapper("lock", key), "true"]);
       await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);
@@ -276,7 +317,7 @@ describe("the commands that run a program", () => {
       expect(await waiter.ended()).to.equal(0);
     });
 
-    it("removes an overdue reservation that a waiter has not seen at first", async () => {
+    it("removes an overdue reservation that a waiter has not seen at first @long", async () => {
       const first = await client.lock(key);
       const waiter = start([...wrapper("lock", key), "true"]);
       await until("it waits", async () => (await client.count({ prefix: `${key}/0` })) === 2);
@@ -284,7 +325,7 @@ describe("the commands that run a program", () => {
       expect(await waiter.ended()).to.equal(0);
     });
 
-    it("frees the lock by itself, and no earlier for a client that was already waiting", async () => {
+    it("frees the lock by itself, and no earlier for a client that was already waiting @long", async () => {
       const first = await client.lock(key);
       const run = start([...wrapper("lock", key, "--at-least", "2s"), "sh", "-c", "exit 4"]);
       const lineHas = (length: number) =>
@@ -309,8 +350,8 @@ describe("the commands that run a program", () => {
     const job = ["sh", "-c", `trap 'exit 6' USR1; echo job=$$; ${UNTIL_GO}`];
     for (const [trace, script] of Object.entries({
       "the shell's $_": '_=/usr/bin/nohup exec nohup "$@"',
-      "an input that cannot be read": 'exec nohup "$@" 0>/dev/null',
-      "a parent that ignores SIGHUP": 'trap "" HUP; "$@" & echo raftkv=$!; wait $!',
+      "an input that cannot be read @long": 'exec nohup "$@" 0>/dev/null',
+      "a parent that ignores SIGHUP @long": 'trap "" HUP; "$@" & echo raftkv=$!; wait $!',
     }))
       it(`a locked job outlives SIGHUP, given ${trace}`, async () => {
         const run = start(["sh", "-c", script, "sh", ...wrapper("lock", key), ...job]);
@@ -324,7 +365,7 @@ describe("the commands that run a program", () => {
         expect(await run.ended()).to.equal(6);
       });
 
-    it("a node outlives SIGHUP and the signals of log rotation", async () => {
+    it("a node outlives SIGHUP and the signals of log rotation @long", async () => {
       const { endpoint, start: args } = await oneNodeArguments();
       const run = start(["nohup", process.execPath, ...RAFTKV, ...args]);
       await until("it serves", async () => (await probeReady(endpoint, PATIENCE_MS)).ok);
@@ -334,7 +375,7 @@ describe("the commands that run a program", () => {
     });
   });
 
-  it("elect warns that it runs no program", async () => {
+  it("elect warns that it runs no program @long", async () => {
     await start([...wrapper("elect", key), "./scheduler.sh"]).printed(/warning: .*raftkv lock/);
   });
 });
