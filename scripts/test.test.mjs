@@ -12,7 +12,7 @@ describe("npm test", () => {
   });
 
   it("runs the compiled file of a source, and nothing else", () => {
-    expect(mochaArguments(["packages/cli/test/input/usage.test.ts", "--bail"])).to.deep.equal([
+    expect(mochaArguments(["packages/cli/test/input/usage.ci.test.ts", "--bail"])).to.deep.equal([
       "packages/cli/dist-test/input/usage.test.js",
       "--bail",
     ]);

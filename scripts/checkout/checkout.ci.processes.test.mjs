@@ -129,7 +129,7 @@ describe("commands of one checkout", () => {
     }));
 });
 
-describe("packing", () => {
+describe("packing @long", () => {
   async function expectToRun(path, shell, flags = []) {
     const project = { ...newProject(join(shell.cwd, "..", "project")), env: shell.env };
     await step(["npm", "install", "--offline", ...flags, join(shell.cwd, path)], project);

@@ -11,7 +11,8 @@ const STAMP = paths.join(ROOT, ".checkout", "bundle");
 /** The command has this exit code for its own faults. */
 const BROKEN_BUILD = 70;
 
-const namesIn = (folder) => (existsSync(paths.join(ROOT, folder)) ? readdirSync(paths.join(ROOT, folder)) : []);
+const namesIn = (folder) =>
+  existsSync(paths.join(ROOT, folder)) ? readdirSync(paths.join(ROOT, folder)) : [];
 const inPackages = (...names) =>
   namesIn("packages").flatMap((folder) => names.map((name) => `packages/${folder}/${name}`));
 

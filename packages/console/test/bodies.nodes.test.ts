@@ -49,7 +49,7 @@ async function withAnn(settings: object): Promise<{ cluster: Cluster; ticket: st
 }
 
 describe("the bodies of the console's calls (C5, C7)", () => {
-  it("a body of the wrong shape or size is refused before it is parsed @ci", async () => {
+  it("a body of the wrong shape or size is refused before it is parsed @long", async () => {
     const cluster = await startConsole();
     const causes: [string, string, RegExp][] = [
       ["put", "[".repeat(MIB), /^INVALID_ARGUMENT: .*not a JSON object/],
@@ -65,7 +65,7 @@ describe("the bodies of the console's calls (C5, C7)", () => {
     expect(await (await visit(cluster))("put", densest)).to.include({ isDone: true });
   });
 
-  it("one user's unfinished bodies get only a share of the memory budget, so another's put succeeds @ci", async () => {
+  it("one user's unfinished bodies get only a share of the memory budget, so another's put succeeds @long", async () => {
     const { cluster, ticket } = await withAnn({ maxPartialBytes: "64MiB" });
     const puts = Array.from({ length: 8 }, () => new Unfinished(cluster, ticket, 9 * MIB));
     await Promise.all(puts.map(({ sent }) => sent));

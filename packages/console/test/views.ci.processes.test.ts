@@ -170,7 +170,7 @@ describeInBrowser("the console's views", () => {
     expect(await page.content()).to.not.contain("team/");
   });
 
-  it("asks for a login again when the password changes, and then reloads what was refused", async () => {
+  it("asks for a login again when the password changes, and then reloads what was refused @long", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     await client.put("team/a", "first");
@@ -187,7 +187,7 @@ describeInBrowser("the console's views", () => {
     await see(page, "second");
   });
 
-  it("is used by keyboard, and shows a value in three forms", async () => {
+  it("is used by keyboard, and shows a value in three forms @long", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     for (const key of ["a/Needle", "b/hay", "c/needles"]) await client.put(key, '{"n":1}');
@@ -237,7 +237,7 @@ describeInBrowser("the console's views", () => {
     await until("the job has run again", () => runs === 2);
   });
 
-  it("pauses a queue, retries all its dead jobs, finds and removes one, and ends a schedule", async () => {
+  it("pauses a queue, retries all its dead jobs, finds and removes one, and ends a schedule @long", async () => {
     const cluster = await startConsole();
     const queue = (await cluster.connect()).queue("mail");
     await Promise.all(Array.from({ length: 77 }, (_, at) => queue.add(at, { id: `job-${at}`, attempts: 1 })));
@@ -273,7 +273,7 @@ describeInBrowser("the console's views", () => {
     expect(await queue.status()).to.include({ waiting: 77, dead: 0, paused: true });
   });
 
-  it("keeps a confirmation dialog open until its request is answered", async () => {
+  it("keeps a confirmation dialog open until its request is answered @long", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     await client.put("a/1", "");
@@ -291,7 +291,7 @@ describeInBrowser("the console's views", () => {
     expect(await client.count({ prefix: "a/" })).to.equal(2);
   });
 
-  it("creates a key, exports a prefix that `raftkv import` reads, and deletes it after naming the count", async () => {
+  it("creates a key, exports a prefix that `raftkv import` reads, and deletes it after naming the count @long", async () => {
     const [cluster, target] = [await startConsole(), await startCluster({ nodes: 1, processes: true })];
     const client = await cluster.connect();
     await client.put(Buffer.from("a/\xff", "latin1"), Uint8Array.of(0, 255));
@@ -339,7 +339,7 @@ describeInBrowser("the console's views", () => {
     expect(await client.count({ prefix: "" })).to.equal(1);
   });
 
-  it("suggests a shell-safe `kv del --in-steps` command if a prefix has too many keys", async () => {
+  it("suggests a shell-safe `kv del --in-steps` command if a prefix has too many keys @long", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     const words = {
@@ -360,7 +360,7 @@ describeInBrowser("the console's views", () => {
     }
   });
 
-  it("parses a large value when the typing pauses, and not at each keystroke", async () => {
+  it("parses a large value when the typing pauses, and not at each keystroke @long", async () => {
     const cluster = await startConsole();
     await (await cluster.connect()).put("large", JSON.stringify(Array(5_000).fill("text"), null, 1));
     const page = await openPage(urlOf(cluster, "#/keys?key=large"));
@@ -385,7 +385,7 @@ describeInBrowser("the console's views", () => {
     await see(page, "The value is no longer valid JSON.");
   });
 
-  it("moves the leadership, and links to the other nodes when its own node dies", async () => {
+  it("moves the leadership, and links to the other nodes when its own node dies @long", async () => {
     const cluster = await startConsole({ nodes: 3 });
     const next = (await cluster.leader()).name === "n2" ? "n3" : "n2";
     const page = await openPage(urlOf(cluster, "#/members"));

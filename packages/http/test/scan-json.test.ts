@@ -24,7 +24,7 @@ const messagesOf = (text: string): string[] =>
   splitMessages(Buffer.from(text), "application/json", 100).map((bytes) => Buffer.from(bytes).toString());
 
 describe("splitMessages, for a JSON body", () => {
-  it("agrees with JSON.parse on random texts with up to one wrong character @ci", () => {
+  it("agrees with JSON.parse on random texts with up to one wrong character @long", () => {
     const random = new Random(seed());
     for (let round = 0; round < 20_000; round += 1) {
       const valid = randomJson(random, 3);

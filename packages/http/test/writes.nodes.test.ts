@@ -133,7 +133,7 @@ describe("durableStreams: writes", () => {
 
   // A request is far ahead from number 5 on, which a client's default pipeline cannot explain. Up to 64 requests wait,
   // and get 400 if their epoch never starts. The others get 409 without waiting that long.
-  it("lets a limited number of far-ahead requests wait for their epoch to start, then answers 400 @ci", async () => {
+  it("lets a limited number of far-ahead requests wait for their epoch to start, then answers 400 @long", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT);
     await site.send("POST", "log", producer(0, 0), "old ");

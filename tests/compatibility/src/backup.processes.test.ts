@@ -12,7 +12,7 @@ import { expectJobsGoOn } from "./stored/jobs.js";
 import { readStreams, tryLogins } from "./stored/streams-and-users.js";
 
 for (const { archive, version } of RECORDED) {
-  describe(`the continuous backup of ${version}`, () => {
+  describe(`the continuous backup of ${version}${version === RECORDED.at(-1)?.version ? "" : " @ci"}`, () => {
     let folder: string;
     let expected: Expected;
 

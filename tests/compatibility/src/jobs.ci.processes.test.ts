@@ -21,7 +21,6 @@ const works = (line: string): boolean =>
   spawnSync("sh", ["-c", line], { stdio: "ignore", timeout: PATIENCE_MS }).status === 0;
 
 describe(`a script runs under this build as under ${RELEASE.version}, and its daemons as alone (C24)`, function () {
-  this.timeout(300_000);
   let place: Place;
   let released: Build;
   before(async function () {

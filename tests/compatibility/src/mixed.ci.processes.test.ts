@@ -26,8 +26,8 @@ async function useStreamsAndUsers(cluster: MixedCluster, builds: Record<string, 
 }
 
 for (const release of RELEASES) {
-  describe(`${release.version}, built from git's history, beside today's build`, function () {
-    this.timeout(300_000);
+  const mark = release === RELEASES[0] || release === RELEASES.at(-1) ? "" : " @long";
+  describe(`${release.version}, built from git's history, beside today's build${mark}`, function () {
     let released: Build;
 
     before(async function () {

@@ -126,8 +126,7 @@ async function restoreAndStart(folder: string) {
 }
 
 for (const release of RELEASES) {
-  describe(`what ${release.version} stored`, function () {
-    this.timeout(180_000);
+  describe(`what ${release.version} stored${release === RELEASES.at(-1) ? "" : " @ci"}`, function () {
     storedTests(release);
   });
 }
@@ -203,7 +202,7 @@ function storedTests(release: Release): void {
     it("gives a retry the first answer, from a session in its log (F3)", () =>
       expectRetryAnsweredAsBefore(expected.directory.unconfirmed.inLog));
 
-    it("takes writes and a checkpoint, and has old and new after another kill @ci", async () => {
+    it("takes writes and a checkpoint, and has old and new after another kill @long", async () => {
       const endpoint = await ensureRunning();
       const { revision, hashes } = expected.directory.contents;
       await withClient(endpoint, (client) => client.put("key/0001", "in today's checkpoint"));
@@ -230,7 +229,7 @@ function storedTests(release: Release): void {
     });
 
     if (release.queueLayout !== null)
-      it("has its jobs in every state, and a worker runs each once @ci", async () =>
+      it("has its jobs in every state, and a worker runs each once @long", async () =>
         withClient(await ensureRunning(), expectJobsGoOn));
   });
 

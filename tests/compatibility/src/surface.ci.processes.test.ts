@@ -9,8 +9,6 @@ import { exportFacts } from "./surface/names.js";
 import { PARTS } from "./surface/parts.js";
 
 describe("today's build still has what a program written against a release uses", function () {
-  this.timeout(180_000);
-
   // The command runs in this process, so any warnings meant for its user arrive here.
   const warnings: string[] = [];
   const note = ({ code, message }: Error & { code?: string }): void => {

@@ -13,7 +13,6 @@ const RELEASE = RELEASES[6];
 const FLEET = "shop/ --lock locks/shop";
 
 describe(`the commands of ${RELEASE.version} and of this build`, function () {
-  this.timeout(300_000);
   let nodes: LocalNodes;
   let released: Build;
   before(async function () {

@@ -101,7 +101,7 @@ async function hunt(mutant: Mutant, search: Search): Promise<boolean> {
   return false;
 }
 
-/** Runs the mutant's `*.sim.test.ts` files, first with the mutant and then without it, and prints the verdict. */
+/** Runs the tests that CI has in the mutant's files, first with the mutant and then without it, and prints the verdict. */
 function runTests(mutant: Mutant, tests: readonly string[], seed: number): boolean {
   const title = `${mutant.rule} ${mutant.says}`;
   const patch = { ...mutant, file: `packages/${mutant.file}` };
@@ -113,7 +113,7 @@ function runTests(mutant: Mutant, tests: readonly string[], seed: number): boole
       encoding: "utf8",
       env: { ...process.env, RAFTKV_SEED: String(seed), RAFTKV_TEST_PATCHES: JSON.stringify(patches) },
     });
-  const failed = /^ +1\) (.+)$/m.exec(test([patch], "--bail").stdout)?.[1];
+  const failed = /^ +1\) (.+)$/m.exec(test([patch], "--bail", "--fgrep", " @long", "--invert").stdout)?.[1];
   const isCaught = failed !== undefined && test([], "--fgrep", failed).status === 0;
   log(
     `${title}: ${isCaught ? `fails "${failed}"` : failed === undefined ? "survives" : "its test fails without it too"}`,

@@ -4,7 +4,7 @@ import { hasReleasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { byTier, seed } from "@raftkv/kit";
 import { expect } from "chai";
 
-const SEEDS = byTier(2, 25);
+const SEEDS = byTier(1, 25);
 const REPEATED = byTier(1, 4);
 
 interface Run {
@@ -30,33 +30,31 @@ const runSeeds = (from: number, count: number): Promise<Run> =>
 const tracesOf = ({ output }: Run): string[] => output.match(/(?<=^seed \d+ trace )\w+$/gm) ?? [];
 
 describe("The simulator of whole nodes", function () {
-  // Each run computes for up to two minutes, and gets only a part of a processor beside the other tests.
-  this.timeout(600_000);
   const from = seed();
-  let first: Run;
+  let running: Promise<Run> | undefined;
+  const firstRun = (): Promise<Run> => (running ??= runSeeds(from, SEEDS));
 
-  before(async () => {
-    first = await runSeeds(from, SEEDS);
-  });
-
-  it(`finds no fault in ${SEEDS} seeds from ${from} on`, () => {
+  it(`finds no fault in ${SEEDS} seeds from ${from} on, and gives each a trace of its own`, async () => {
+    const first = await firstRun();
     expect(first.code, first.output).to.equal(0);
-    expect(first.output).to.include(`${SEEDS} seeds, ${SEEDS} passed, 0 failed`);
-  });
-
-  it("gives each seed a trace of its own", () => {
+    expect(first.output).to.include(`${SEEDS} passed, 0 failed`);
     expect(new Set(tracesOf(first)).size).to.equal(SEEDS);
   });
 
-  it("gives a seed the same trace when another process replays it alone and with its log @ci", async () => {
+  it("finds no fault in the next seed @ci", async () => {
+    const { code, output } = await runSeeds(from + SEEDS, 1);
+    expect(code, output).to.equal(0);
+  });
+
+  it("gives a seed the same trace when another process replays it alone and with its log @long", async () => {
     const { output } = await run("main.js", "--whole", "--seed", from + SEEDS - 1, "--log");
     expect(output).to.include("the faults are over");
     expect(/^trace (\w+)$/m.exec(output)?.[1])
       .to.be.a("string")
-      .and.equal(tracesOf(first).at(-1));
+      .and.equal(tracesOf(await firstRun()).at(-1));
   });
 
-  it("finds no fault in a queue that it shares with 0.3.0 (C17 to C19) @ci", async function () {
+  it("finds no fault in a queue that it shares with 0.3.0 (C17 to C19) @long", async function () {
     if (!hasReleasedClient()) this.skip();
     const seeds = ["--from", from, "--seeds", 3, "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "queue", "--released", ...seeds);
@@ -75,8 +73,10 @@ describe("The simulator of whole nodes", function () {
     expect(code, output).to.equal(0);
   });
 
-  it("gives seeds the same traces after other earlier seeds @ci", async () => {
+  it("gives seeds the same traces after other earlier seeds @long", async () => {
     const again = tracesOf(await runSeeds(from + SEEDS - REPEATED, REPEATED));
-    expect(again).to.have.length(REPEATED).and.deep.equal(tracesOf(first).slice(-REPEATED));
+    expect(again)
+      .to.have.length(REPEATED)
+      .and.deep.equal(tracesOf(await firstRun()).slice(-REPEATED));
   });
 });

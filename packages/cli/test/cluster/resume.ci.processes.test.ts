@@ -81,7 +81,7 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.rows()).map(({ mode }) => mode)).to.deep.equal(["sync", "sync", "sync"]);
   });
 
-  it("is named by a start in a folder below, and by one that wants its ports", async () => {
+  it("is named by a start in a folder below, and by one that wants its ports @long", async () => {
     const cwd = join(here.cwd, "below");
     mkdirSync(cwd);
     const start = "cluster start --detach --nodes 1 --peer-port 0 --client-port";
@@ -92,7 +92,7 @@ describe("a cluster of real processes that was stopped", () => {
     expect(err).to.contain(`instead of the one in ${here.directory}`).and.contain("FSM_SYNC_MODE=nosync");
   });
 
-  it("keeps its files out of git", function () {
+  it("keeps its files out of git @long", function () {
     const git = (...args: string[]) =>
       spawnSync("git", args, { cwd: here.cwd, encoding: "utf8", env: { PATH: process.env["PATH"] } });
     if (git("init").status !== 0) this.skip();
@@ -100,7 +100,7 @@ describe("a cluster of real processes that was stopped", () => {
     expect(git("status", "--porcelain").stdout).to.equal("?? mine\n");
   });
 
-  it("resumes without a member that is lost, says so, and does not list it as running", async () => {
+  it("resumes without a member that is lost, says so, and does not list it as running @long", async () => {
     await here.must("cluster stop");
     rmSync(join(here.directory, "n3"), { recursive: true });
     expect((await here.run("cluster start-node n3")).err).to.contain(
@@ -126,12 +126,12 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
-  it("has its nodes log JSON where it was started with --json, which is how a program starts it", () => {
+  it("has its nodes log JSON where it was started with --json, which is how a program starts it @long", () => {
     for (const node of ["n1", "n2"])
       expect(JSON.parse(here.logLines(node).at(-1) ?? "")).to.include({ node, group: 1 });
   });
 
-  it("`cluster start-node` exits with the node's code 76 and a one-line reason if the WAL is damaged", async () => {
+  it("`cluster start-node` exits with the node's code 76 and a one-line reason if the WAL is damaged @long", async () => {
     await here.must("cluster kill n2");
     const dump = (await here.must(`wal dump ${join(here.directory, "n2")} --json`)).out.toString();
     const record = JSON.parse(dump.split("\n", 1)[0] ?? "") as { file: string; offset: number };
@@ -154,7 +154,7 @@ describe("a cluster of real processes that has removed all members but one", () 
   });
   after(() => here.close());
 
-  it("resumes with the remaining member, although that is no majority of the original members", async () => {
+  it("resumes with the remaining member, although that is no majority of the original members @long", async () => {
     await here.must(`cluster start --detach --nodes 2 ${FREE_PORTS}`);
     await here.must("kv put k v");
     await here.must("member remove n2");

@@ -27,7 +27,7 @@ describe("an export that takes long", () => {
     await run(["import"], { input: Buffer.from(text) });
   }
 
-  it("contains the state at its revision, even if that revision is compacted meanwhile (S8) @ci", async () => {
+  it("contains the state at its revision, even if that revision is compacted meanwhile (S8) @long", async () => {
     const old = "old".padEnd(100, ".");
     await putAll(old);
     const atFirstOutput = async (): Promise<void> => {
@@ -75,7 +75,7 @@ describe("raftkv export", () => {
       expect(await warning(line)).to.equal("");
   });
 
-  it("--revision exports the times to live of that revision, on every page @ci", async () => {
+  it("--revision exports the times to live of that revision, on every page @long", async () => {
     const many = Array.from({ length: 12_000 }, (_, at) => ({
       key: `s/many/${at}`,
       value: "",

@@ -91,7 +91,7 @@ describe("raftkv config watch and run", () => {
     expect(await start("watch shop", ["no-such-program"]).ended()).to.equal(127);
   });
 
-  it("both wait for a majority at their start, unless stale settings will do", async () => {
+  it("both wait for a majority at their start, unless stale settings will do @long", async () => {
     const { apply, cluster, start } = await world(3);
     await apply("POOL=1");
     await cluster.settled();
@@ -192,7 +192,7 @@ describe("raftkv config watch and run", () => {
     expect(await client.get("shop/lock/restarting")).to.equal(null);
   });
 
-  it("the turn passes on only when the check answers, and a thread dump ends nothing", async () => {
+  it("the turn passes on only when the check answers, and a thread dump ends nothing @long", async () => {
     const { apply, client, start, status } = await world(1);
     await apply("POOL=1");
     expect((await status("")).out).to.include("no copy of shop/ is registered");
@@ -226,7 +226,7 @@ describe("raftkv config watch and run", () => {
     await copies[0]?.printed(/warning: the setting "POOL" is left out/);
   });
 
-  it("no copy begins its turn after another has crashed with the release", async () => {
+  it("no copy begins its turn after another has crashed with the release @long", async () => {
     const { apply, start, status } = await world(1);
     await apply("POOL=1");
     const line = "run shop --lock shop/lock --min-uptime 200ms";
@@ -242,7 +242,7 @@ describe("raftkv config watch and run", () => {
     expect(waiting.output()).not.to.include("pool 2");
   });
 
-  it("status names an overriding variable, and leads a lone copy back past two bad releases", async () => {
+  it("status names an overriding variable, and leads a lone copy back past two bad releases @long", async () => {
     const { apply, cluster, must, start, status } = await world(1);
     const endpoints = `--endpoints ${cluster.endpoints.join()}`;
     expect(await apply("POOL=20\nSET=1")).to.include(endpoints);
@@ -258,7 +258,7 @@ describe("raftkv config watch and run", () => {
     expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20, SET: 1 });
   });
 
-  it("status takes no copy that overrides the bad setting for proof", async () => {
+  it("status takes no copy that overrides the bad setting for proof @long", async () => {
     const { apply, must, start, status } = await world(1);
     await apply("POOL=20");
     for (const env of [{}, { POOL: "5" }])
@@ -271,7 +271,7 @@ describe("raftkv config watch and run", () => {
     expect(JSON.parse(await must(show))).to.deep.equal({ POOL: 20 });
   });
 
-  it("an undone release blocks no other, although its failed copy was stopped", async () => {
+  it("an undone release blocks no other, although its failed copy was stopped @long", async () => {
     const { apply, start, status } = await world(1);
     await apply("POOL=20");
     const copies = ["x", "y"].map((name) =>
@@ -290,7 +290,7 @@ describe("raftkv config watch and run", () => {
     expect(await status("--wait")).to.include({ code: 0 });
   });
 
-  it("watch leaves a file alone that has more than a new cluster", async () => {
+  it("watch leaves a file alone that has more than a new cluster @long", async () => {
     const { apply, start } = await world(1);
     writeFileSync(join(cwd(), "kept.json"), '{"A": 1}');
     const watch = start("watch shop --to kept.json", ["cat", "kept.json"]);

@@ -15,7 +15,7 @@ async function linesIn(client: Client, name: string): Promise<string[]> {
 }
 
 describe("stream append from a pipe that stays open", () => {
-  it("waits out a lost majority and appends each line exactly once (F3), unless --timeout is given @ci", async () => {
+  it("waits out a lost majority and appends each line exactly once (F3), unless --timeout is given @long", async () => {
     const cluster = await startCluster({ nodes: 2 });
     const client = await cluster.connect();
     const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
@@ -54,7 +54,7 @@ describe("stream append from a pipe that stays open", () => {
     expect(await linesIn(client, "log")).to.deep.equal(lines);
   });
 
-  it("gives up in an outage once its producer has ended, even with megabytes unread @ci", async () => {
+  it("gives up in an outage once its producer has ended, even with megabytes unread @long", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const client = await cluster.connect();
     const append = new Command("stream append log", { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });

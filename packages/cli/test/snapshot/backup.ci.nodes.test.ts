@@ -79,7 +79,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     return file;
   }
 
-  it("a follower's snapshot under load has every acknowledged write, and restores to the same hash", async () => {
+  it("a follower's snapshot under load has every acknowledged write, and restores to the same hash @long", async () => {
     const load = startLoad(client);
     await until("there is load", () => load.acknowledged.size > 300);
     const lease = await client.lease({ ttlSeconds: 600 });

@@ -40,7 +40,7 @@ describe("time that passes while no node runs (F11)", () => {
   const settings = { historyKeepMs: 7 * DAY_MS };
   afterEach(() => void (Date.now = trueNow));
 
-  it("overdue keys, records and history expire at the restart, but leases and new writes do not @ci", async () => {
+  it("overdue keys, records and history expire at the restart, but leases and new writes do not @long", async () => {
     const cluster = await startCluster({ settings });
     const client = await cluster.connect();
     const revision = await fill(client);

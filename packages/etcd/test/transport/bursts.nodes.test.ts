@@ -24,7 +24,7 @@ describe("a burst of gRPC requests that exceeds the node's memory (E5)", () => {
 
   // A request fits one frame, fits the usual window, or exceeds it.
   for (const bytes of [12_000, 16_384, 40_000]) {
-    it(`is slowed and completed beside renewals, with values of ${bytes} bytes @ci`, async () => {
+    it(`is slowed and completed beside renewals, with values of ${bytes} bytes @long`, async () => {
       const usualWindow = session.remoteSettings.initialWindowSize as number;
       // On a busy machine the client looks distant, and its long messages may earn it a wide window.
       const hasWindow = (): boolean => (session.remoteSettings.initialWindowSize ?? 0) >= usualWindow;

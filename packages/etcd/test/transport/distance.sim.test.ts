@@ -47,7 +47,7 @@ describe("etcd's API over long links", () => {
       for (let left = 5; left > 0; left -= 1) expect(Math.floor(await put(1e6))).to.equal(1);
     }));
 
-  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5) @ci", () =>
+  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5) @long", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const [first, second, third] = [
         await farClient(cluster),
@@ -66,7 +66,7 @@ describe("etcd's API over long links", () => {
       expect(await second.twoLongPuts()).to.deep.equal(STAYED_NARROW);
     }));
 
-  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5) @ci", () =>
+  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5) @long", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put, twoLongPuts } = await farClient(cluster);
       expect(await twoLongPuts()).to.deep.equal(WIDENED);
@@ -75,7 +75,7 @@ describe("etcd's API over long links", () => {
       expect((await twoLongPuts())[1]).to.equal(1);
     }));
 
-  it("answers 256 concurrent writers after one round trip to the leader and one to a follower @ci", () =>
+  it("answers 256 concurrent writers after one round trip to the leader and one to a follower @long", () =>
     simulate({}, async (cluster) => {
       const { put } = await farClient(cluster);
       const averageOfThreePuts = async (_: unknown, at: number): Promise<number> => {
@@ -86,7 +86,7 @@ describe("etcd's API over long links", () => {
       expect(Math.max(...trips)).to.be.below(2.5);
     }));
 
-  it("sends a restarted follower megabytes in each round trip @ci", () =>
+  it("sends a restarted follower megabytes in each round trip @long", () =>
     simulate({ settings: { walSegmentBytes: "4MiB" } }, async (cluster) => {
       const { leader, put } = await farClient(cluster);
       const follower = cluster.others(leader)[0] as string;

@@ -20,7 +20,7 @@ async function hiddenCluster(settings: Readonly<Record<string, string>>) {
 }
 
 describe("a relayed client (C13)", () => {
-  it("acts as its certificate's user, and writes to its own cluster instead of the advertised one @ci", async () => {
+  it("acts as its certificate's user, and writes to its own cluster instead of the advertised one @long", async () => {
     const { cluster, follower, other } = await hiddenCluster({ ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
     const options = { endpoints: [cluster.endpoint(follower)], tls: clientTls() };
     const { auth } = await cluster.connect({ ...options, user: "root", password: "of root" });
@@ -40,7 +40,7 @@ describe("a relayed client (C13)", () => {
     expect((await other.status("n1")).keys).to.equal(0);
   });
 
-  it("needs a certificate if the leader wants one, although the relaying node does not @ci", async () => {
+  it("needs a certificate if the leader wants one, although the relaying node does not @long", async () => {
     const { cluster, follower } = await hiddenCluster({ ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
     const { clientCertificates } = cluster.option(follower);
     cluster.change(follower, { clientCertificates: { ...clientCertificates!, ca: null } });

@@ -109,7 +109,7 @@ describe("entry sizes in LogShape and SizeSums", () => {
   });
 
   for (const seed of byTier([1], [1, 2, 3])) {
-    it(`endWithin and bytesIn stay within the error bound after truncation and compaction (seed ${seed}) @ci`, () => {
+    it(`endWithin and bytesIn stay within the error bound after truncation and compaction (seed ${seed}) @long`, () => {
       const random = createRandom(seed);
       const checked = new CheckedLog(random);
       const { log } = checked;

@@ -69,7 +69,7 @@ async function expectAllFound(reads: UnmappedReads, expected: Values): Promise<v
 describe("UnmappedReads, which reads single changes directly from LevelDB's table files", () => {
   afterEach(removeDirectories);
 
-  it("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated @ci", () =>
+  it("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated @long", () =>
     withSeeds(1, async (random) => {
       const location = join(await makeDirectory(), "level");
       const level = new CheckedLevel(await openLevel(location, OPTIONS));

@@ -78,7 +78,7 @@ describe("Store's in-memory key index and value cache", () => {
   });
 
   for (const isCompacted of [false, true]) {
-    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction @ci`, async () => {
+    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction @long`, async () => {
       const store = await open({ headerBytesMax: 2 ** 20 });
       const empty = await indexBytes(store);
       for (let round = 0; round < 3; round++) {
@@ -161,7 +161,7 @@ describe("Store's in-memory key index and value cache", () => {
     expect(store.cachedBytes).to.be.below(liveBytes / 4);
   });
 
-  it("S15: shrinking changes no read, at the current or at an old revision @ci", async () => {
+  it("S15: shrinking changes no read, at the current or at an old revision @long", async () => {
     await withSeeds(2, async (random) => {
       const options = { headerBytesMax: random.pick([3_000, 30_000]), memtableBytesMax: 8_000 };
       const keys = [...keysFrom(0, 100), ...keysFrom(0, 30, numbered)];

@@ -7,7 +7,7 @@ import { Requests } from "./requests.js";
 const LIMIT_MS = 280_000;
 
 describe("etcd and raftkv beside each other", () => {
-  it("both answer random requests alike @ci", function () {
+  it("both answer random requests alike @long", function () {
     const check = fileURLToPath(new URL("main.js", import.meta.url));
     const args = [check, "--operations", "200", "--grpc-seed", "3"];
     const options = { encoding: "utf8", timeout: LIMIT_MS } as const;

@@ -1,16 +1,15 @@
 import { assert } from "chai";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
+import { byTier, seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
 import { hasReleasedClient } from "./testbed/released.js";
 
-const TIME_MS = 30_000;
+const TIME_MS = byTier(15_000, 30_000);
 /** The shortest run has time for one or two wipes. */
 const WIPES_TIME_MS = 10_000;
 
 describe("a run against real processes", function () {
-  this.timeout(600_000);
   let out = "";
 
   before(() => {
@@ -64,7 +63,7 @@ describe("a run against real processes", function () {
     assert.equal(verdict.answered, verdict.operations, lines.join("\n"));
   });
 
-  it("loses nothing while members are wiped under --auto, and ends with three voters (R30)", async () => {
+  it("loses nothing while members are wiped under --auto, and ends with three voters (R30) @long", async () => {
     const lines: string[] = [];
     const { verdict } = await run(
       {

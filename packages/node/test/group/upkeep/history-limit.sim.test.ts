@@ -19,7 +19,7 @@ async function replaceKey(cluster: SimulatedCluster): Promise<() => Promise<bool
 }
 
 describe("the cluster-wide history limit (POST /v1/admin/history)", () => {
-  it("overrides the nodes' settings under every leader and after restarts, until it is unset @ci", () =>
+  it("overrides the nodes' settings under every leader and after restarts, until it is unset @long", () =>
     simulate({ settings: { historyKeepMs: 100 } }, async (cluster, leader) => {
       const [follower = ""] = cluster.others(leader.name);
       expect(await setLimit(cluster, follower, "forever")).to.include({ keepMs: 0, source: "cluster" });
@@ -47,7 +47,7 @@ describe("the cluster-wide history limit (POST /v1/admin/history)", () => {
       expect((await cluster.status(follower)).history).to.include({ keepMs: 300, source: "cluster" });
     }));
 
-  it("is recommended in a single warning, if there is none and history is most of the store @ci", () =>
+  it("is recommended in a single warning, if there is none and history is most of the store @long", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       for (let count = 0; count < 40; count++) await client.put("key", "x".repeat(500_000));

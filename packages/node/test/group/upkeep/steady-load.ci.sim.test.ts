@@ -119,10 +119,14 @@ async function lateWork(cluster: SimulatedCluster, client: Client, leader: strin
   return Object.entries(isDone).flatMap(([work, done]) => (done ? [] : work));
 }
 
+/** CI tries the loads that can starve expiry and trimming. */
+const isShort = (load: string, roundTripMs: number): boolean =>
+  roundTripMs > 0 && /leases|expire|many streams/.test(load);
+
 describe("background work under a steady load (C29)", () => {
   for (const roundTripMs of [0, 100])
     for (const [what, load] of Object.entries(LOADS))
-      it(`keeps up beside ${what}, with ${roundTripMs} ms between the members`, () =>
+      it(`keeps up beside ${what}, with ${roundTripMs} ms between the members${isShort(what, roundTripMs) ? "" : " @long"}`, () =>
         simulate(
           { settings: { ...SETTINGS, backupEveryMs: 1_000 }, patches: SMALL_STEPS },
           (cluster, { name }) =>
@@ -140,7 +144,7 @@ describe("background work under a steady load (C29)", () => {
       Promise.all([1, 2, 3, 4].map(() => client.stream("load-0").append([{ body: "x" }]))),
   } satisfies Record<string, Load>;
   for (const [work, load] of Object.entries(overloads))
-    it(`reports ${work} for as long as even its largest steps do not keep up`, () =>
+    it(`reports ${work} for as long as even its largest steps do not keep up${work === "lease expiry" ? "" : " @long"}`, () =>
       simulate(
         { settings: { electionTimeoutMs: 3_000, maxLeaseExpiryKeys: 10 }, patches: SMALL_STEPS },
         async (cluster, { name }) => {
@@ -158,7 +162,7 @@ describe("background work under a steady load (C29)", () => {
     original: "await nextTurn();",
     replacement: "await briefPause(50);",
   };
-  it("reports garbage collection for as long as it loses ground", () =>
+  it("reports garbage collection for as long as it loses ground @long", () =>
     simulate(
       {
         nodes: 1,
@@ -177,7 +181,7 @@ describe("background work under a steady load (C29)", () => {
       },
     ));
 
-  it("slows a heavy writer until overdue work has caught up, and never stops it", () =>
+  it("slows a heavy writer until overdue work has caught up, and never stops it @long", () =>
     simulate({ settings: { electionTimeoutMs: 3_000 }, patches: SMALL_STEPS }, (cluster) =>
       beside(
         cluster,
@@ -226,7 +230,7 @@ describe("background work under a steady load (C29)", () => {
     scaled("node/src/backup/ship/shipper", "SNAPSHOT_AFTER_BYTES = ", "256 * 1024 * 1024", 2_000_000),
   ];
   for (const limit of [{}, { snapshotBytesPerSecond: 65_536 }])
-    it(`paces a backup's late snapshot only by the operator's limit: ${JSON.stringify(limit)}`, () =>
+    it(`paces a backup's late snapshot only by the operator's limit: ${JSON.stringify(limit)} @long`, () =>
       simulate({ settings: { ...BACKUP, ...limit, backupEveryMs: 200 }, patches: slowByDefault }, (cluster) =>
         beside(cluster, LOADS["large values"] as Load, 0, async () => {
           await pause(2_000);

@@ -48,7 +48,7 @@ function describeEvents(log: WatchLog): string[] {
 describe("watches (F6)", () => {
   const range = prefixRange(bytes("k"));
 
-  it("use bounded memory and delay no other client while their client does not read, and resume afterwards @ci", async () => {
+  it("use bounded memory and delay no other client while their client does not read, and resume afterwards @long", async () => {
     // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
     const endpoint = await startNode({ watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
     const [slow, quick] = [await connectWatcher(endpoint), await connectWatcher(endpoint)];

@@ -64,7 +64,7 @@ describe("a fault that strikes", () => {
     return nemesis.strike({ cluster, random: new Random(1), signal, over: signal });
   };
 
-  it("tells that it harmed nodes that run, and that it met nothing where none does @ci", async () => {
+  it("tells that it harmed nodes that run, and that it met nothing where none does @long", async () => {
     const { names, network } = cluster;
     await until("a majority is up", () => cluster.hasMajority);
     cluster.pause("n1");
@@ -87,7 +87,7 @@ describe("a fault that strikes", () => {
     assert.isFalse(await (await strike(kill)).end(), "a kill");
   });
 
-  it("ends an endless wait when a node exits unasked @ci", async () => {
+  it("ends an endless wait when a node exits unasked @long", async () => {
     cluster.start("n1");
     const waited = cluster.unlessBroken(new Promise<never>(() => {})).catch(String);
     await cluster.processes.kill("n1");

@@ -50,14 +50,14 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", () =
   }
 
   for (const mode of ["nosync", "sync"] as const) {
-    it(`lose nothing that was acknowledged, and are equal to a replay of the whole log: ${mode}`, async () => {
+    it(`lose nothing that was acknowledged, and are equal to a replay of the whole log: ${mode}${mode === "sync" ? " @long" : ""}`, async () => {
       const all = await reports(ROUNDS, mode, null);
       expect(all.flatMap(({ wrong }) => wrong)).to.deep.equal([]);
       expect(all).to.have.length(ROUNDS);
     });
   }
 
-  it("a log that is not synced is noticed (--control no-fsync)", async () => {
+  it("a log that is not synced is noticed (--control no-fsync) @long", async () => {
     const all = await reports(CONTROL_ROUNDS, "nosync", "no-fsync");
     expect(all.flatMap(({ wrong }) => wrong)).not.to.have.length(0);
   });

@@ -2,9 +2,9 @@
 // that show only then name a test.
 import type { Mutant } from "@raftkv/kit";
 
-const FORMING = ["packages/node/test/peer/auto-forming.sim.test.ts"];
-const REPLACEMENT = ["packages/node/test/group/members/replacement.sim.test.ts"];
-const WHICH_CLUSTER = ["packages/node/test/peer/which-cluster.sim.test.ts"];
+const FORMING = ["packages/node/test/peer/auto-forming.ci.sim.test.ts"];
+const REPLACEMENT = ["packages/node/test/group/members/replacement.ci.sim.test.ts"];
+const WHICH_CLUSTER = ["packages/node/test/peer/which-cluster.ci.sim.test.ts"];
 
 export const AUTO_MUTANTS: readonly Mutant[] = [
   {
@@ -13,7 +13,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     file: "node/src/peer/formation/formation.ts",
     original: "if (drill !== null) return drill;",
     replacement: "",
-    tests: ["packages/node/test/recovery/returning.sim.test.ts"],
+    tests: ["packages/node/test/recovery/returning.ci.sim.test.ts"],
   },
   {
     rule: "R31",

@@ -1,7 +1,7 @@
 // Bugs that lose no data, but keep a member out, stop the writes or let work pile up while the cluster is busy.
 import type { Mutant } from "@raftkv/kit";
 
-const tests = ["packages/node/test/group/availability.sim.test.ts"];
+const tests = ["packages/node/test/group/availability.ci.sim.test.ts"];
 const STEADY_LOAD = ["packages/node/test/group/upkeep/steady-load.ci.sim.test.ts"];
 const COMPACTION = "node/src/group/replica/log-compaction.ts";
 const SNAPSHOTS = "node/src/group/snapshot/group-snapshots.ts";

@@ -201,7 +201,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     inToPoint("F20", "a restore guesses among several revisions", ["new Set(revisions).size > 1", "false"]),
   ),
   ...noticedBy(
-    "packages/node/test/recovery/recover.sim.test.ts",
+    "packages/node/test/recovery/recover.ci.sim.test.ts",
     inRecover("R37", "a recovery ignores its obstacle", [
       "if (survey.obstacle !== null) throw survey.obstacle;",
       "",

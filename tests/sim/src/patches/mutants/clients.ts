@@ -5,7 +5,7 @@ const CANDIDATE = "client/src/recipes/candidate.ts";
 const DISPATCHER = "client/src/requests/dispatcher.ts";
 const FINDER = "client/src/transport/leader-finder.ts";
 const MIRROR = "client/src/mirror/mirror.ts";
-const RELAY_TEST = "packages/client/test/transport/relay.sim.test.ts";
+const RELAY_TEST = "packages/client/test/transport/relay.ci.sim.test.ts";
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   mutant("F6", "a mirror keeps the keys that were deleted during a compaction", MIRROR, [
@@ -63,7 +63,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
       "!view.hasOwn || ",
       "",
     ]),
-    tests: ["packages/client/test/recipes/round-trips.sim.test.ts"],
+    tests: ["packages/client/test/recipes/round-trips.ci.sim.test.ts"],
   },
   mutant("C1", "a short deadline waits for the timer of a longer one", "client/src/requests/timeouts.ts", [
     "if (item.dueAt < this.#armedFor)",

@@ -49,7 +49,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ]),
   // A job seldom becomes due during the one request that holds it back.
   ...noticedBy(
-    "packages/client/test/queue/runs.sim.test.ts",
+    "packages/client/test/queue/runs.ci.sim.test.ts",
     mutant("C21", "a job that has begun is promoted", "client/src/queue/changes.ts", [
       ".holderOf(entry.version) !== null",
       ".holderOf(name) !== null",
@@ -57,7 +57,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ),
   // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
   ...noticedBy(
-    "packages/client/test/queue/blocking.sim.test.ts",
+    "packages/client/test/queue/blocking.ci.sim.test.ts",
     mutant(
       "C15",
       "a renewal waits for later turns of the event loop",
@@ -74,7 +74,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     ]),
   ),
   ...noticedBy(
-    "packages/client/test/queue/crashes.sim.test.ts",
+    "packages/client/test/queue/crashes.ci.sim.test.ts",
     mutant("C15", "a suspect has its last attempt beside other jobs", at("isolation"), [
       "if (spareAttempts <= 0) return ALONE;",
       "if (spareAttempts <= 0) return null;",
@@ -82,7 +82,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ),
   // A loser's claim seldom outlives its worker while the winner's handler still runs.
   ...noticedBy(
-    "packages/client/test/queue/faults.sim.test.ts",
+    "packages/client/test/queue/faults.ci.sim.test.ts",
     mutant("C15", "a dead worker's claim returns a job that it had lost", at("worker-epoch"), [
       "claims.heldBy(claim)",
       "claim.versions",
@@ -90,7 +90,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ),
   // The workload replaces its workers often, and a new worker finds the job before anybody misses it.
   ...noticedBy(
-    "packages/client/test/queue/queue.sim.test.ts",
+    "packages/client/test/queue/queue.ci.sim.test.ts",
     mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("line-view"), [
       "else this.#expiredDelays.add(name);",
       "",
@@ -98,7 +98,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ),
   // The workload's handlers seldom outlast both their lease and the return of their job.
   ...noticedBy(
-    "packages/client/test/queue/queue.sim.test.ts",
+    "packages/client/test/queue/queue.ci.sim.test.ts",
     mutant("C15", "a handler is not told that its lease is lost", at("worker-epoch"), [
       "for (const run of this.#running.runs) run.abort(reason);",
       "",

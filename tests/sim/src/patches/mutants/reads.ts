@@ -65,7 +65,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
       "number: leaderReads.lastRound,",
       "number: leaderReads.rounds[0]?.number ?? leaderReads.lastRound,",
     ]),
-    tests: ["packages/client/test/overlapping-reads.sim.test.ts"],
+    tests: ["packages/client/test/overlapping-reads.ci.sim.test.ts"],
   },
   mutant("R18", "a leader confirms a read without hearing from a majority", READ_INDEX, [
     "progress.get(voter)?.readRoundAcked ?? 0",

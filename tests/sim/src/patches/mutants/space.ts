@@ -1,6 +1,6 @@
 import type { Mutant } from "@raftkv/kit";
 
-const NO_SPACE = ["packages/node/test/data-dir/no-space.sim.test.ts"];
+const NO_SPACE = ["packages/node/test/data-dir/no-space.ci.sim.test.ts"];
 
 export const SPACE_MUTANTS: readonly Mutant[] = [
   {

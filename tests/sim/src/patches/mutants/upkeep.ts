@@ -71,6 +71,6 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     file: "node/src/service/writes/format-gate.ts",
     original: "isCaughtUpLeader && ",
     replacement: "",
-    tests: ["packages/node/test/group/log-format.sim.test.ts"],
+    tests: ["packages/node/test/group/log-format.ci.sim.test.ts"],
   },
 ];

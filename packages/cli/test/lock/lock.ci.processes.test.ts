@@ -1,0 +1,106 @@
+import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
+import { createServer, connect as dial } from "node:net";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { expect } from "chai";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+import { startCommand } from "../support/process.js";
+
+describe("raftkv lock", () => {
+  let client: Client;
+  // This hook comes first, so that the client closes before the node stops.
+  after(() => client.close());
+  const { cwd, env, node, run } = commandsOnOneNode();
+  before(async () => {
+    client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+  });
+
+  /** Runs in this process, so what its command prints is not captured: the scripts write files. */
+  const lock = (name: string, ...args: readonly string[]) =>
+    run(["lock", name, ...args], { env: { ...env(), PATH: process.env["PATH"] ?? "" } });
+  const lockProcess = (name: string, ...args: readonly string[]) =>
+    startCommand(["lock", name, ...args], cwd(), env());
+
+  it("passes a rising fencing token to the command, and exits with the command's code", async () => {
+    const first = lockProcess("token", "--", "sh", "-c", 'echo "token $RAFTKV_LOCK_TOKEN"; exit 7');
+    expect(await first.ended(), first.output()).to.equal(7);
+    await lock("token", "--", "sh", "-c", 'echo "token $RAFTKV_LOCK_TOKEN" >second');
+    const token = (output: string): number => Number(/token (\d+)/.exec(output)?.[1]);
+    expect(token(readFileSync(join(cwd(), "second"), "utf8"))).to.be.greaterThan(token(first.output()));
+    expect(await lock("token", "--", "sh", "-c", "kill -KILL $$")).to.include({ code: 137 });
+    expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
+  });
+
+  it("excludes others (exit code 3 after --wait, 5 with --no-wait, or --skip-code), and forwards SIGTERM", async () => {
+    const holder = lockProcess("held", "--", "sh", "-c", "echo held; exec sleep 100");
+    try {
+      await holder.printed(/held/);
+      const waited = await lock("held", "--wait", "300ms", "--", "true");
+      expect(waited.code).to.equal(3);
+      expect(waited.err).to.match(/TIMEOUT/);
+      const refused = await lock("held", "--no-wait", "--", "true");
+      expect(refused.code).to.equal(5);
+      expect(refused.err).to.match(/LOCK_HELD/);
+      for (const wait of ["--no-wait", "--wait=50ms"])
+        expect(await lock("held", wait, "--skip-code", "42", "--", "true")).to.include({ code: 42, err: "" });
+    } finally {
+      holder.child.kill("SIGTERM");
+    }
+    expect(await holder.ended()).to.equal(143);
+    expect(await lock("held", "--no-wait", "--", "true")).to.include({ code: 0 });
+    expect(await lock("held", "--", "true")).to.include({ code: 0 });
+  });
+
+  it("does not take an outage that ends --wait for a skip", async () => {
+    const cluster = await startCluster({ nodes: 1 });
+    const [host = "", port] = cluster.endpoint("n1").split(":");
+    // The outage begins with the first request for the lock, which the node never gets.
+    let outage: Promise<unknown> | undefined;
+    const relay = createServer((socket) => {
+      const onward = dial(Number(port), host);
+      for (const end of [socket, onward]) end.on("error", () => undefined);
+      onward.pipe(socket);
+      socket.on("close", () => onward.destroy());
+      socket.on("data", (bytes) => {
+        if (bytes.includes("outage")) outage ??= cluster.stop("n1");
+        if (outage === undefined) onward.write(bytes);
+      });
+    });
+    await once(relay.listen(0, "127.0.0.1"), "listening");
+    closeWithTest({ close: () => void relay.close() });
+    const options = [`--endpoints=127.0.0.1:${(relay.address() as AddressInfo).port}`, "--timeout=2s"];
+    const { code, err } = await lock("outage", ...options, "--wait=50ms", "--skip-code=0", "--", "true");
+    await outage;
+    expect([code, err.startsWith("error: ")], err).to.deep.equal([3, true]);
+  });
+
+  it("removes its key from the lock's queue when it gets SIGINT while waiting", async () => {
+    const places = (): Promise<number> => client.count({ prefix: "queue/" });
+    const held = await client.lock("queue", { ttlSeconds: 600 });
+    const waiting = lockProcess("queue", "--ttl", "1h", "--", "true");
+    await until("it waits", async () => ((await places()) === 2 ? true : null));
+    waiting.child.kill("SIGINT");
+    await waiting.ended();
+    expect(waiting.child.signalCode).to.equal("SIGINT");
+    // The command waits only half a second for its cleanup to be confirmed, and an fsync can take longer.
+    await until("its place is gone", async () => ((await places()) === 1 ? true : null));
+    await held.release();
+  });
+
+  it("sends SIGTERM to the command when the lock is lost, and exits with 5 despite --skip-code", async () => {
+    const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
+    const holder = lock("lost", "--ttl", "5s", "--no-wait", "--skip-code", "0", "--", "sh", "-c", script);
+    await until("it is held", () => (existsSync(join(cwd(), "held")) ? true : null));
+    const { entries } = await client.getRange({ prefix: "lost/" });
+    await client.revokeLease(entries[0]?.lease ?? 0);
+    const { code, err } = await holder;
+    expect(code).to.equal(5);
+    expect(err).to.match(/LOCK_LOST/);
+    expect(existsSync(join(cwd(), "told"))).to.equal(true);
+  });
+});
