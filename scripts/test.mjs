@@ -1,9 +1,10 @@
 // Runs the tests of some tiers in parallel, or those that the arguments select in a single mocha.
 import { randomInt } from "node:crypto";
-import { existsSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { run } from "./child.mjs";
+import { inTemporaryFolder } from "./package/steps.mjs";
 import { compiledPath, filesOf, sourcePath, testFiles } from "./suite/files.mjs";
 import { TIERS } from "./suite/marks.mjs";
 import { MOCHA, runMocha } from "./suite/mocha.mjs";
@@ -66,8 +67,9 @@ const freshSeed = () => randomInt(1, 2 ** 30);
 
 function progressOf(files) {
   const startMs = performance.now();
-  let shownMs = startMs;
+  let [shownMs, told] = [startMs, 0];
   return (done, { passed, failed }) => {
+    while (told < failed.length) console.log(`  FAILED: ${failed[told++].title}`);
     if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
     shownMs = performance.now();
     const seconds = Math.round((shownMs - startMs) / 1000);
@@ -124,13 +126,21 @@ export async function test(tiers, args, folder = "") {
     return run(process.execPath, [MOCHA, ...given], { env });
   }
   const files = filesOf(tiers).filter((file) => file.startsWith(folder));
-  console.log(`${files.length} test files, in ${workers} processes`);
+  console.log(`${files.length} test files, in ${workers} processes, the slow ones first`);
   const options = {
     args: ["--parallel", "--jobs", String(workers), "--forbid-only"],
     env,
     silenceMs: SILENCE_MS,
   };
-  const totals = await runMocha(files, { ...options, onFile: progressOf(files) });
+  const totals = await inTemporaryFolder(async (folder) => {
+    // Many tests provoke warnings, so their output is shown only after a failure. A leftover child would keep a pipe open.
+    const output = openSync(join(folder, "output"), "a");
+    const result = await runMocha(files, { ...options, output, onFile: progressOf(files) });
+    closeSync(output);
+    const lines = new Set(readFileSync(join(folder, "output"), "utf8").split("\n"));
+    for (const line of lines) if (result.failed.length > 0 || /^\s*skipped\b/.test(line)) console.log(line);
+    return result;
+  });
   return sumUp(totals, tiers.join() === "quick" ? leftToOthers() : null);
 }
 

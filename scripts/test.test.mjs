@@ -13,7 +13,7 @@ describe("npm test", () => {
 
   it("runs the compiled file of a source, and nothing else", () => {
     expect(mochaArguments(["packages/cli/test/input/usage.ci.test.ts", "--bail"])).to.deep.equal([
-      "packages/cli/dist-test/input/usage.test.js",
+      "packages/cli/dist-test/input/usage.ci.test.js",
       "--bail",
     ]);
     expect(mochaArguments(["scripts/test.test.mjs"])).to.deep.equal(["scripts/test.test.mjs"]);

@@ -9,7 +9,7 @@ export default class EventReporter extends Mocha.reporters.Base {
     for (const kind of ["pass", "pending", "fail"]) {
       runner.on(kind, (test, error) => {
         const [file, title] = [test.file ?? error?.file, test.fullTitle()];
-        if (kind !== "pass") console.log(`${kind === "fail" ? "FAILED" : "skipped"}: ${title}`);
+        if (kind === "pending") console.log(`skipped: ${title}`);
         process.send({ kind, file, title, error: error?.stack ?? String(error) });
       });
     }
