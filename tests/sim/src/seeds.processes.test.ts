@@ -4,7 +4,7 @@ import { hasReleasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { byTier, seed } from "@raftkv/kit";
 import { expect } from "chai";
 
-const SEEDS = byTier(1, 25);
+const SEEDS = byTier(2, 25);
 const REPEATED = byTier(1, 4);
 
 interface Run {
@@ -34,15 +34,16 @@ describe("The simulator of whole nodes", function () {
   let running: Promise<Run> | undefined;
   const firstRun = (): Promise<Run> => (running ??= runSeeds(from, SEEDS));
 
-  it(`finds no fault in ${SEEDS} seeds from ${from} on, and gives each a trace of its own`, async () => {
+  it(`finds no fault in ${SEEDS} seeds from ${from} on, and gives each a trace of its own @ci`, async () => {
     const first = await firstRun();
     expect(first.code, first.output).to.equal(0);
     expect(first.output).to.include(`${SEEDS} passed, 0 failed`);
     expect(new Set(tracesOf(first)).size).to.equal(SEEDS);
   });
 
-  it("finds no fault in the next seed @ci", async () => {
-    const { code, output } = await runSeeds(from + SEEDS, 1);
+  it("finds no fault in a register and a counter, under kills, partitions and power losses", async () => {
+    const plan = ["--workloads", "register,counter", "--faults", "kill,partition,power-loss"];
+    const { code, output } = await run("main.js", "--whole", ...plan, "--from", from, "--seeds", 1, "--jobs", 1);
     expect(code, output).to.equal(0);
   });
 
