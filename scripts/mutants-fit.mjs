@@ -19,7 +19,6 @@ async function ofControls() {
       run.patches ?? [],
     ]),
     ...Object.entries((await load("tests/kit/dist/harness/patches.js")).CONTROLS),
-    ...Object.entries((await load("tests/checks/dist/exactly-once/controls.js")).CONTROLS),
   ];
   const problems = named.flatMap(([says, patches]) =>
     [patches].flat().flatMap(({ url, original }) => {

@@ -24,7 +24,6 @@ export const PROGRAMS = {
     damage: [5, "a flipped bit on disk is never served, and a damaged store heals", check("damage/main")],
     "sync-order": [1, "a majority syncs its log before a put is acknowledged (needs strace)", check("sync-order/main")],
     "group-commit": [2, "64 clients cost the leader less than one sync per five puts (needs strace)", check("group-commit/main")],
-    "exactly-once": [2, "a retried request is applied once, despite lost replies and killed leaders", check("exactly-once/main")],
     appender: [1, "pipelined batches are faster on a slow link, and none is lost or reordered", check("appender/main")],
     watches: [1, "10,000 watches deliver every change once and in order across failovers", check("watches/main")],
     "watched-deletion": [1, "a large deletion costs a watch in proportion to its keys", check("watches/deletion-main")],

@@ -43,7 +43,17 @@ describe("The simulator of whole nodes", function () {
 
   it("finds no fault in a register and a counter, under kills, partitions and power losses", async () => {
     const plan = ["--workloads", "register,counter", "--faults", "kill,partition,power-loss"];
-    const { code, output } = await run("main.js", "--whole", ...plan, "--from", from, "--seeds", 1, "--jobs", 1);
+    const { code, output } = await run(
+      "main.js",
+      "--whole",
+      ...plan,
+      "--from",
+      from,
+      "--seeds",
+      1,
+      "--jobs",
+      1,
+    );
     expect(code, output).to.equal(0);
   });
 

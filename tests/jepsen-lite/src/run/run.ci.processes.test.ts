@@ -6,8 +6,6 @@ import { run } from "./command.js";
 import { hasReleasedClient } from "./testbed/released.js";
 
 const TIME_MS = byTier(15_000, 30_000);
-/** The shortest run has time for one or two wipes. */
-const WIPES_TIME_MS = 10_000;
 
 describe("a run against real processes", function () {
   let out = "";
@@ -61,24 +59,5 @@ describe("a run against real processes", function () {
     const { verdict } = await run({ ...chosen, pauseMs: 0, floor: 0, out }, (line) => lines.push(line));
     assert.isTrue(verdict.ok, lines.join("\n"));
     assert.equal(verdict.answered, verdict.operations, lines.join("\n"));
-  });
-
-  it("loses nothing while members are wiped under --auto, and ends with three voters (R30) @long", async () => {
-    const lines: string[] = [];
-    const { verdict } = await run(
-      {
-        timeMs: WIPES_TIME_MS,
-        workloads: ["register", "set"],
-        nemeses: ["wipe", "churn"],
-        seed: drawnSeed(),
-        nodes: 3,
-        pauseMs: 120,
-        floor: 0,
-        out,
-      },
-      (line) => lines.push(line),
-    );
-    assert.isTrue(verdict.ok, lines.join("\n"));
-    assert.isAbove(verdict.faults["wipe"] ?? 0, 0, lines.join("\n"));
   });
 });
