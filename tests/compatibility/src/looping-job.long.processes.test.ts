@@ -8,12 +8,13 @@ import { RELEASES } from "./releases.js";
 
 /** Each release lets one kind of loop pass a quota. */
 const LOOPS = [
-  { release: RELEASES[5], keepsResult: true },
-  { release: RELEASES[6], keepsResult: false },
+  { release: RELEASES[5], grows: "results" },
+  { release: RELEASES[6], grows: "keys" },
+  { release: RELEASES[7], grows: "data" },
 ];
 const KEYS_MAX = 10;
 
-for (const { release, keepsResult } of LOOPS)
+for (const { release, grows } of LOOPS)
   describe(`a cluster of ${release.version} with quotas and a job that enqueues its own next step`, function () {
     it("is upgraded node by node under load with equal hashes, and only then stops the job (F1, F10, F19)", async function () {
       const obstacle = whyNoReleasedBuild(release);
@@ -26,18 +27,22 @@ for (const { release, keepsResult } of LOOPS)
       try {
         await cluster.reachFormat(release.logFormat);
         const client = await cluster.connect(released);
-        await client.quotas.set({ prefix: "reports/" }, { keys: KEYS_MAX });
+        await client.quotas.set(
+          { prefix: "reports/" },
+          grows === "data" ? { bytes: 1_000 } : { keys: KEYS_MAX },
+        );
         await client.quotas.set({ prefix: "shop/" }, { bytes: "1GiB" });
         cluster.write(await cluster.connect(TODAY), "shop/load/");
         const queue = client.namespace("reports/").queue("sync");
-        const options = keepsResult ? { keepMs: 86_400_000 } : {};
+        const options = grows === "results" ? { keepMs: 86_400_000 } : {};
         let [steps, refusals] = [0, 0];
         await queue.add(0, options);
         const worker = queue.work(
           async (_job, tx) => {
             await new Promise((resolve) => setTimeout(resolve, 20));
-            tx.enqueue(queue.job((steps += 1), options));
-            if (!keepsResult) tx.put(`pages/${steps}`, "x");
+            steps += 1;
+            tx.enqueue(queue.job(grows === "data" ? "x".repeat(50 * steps) : steps, options));
+            if (grows === "keys") tx.put(`pages/${steps}`, "x");
             return "a result ".repeat(200);
           },
           {

@@ -107,7 +107,7 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
     const staged =
       routeOf(streamRange(append.name), state) ?? appends.stage(append, loaded.occupied.has(append));
     if ("kind" in staged) return staged;
-    const overQuota = state.sharing.prefixes.refusePut(staged.put.key, staged.put.value.length, batch);
+    const overQuota = state.sharing.prefixes.refusePut(staged.put.key, staged.put.value, batch);
     if (overQuota !== null) return overQuota;
     appends.commit();
     return { kind: "append", revision: batch.put(staged.put.key, staged.put.value), ...staged.appended };
@@ -133,7 +133,7 @@ function decideUndo(
   function* changes(): Generator<void, void, void> {
     const writes = restorations
       .filter(({ verdict }) => verdict === "restore")
-      .map(({ key, wanted }) => [key, wanted?.value.length ?? null] as const);
+      .map(({ key, wanted }) => [key, wanted?.value ?? null] as const);
     overQuota = yield* state.sharing.prefixes.refuseWrites(writes, batch);
     if (overQuota !== null) return;
     for (const [at, { key, verdict, wanted }] of restorations.entries()) {

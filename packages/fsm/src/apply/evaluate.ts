@@ -142,7 +142,7 @@ export function evaluatePut(command: TxnPut, batch: MutationBatch, state: Machin
     const isFull = state.leases.keysOf(lease) >= leaseKeysMax;
     if (isFull && batch.peek(key)?.lease !== lease) return refused("TOO_LARGE", { leaseKeysMax });
   }
-  const overQuota = state.sharing.prefixes.refusePut(key, value.length, batch);
+  const overQuota = state.sharing.prefixes.refusePut(key, value, batch);
   if (overQuota !== null) return overQuota;
   const previous = put.wantPrevious ? batch.get(key) : null;
   return { kind: "put", revision: batch.put(key, value, lease), previous };
@@ -154,7 +154,7 @@ function evaluateIncrement(command: TxnIncrement, { batch, state }: EntryContext
     resolveIncrement(command, { keys: batch, state, logTimeMs: state.logTimeMs });
   if ("kind" in resolved) return resolved;
   const { key, value, lease } = resolved.put;
-  const overQuota = state.sharing.prefixes.refusePut(key, value.length, batch);
+  const overQuota = state.sharing.prefixes.refusePut(key, value, batch);
   return overQuota ?? { kind: "increment", revision: batch.put(key, value, lease), value: resolved.sum };
 }
 

@@ -86,7 +86,7 @@ export class TxnView {
   /** Lists the net effect on each key, or nothing if the transaction only deletes. */
   *netWrites(): Generator<PlannedWrite, void, void> {
     if (this.#keysWithPuts.size === 0) return;
-    for (const { key, put } of this.#writesByKey.values()) yield [key, put?.value.length ?? null];
+    for (const { key, put } of this.#writesByKey.values()) yield [key, put?.value ?? null];
     for (const { keys } of this.#emptiedRanges)
       for (const key of keys.keys()) if (!this.#writesByKey.has(nameOf(key))) yield [key, null];
   }

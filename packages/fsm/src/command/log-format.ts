@@ -24,8 +24,11 @@ import { NewerFormatError } from "../errors.js";
  *   and the changes described at `QUOTAS_FORMAT` and `UNDO_TRACE_FORMAT`.
  * - 11: the change described at `SUCCESSORS_FORMAT`.
  * - 12: the change described at `LOOPS_FORMAT`.
+ * - 13: the change described at `STEPS_FORMAT`.
  */
-export const LOG_FORMAT = 12;
+export const LOG_FORMAT = 13;
+/** Admits a job's step if it does not grow a prefix, or leaves it within twice its quota (F19). */
+export const STEPS_FORMAT = 13;
 /** Lets an entry that enqueues a job add to a prefix only if the result fits its quota, whatever the queue frees (F19). */
 export const LOOPS_FORMAT = 12;
 /** Judges a job that takes the place of one that is kept as done or dead like any new job under a quota (F19). */

@@ -1,5 +1,11 @@
-// The quotas of prefixes, and the exact count of the keys and bytes under each (F19). A key counts for every prefix
-// that it begins with, and its bytes are those of the key and of its current value.
+// The rule (F19): a write is admitted if it does not grow the prefix, or leaves it within its quota. The step of a job
+// may leave it within twice the quota, because a backlog that has filled the quota needs room to drain.
+//
+// Only data and jobs grow a prefix. What a queue notes about its jobs, such as claims, ids, errors and results, is never
+// refused, so a worker can always take a job and record its outcome.
+//
+// The figures are exact, and include those notes. A key counts for every prefix that it begins with, and its bytes are
+// those of the key and of its current value.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
@@ -8,27 +14,55 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import { LOOPS_FORMAT, SUCCESSORS_FORMAT } from "../command/log-format.js";
+import { STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
-import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
+import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
+import { ReleasedEffect } from "./released-quota-rules.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
-/** These are the keys of a queue's stored format. Each job has one under `due/`, `dead/` or `result/`. */
-const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:time\0|(?:(due|dead|result)|claim|claimed|claimer|control|cron|delay|job|payload|progress|quota|rate)\/)/;
+/** These are the keys of a queue's stored format. A job's record is under `due/` until the job is done or dead. */
+const RECORD_KEY = /queues\/[^/]+\/v1\/(due|dead|result)\//;
+const NOTE_KEY =
+  /queues\/[^/]+\/v1\/(time\0|(claim|claimed|claimer|control|cron|delay|job|progress|quota|rate)\/)/;
+/** A job weighs this much beside its data. No record's key and header are shorter. */
+const JOB_BYTES = 64;
 
-interface Use {
-  keys: number;
-  bytes: number;
+/** Adds up what one entry would do to one prefix, and applies the rule. */
+class Effect {
+  readonly #net = new Use();
+  readonly #dataAndJobs = new Use();
+  /** A step ends an attempt, so it deletes or rewrites a record under `due/`. */
+  #isStep = false;
+  #enqueues = false;
+
+  add(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch): void {
+    const [name, before, after] = [nameOf(key), batch.sizeOf(key), value && key.length + value.length];
+    const state = RECORD_KEY.exec(name)?.[1];
+    this.#net.change(before, after);
+    if (state !== undefined) this.#dataAndJobs.change(jobWeight(batch.get(key)?.value), jobWeight(value));
+    else if (!NOTE_KEY.test(name)) this.#dataAndJobs.change(before, after);
+    this.#isStep ||= state === "due" && before !== null;
+    this.#enqueues ||= state === "due" && before === null && after !== null;
+  }
+
+  exceeds(limit: "keys" | "bytes", used: number, max: number): boolean {
+    const net = this.#net[limit];
+    // A loop could pay for each step with the notes of the one before, so only a last step may use the room of notes.
+    const grows = this.#dataAndJobs[limit] > 0 && (net > 0 || this.#enqueues);
+    return grows && used + net > (this.#isStep ? 2 * max : max);
+  }
 }
 
-const NOTHING: Readonly<Use> = { keys: 0, bytes: 0 };
+/** A record has a line of notes, and then the job's data. */
+function jobWeight(record: Uint8Array | null | undefined): number | null {
+  return record ? JOB_BYTES + record.length - (record.indexOf(0x0a) + 1) : null;
+}
 
 /** The keys from `uncounted` on are not in the figures. It is null once all are. */
-export interface Count extends Use {
+export interface Count extends Pick<Use, "keys" | "bytes"> {
   uncounted: Uint8Array | null;
 }
 
@@ -43,8 +77,9 @@ interface Branch {
   readonly next: Map<number, Branch>;
 }
 
-/** A key that is about to be written, and the length of its value, or null if it is deleted. */
-export type PlannedWrite = readonly [key: Uint8Array, valueBytes: number | null];
+/** A key that is about to be written, and its value, or null if it is deleted. */
+export type PlannedWrite = readonly [key: Uint8Array, value: Uint8Array | null];
+type Effects = Map<PrefixQuota, Effect | ReleasedEffect>;
 
 export class PrefixQuotas {
   readonly #byName = new Map<string, PrefixQuota>();
@@ -79,10 +114,12 @@ export class PrefixQuotas {
   }
 
   changing(key: Uint8Array, sizeBefore: number | null, sizeAfter: number | null): void {
-    const counting = this.#quotasOf(key).filter(
-      ({ uncounted }) => uncounted === null || compareBytes(key, uncounted) < 0,
-    );
-    tally(this.#unsettled, counting, sizeBefore, sizeAfter);
+    for (const quota of this.#quotasOf(key)) {
+      if (quota.uncounted !== null && compareBytes(key, quota.uncounted) >= 0) continue;
+      const use = this.#unsettled.get(quota) ?? new Use();
+      this.#unsettled.set(quota, use);
+      use.change(sizeBefore, sizeAfter);
+    }
   }
 
   /** Must be called in the event-loop turn in which an entry takes effect. */
@@ -95,19 +132,19 @@ export class PrefixQuotas {
     this.#unsettled.clear();
   }
 
-  refusePut(key: Uint8Array, valueBytes: number, batch: MutationBatch): Refused | null {
+  refusePut(key: Uint8Array, value: Uint8Array, batch: MutationBatch): Refused | null {
     if (this.#byName.size === 0) return null;
-    const plan = new Plan();
-    this.#plan(plan, [key, valueBytes], batch);
-    return plan.refusal(this.#logFormat());
+    const effects: Effects = new Map();
+    this.#plan(effects, [key, value], batch);
+    return refusalOf(effects);
   }
 
   /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
   *refuseWrites(writes: Iterable<PlannedWrite>, batch: MutationBatch): Generator<void, Refused | null, void> {
     if (this.#byName.size === 0) return null;
-    const plan = new Plan();
-    for (const write of writes) yield this.#plan(plan, write, batch);
-    return plan.refusal(this.#logFormat());
+    const effects: Effects = new Map();
+    for (const write of writes) yield this.#plan(effects, write, batch);
+    return refusalOf(effects);
   }
 
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
@@ -163,10 +200,14 @@ export class PrefixQuotas {
     });
   }
 
-  #plan(plan: Plan, [key, valueBytes]: PlannedWrite, batch: MutationBatch): void {
-    const quotas = this.#quotasOf(key);
-    if (quotas.length > 0)
-      plan.add(key, quotas, batch.sizeOf(key), valueBytes === null ? null : key.length + valueBytes);
+  #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
+    const format = this.#logFormat();
+    for (const quota of this.#quotasOf(key)) {
+      const effect =
+        effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new ReleasedEffect(format));
+      effects.set(quota, effect);
+      effect.add(key, value, batch);
+    }
   }
 
   #quotasOf(key: Uint8Array): PrefixQuota[] {
@@ -196,84 +237,14 @@ export class PrefixQuotas {
   }
 }
 
-/**
- * Adds up what an entry would change. Workers must write claims and outcomes before a queue can shrink, so the growth of
- * a queue's own keys is judged only if the entry adds a job under that quota (F19). A retry only moves a job, but a
- * successor is one more if its predecessor is kept.
- */
-class Plan {
-  readonly #all = new Map<PrefixQuota, Use>();
-  readonly #withoutQueueGrowth = new Map<PrefixQuota, Use>();
-  readonly #outsideQueues = new Map<PrefixQuota, Use>();
-  /** These count the keys under `due/`, those of them that are created, and the jobs in any state. */
-  readonly #entries = new Map<PrefixQuota, Use>();
-  readonly #newEntries = new Map<PrefixQuota, Use>();
-  readonly #jobs = new Map<PrefixQuota, Use>();
-
-  /** An entry that adds nothing is never refused, so a full prefix can shrink. Of several quotas, the lowest is named. */
-  refusal(logFormat: number): Refused | null {
-    for (const [quota, net] of [...this.#all].sort(([a], [b]) => (a.name < b.name ? -1 : 1))) {
-      const growth = this.#addsJob(quota, logFormat) ? net : (this.#withoutQueueGrowth.get(quota) ?? NOTHING);
-      const leftBehind = logFormat >= LOOPS_FORMAT ? this.#leftBehind(quota) : NOTHING;
-      for (const limit of QUOTA_LIMITS.prefix) {
-        const max = quota.limits[limit] ?? Infinity;
-        const room = max - quota[limit];
-        if (growth[limit] > Math.max(room, 0) || (leftBehind[limit] > 0 && net[limit] > room))
-          return overQuota(quota.name, limit, max, quota[limit]);
-      }
+/** Of several quotas that refuse an entry, the lowest is named. */
+function refusalOf(effects: Effects): Refused | null {
+  for (const [quota, effect] of [...effects].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
+    for (const limit of QUOTA_LIMITS.prefix) {
+      const max = quota.limits[limit] ?? Infinity;
+      if (effect.exceeds(limit, quota[limit], max)) return overQuota(quota.name, limit, max, quota[limit]);
     }
-    return null;
-  }
-
-  add(
-    key: Uint8Array,
-    quotas: readonly PrefixQuota[],
-    sizeBefore: number | null,
-    sizeAfter: number | null,
-  ): void {
-    const queueKey = QUEUE_KEY.exec(nameOf(key));
-    const state = queueKey?.[1];
-    if (state !== undefined) tally(this.#jobs, quotas, sizeBefore, sizeAfter);
-    if (state === "due") tally(this.#entries, quotas, sizeBefore, sizeAfter);
-    if (state === "due" && sizeBefore === null) tally(this.#newEntries, quotas, null, sizeAfter);
-    tally(this.#all, quotas, sizeBefore, sizeAfter);
-    if (queueKey === null || (sizeAfter ?? 0) < (sizeBefore ?? 0))
-      tally(this.#withoutQueueGrowth, quotas, sizeBefore, sizeAfter);
-    if (queueKey === null) tally(this.#outsideQueues, quotas, sizeBefore, sizeAfter);
-  }
-
-  #addsJob(quota: PrefixQuota, logFormat: number): boolean {
-    const gains = (sums: Map<PrefixQuota, Use>): boolean => (sums.get(quota)?.keys ?? 0) > 0;
-    return (
-      gains(this.#entries) || (logFormat >= SUCCESSORS_FORMAT && gains(this.#newEntries) && gains(this.#jobs))
-    );
-  }
-
-  /**
-   * Returns what an entry that enqueues a job adds for good: data outside the queues, and further jobs. What it frees in
-   * a queue is not subtracted, because claims, retries and successors grow unjudged, and would pay for a loop's every step.
-   */
-  #leftBehind(quota: PrefixQuota): Use {
-    const enqueued = this.#newEntries.get(quota) ?? NOTHING;
-    if (enqueued.keys === 0) return NOTHING;
-    const data = this.#outsideQueues.get(quota) ?? NOTHING;
-    const jobs = this.#jobs.get(quota)?.keys ?? 0;
-    return jobs > 0 ? { keys: data.keys + jobs, bytes: data.bytes + enqueued.bytes } : data;
-  }
-}
-
-function tally(
-  sums: Map<PrefixQuota, Use>,
-  quotas: readonly PrefixQuota[],
-  sizeBefore: number | null,
-  sizeAfter: number | null,
-): void {
-  for (const quota of quotas) {
-    const sum = sums.get(quota) ?? { keys: 0, bytes: 0 };
-    sum.keys += Number(sizeAfter !== null) - Number(sizeBefore !== null);
-    sum.bytes += (sizeAfter ?? 0) - (sizeBefore ?? 0);
-    sums.set(quota, sum);
-  }
+  return null;
 }
 
 /** Returns the lowest key above all keys with the prefix, or null if there is none. */

@@ -9,6 +9,18 @@ import type { Refused } from "../command/result.js";
 /** Each limit has one of these tags, and a figure follows the last. */
 const [ABSENT, LIFTED, GIVEN] = [0, 1, 2];
 
+/** A sum of changes to keys. */
+export class Use {
+  keys = 0;
+  bytes = 0;
+
+  /** The size of an absent key is null. */
+  change(sizeBefore: number | null, sizeAfter: number | null): void {
+    this.keys += Number(sizeAfter !== null) - Number(sizeBefore !== null);
+    this.bytes += (sizeAfter ?? 0) - (sizeBefore ?? 0);
+  }
+}
+
 export function writeQuotaChange(writer: ByteWriter, { scope, name, limits }: QuotaChange): void {
   writer.byte(scope === "prefix" ? 1 : 0);
   writer.blob(name);

@@ -29,10 +29,12 @@ export function evaluateAppend(
   const bytes = name.length + KEY_TAIL_BYTES + HEAD_BYTES + records.length;
   if (bytes > scratch.length) scratch = new Uint8Array(2 * bytes);
   const keyTo = writeChunkKey(scratch, name, head.seq);
-  const overQuota =
-    prefixes.size === 0 ? null : prefixes.refusePut(scratch.subarray(0, keyTo), bytes - keyTo, batch);
-  if (overQuota !== null) return overQuota;
   writeChunk(scratch, keyTo, head, records);
+  const overQuota =
+    prefixes.size === 0
+      ? null
+      : prefixes.refusePut(scratch.subarray(0, keyTo), scratch.subarray(keyTo, bytes), batch);
+  if (overQuota !== null) return overQuota;
   const put = {
     keySource: scratch,
     keyFrom: 0,

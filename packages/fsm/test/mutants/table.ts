@@ -1,14 +1,28 @@
-import { mutant } from "@raftkv/kit";
+import { mutant, mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { FORMAT_6_MUTANTS } from "./format-6.js";
 import { PAST_MUTANTS } from "./past.js";
 import { USERS_MUTANTS } from "./users.js";
+
+const ofQuotas = mutantsIn("sharing/prefix-quotas.ts", "sharing/sharing");
 
 /** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
 export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,
   ...PAST_MUTANTS,
+  ofQuotas("F19", "a job's notes pay for a loop's step", [
+    "(net > 0 || this.#enqueues)",
+    "(net > 0 || (this.#enqueues && net === 0))",
+  ]),
+  ofQuotas("F19", "any write may fill twice the quota", [
+    "this.#isStep ? 2 * max : max",
+    "this.#isStep ? 2 * max : max + max",
+  ]),
+  ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
+    "format >= STEPS_FORMAT",
+    "format >= STEPS_FORMAT - 1",
+  ]),
   mutant(
     "F1",
     "the floor that refuses a compaction is that of this replica's checkpoint",

@@ -158,11 +158,70 @@ describe("a shared cluster", () => {
             expect(await outcomeOf(writes, limits), name).to.equal(name in LOOPING ? ofLoop : "txn");
       });
 
-    it("takes a step whose result just fits", async () => {
-      await raise(LOG_FORMAT);
+    it("takes a step whose result just fits in log format 12", async () => {
+      await raise(12);
       const step = [end, next, page, del(`${Q}job/0`), del(`${Q}claim/0`)];
       expect(await outcomeOf(step, { keys: 4 })).to.equal("txn");
       expect(await outcomeOf(step, { keys: 3 })).to.equal("QUOTA_EXCEEDED");
+    });
+  });
+
+  describe("whose prefix holds a job that has failed once (F19)", () => {
+    const Q = "a/queues/q/v1/";
+    const text = (length: number): string => "v".repeat(length);
+    const record = (key: string, notes: number, data: number) =>
+      put(Q + key, `${text(notes)}\n${text(data)}`);
+    const [end, next, page] = [del(`${Q}due/0`), record("due/1", 60, 100), put("a/page", text(50))];
+    const STORED = [
+      record("due/0", 500, 100),
+      ...["job/0", "claim/0"].map((key) => put(Q + key, text(200))),
+      put("a/old", text(100)),
+    ];
+    async function outcomeOf(writes: Parameters<typeof txn>[1], limits: object) {
+      await log.apply(delRange("a", "c"));
+      await quota("prefix", "a/", { keys: null, bytes: null });
+      await log.apply(txn([], STORED));
+      await quota("prefix", "a/", limits);
+      return outcome(await log.apply(txn([], writes)));
+    }
+    beforeEach(() => raise(LOG_FORMAT));
+
+    it("admits a step up to twice the quota, and any other write up to the quota", async () => {
+      const pages = [page, put("a/second", "")];
+      const outcomes = [];
+      for (const keys of [2, 3]) outcomes.push(await outcomeOf([end, next, ...pages], { keys }));
+      for (const keys of [5, 6]) outcomes.push(await outcomeOf([next, page], { keys }));
+      expect(outcomes).to.deep.equal(["QUOTA_EXCEEDED", "txn", "QUOTA_EXCEEDED", "txn"]);
+    });
+
+    it("admits, however full it is, a queue's notes and a step that does not grow it", async () => {
+      const admitted = {
+        "a claim": [put(`${Q}claim/1`, text(50))],
+        "a failed attempt": [end, record("due/1", 2_000, 100), put(`${Q}job/1`, "")],
+        "a burial": [end, record("dead/0", 2_000, 100), put(`${Q}job/1`, "")],
+        "a last step that keeps its result": [end, record("result/0", 2_000, 100)],
+        "a last step in the room of the job's notes": [end, del(`${Q}job/0`), page, put("a/more", text(600))],
+        "a step that replaces a key": [end, next, page, del("a/old")],
+        "a step that writes to another prefix": [end, next, put("b/page", "")],
+      };
+      for (const limits of [{ keys: 1 }, { bytes: 1 }])
+        for (const [name, writes] of Object.entries(admitted))
+          expect(await outcomeOf(writes, limits), name).to.equal("txn");
+      expect(await outcomeOf([end, record("due/1", 60, 40), page], { bytes: 1 })).to.equal("txn");
+    });
+
+    it("refuses a loop beyond twice the quota, even if the notes that it frees would pay for its step", async () => {
+      const refused = {
+        "a key of its own": [page],
+        "a kept result": [record("result/0", 60, 0)],
+        "a second successor": [record("due/2", 60, 0)],
+        "large data": [put(`${Q}payload/1`, text(100))],
+      };
+      const step = [end, next, del(`${Q}job/0`), del(`${Q}claim/0`)];
+      for (const limits of [{ keys: 1 }, { bytes: 1 }])
+        for (const [name, writes] of Object.entries(refused))
+          expect(await outcomeOf([...step, ...writes], limits), name).to.equal("QUOTA_EXCEEDED");
+      expect(await outcomeOf([end, record("due/1", 60, 101)], { bytes: 1 })).to.equal("QUOTA_EXCEEDED");
     });
   });
 });

@@ -57,9 +57,26 @@ export class ModelSharing {
       refuse(kind === "streams" ? "TOO_LARGE" : "OVERLOADED", { [`${kind}Max`]: limit });
   }
 
-  /** No prefix has grown to more than its quota. Unless a job is added, a queue's own keys count as if they had not grown. */
+  /** No prefix has grown to more than its quota, or to more than twice that in a job's step. */
   demandWithinQuotas(before: ModelKeys, after: ModelKeys, logFormat: number): void {
     const prefixes = [...this.#quotas.prefix.keys()].sort();
+    if (logFormat < 13) return this.#demandAsReleased(prefixes, before, after, logFormat);
+    for (const prefix of prefixes) {
+      const [dueBefore, dueAfter] = [dueIn(prefix, before), dueIn(prefix, after)];
+      const isStep = dueBefore.some(({ key, modRevision }) => after.get(key)?.modRevision !== modRevision);
+      const enqueues = dueAfter.some(({ key }) => before.get(key) === null);
+      for (const limit of ["keys", "bytes"] as const) {
+        const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
+        const [used, wanted] = [useOf(prefix, before)[limit], useOf(prefix, after)[limit]];
+        if (wanted <= (isStep ? 2 : 1) * quota || (wanted <= used && !enqueues)) continue;
+        if (dataAndJobsOf(prefix, after)[limit] > dataAndJobsOf(prefix, before)[limit])
+          refuseAtQuota(prefix, { [limit]: quota, used });
+      }
+    }
+  }
+
+  /** In the log formats up to 12, a queue's own keys count as if they had not grown, unless a job is added. */
+  #demandAsReleased(prefixes: string[], before: ModelKeys, after: ModelKeys, logFormat: number): void {
     if (prefixes.length === 0) return;
     const jobsIn = (keys: ModelKeys, states: string): string[] =>
       keys
@@ -118,6 +135,26 @@ export interface ModelQuota {
 
 function countOf(owner: string | null, owners: Owners): number {
   return owners.filter((one) => one === owner).length;
+}
+
+function dueIn(prefix: string, keys: ModelKeys) {
+  return keys.all().filter(({ key }) => nameOf(key).startsWith(prefix) && partOf(key) === "due");
+}
+
+/** Returns the kind of a queue's key, such as "due" or "claim", or null for any other key. */
+function partOf(key: Uint8Array): string | null {
+  return /queues\/[^/]+\/v1\/([a-z]+)/.exec(nameOf(key))?.[1] ?? null;
+}
+
+/** Leaves out a queue's notes. A job weighs 64 bytes and its data, which follows the first line of its record. */
+function dataAndJobsOf(prefix: string, keys: ModelKeys): { keys: number; bytes: number } {
+  const use = useOf(prefix, keys, (key) => [null, "payload"].includes(partOf(key)));
+  for (const { key, value } of keys.all()) {
+    if (!nameOf(key).startsWith(prefix) || !["due", "dead", "result"].includes(partOf(key) ?? "")) continue;
+    use.keys += 1;
+    use.bytes += 64 + nameOf(value).replace(/^[^\n]*\n/, "").length;
+  }
+  return use;
 }
 
 /** Says which figures an entry raises with data outside the queues or with further jobs, or null if it enqueues nothing. */

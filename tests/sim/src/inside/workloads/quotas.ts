@@ -78,6 +78,17 @@ function drawQuota(random: Random): [QuotaTarget, QuotaLimits] {
   ];
 }
 
+/** Draws changes to distinct keys of a queue, as a worker's step makes them. */
+function drawStep(prefix: string, random: Random, ofHandler: ReturnType<typeof put | typeof del>) {
+  const parts = ["due/0", "due/1", "dead/0", "result/0", "payload/0", "job/0", "claim/0"];
+  const text = (): string => "v".repeat(random.pick([0, 10, 100]));
+  const changes = parts
+    .filter(() => random.chance(0.3))
+    .map((part) => `${prefix}queues/q/v1/${part}`)
+    .map((key) => (random.chance(0.5) ? del(key) : put(key, `${text()}\n${text()}`)));
+  return [...changes, ofHandler];
+}
+
 function write(examiner: Examiner, client: Client, random: Random): Promise<unknown> {
   const prefix = random.pick(PREFIXES);
   const [key, value] = [`${prefix}k${random.below(4)}`, "v".repeat(random.pick([0, 10, 100]))];
@@ -102,6 +113,18 @@ function write(examiner: Examiner, client: Client, random: Random): Promise<unkn
     ask(async () => client.undo((await client.delete({ prefix: `${prefix}k` })).revision).catch(() => null)),
     ask(() => stream.append([{ body: value }])),
     ask(() => stream.delete()),
+    ask(() =>
+      client
+        .txn()
+        .then(...drawStep(prefix, random, put(key, value)))
+        .commit(),
+    ),
+    ask(() =>
+      client
+        .txn()
+        .then(...drawStep(prefix, random, del(key)))
+        .commit(),
+    ),
     ask(async () => {
       const lease = await client.lease({ ttlSeconds: 2 });
       lease.stop();
