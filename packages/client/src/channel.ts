@@ -8,15 +8,20 @@ import type { LeaderFinderOwner } from "./transport/leader-finder-owner.js";
 import { LeaderFinder } from "./transport/leader-finder.js";
 import { LeaseKeeper } from "./requests/lease-keeper.js";
 import type { Settings } from "./options/options.js";
-import { closedError, unavailable } from "./requests/outcome.js";
+import { unavailable } from "./requests/outcome.js";
 import { RenewalHedge } from "./requests/renewal-hedge.js";
 import { WatchSet } from "./watch/watch-set.js";
+
+/** Logins serve both channels, so their ids lie beyond those of either dispatcher. */
+const LOGIN_IDS_FROM = 2 ** 48;
 
 /**
  * The parts that one `connect` call creates, and that a client shares with its namespaces. `finder` owns the
  * connections and picks a node for each request. `dispatcher` sends and retries the requests, also those by which
  * `watches` opens watches and `leases` renews leases. The parts need each other, so the constructor joins them through
  * callbacks, which run only after all of them exist.
+ *
+ * The second connection of a late renewal is another channel, which shares the logins and knowledge of the first.
  */
 export class Channel {
   readonly settings: Settings;
@@ -26,18 +31,24 @@ export class Channel {
   readonly leases: LeaseKeeper;
   /** Null if the client has no user. */
   readonly logins: Logins | null;
-  readonly #hedge: RenewalHedge;
+  readonly #hedge = new RenewalHedge(() => new Channel(this.settings, () => {}, this));
+  readonly #names: NameBook;
+  readonly #first: Channel | null;
   #closing: Promise<void> | null = null;
 
-  /** @param onChange is called whenever a node may have become available. */
-  constructor(settings: Settings, onChange: () => void) {
+  /**
+   * @param onChange is called whenever a node may have become available.
+   * @param first the channel whose late renewals this one repeats.
+   */
+  constructor(settings: Settings, onChange: () => void, first: Channel | null = null) {
     const { credentials, timeoutMs } = settings;
+    let lastLoginId = LOGIN_IDS_FROM;
     const logins: Logins | null =
-      credentials === null
-        ? null
+      credentials === null || first !== null
+        ? (first?.logins ?? null)
         : new Logins(credentials, timeoutMs, {
             hasTls: settings.secureDial !== null,
-            nextRequestId: () => dispatcher.nextRead(),
+            nextRequestId: () => (lastLoginId += 2),
             anyConnection: () => finder.connectionFor("serializable"),
           });
     // Each connection reports here what its node sends.
@@ -49,19 +60,8 @@ export class Channel {
       ticket: () => logins?.ticket ?? null,
       roomAgain: () => dispatcher.schedule(),
     };
-    const names = new NameBook();
+    const names = first === null ? new NameBook() : first.#names;
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester, names);
-    // The hedge gives up where the ticket fails, since a login of its own could count against the whole client.
-    // Without a ticket, it might act as its certificate's user (A5).
-    const logIn = async (second: Connection): Promise<void> => {
-      if (logins !== null && (logins.ticket || logins.failure || settings.secureDial))
-        second.fail(closedError());
-    };
-    this.#hedge = new RenewalHedge(
-      (target, topology, replied) =>
-        new Connection(target, settings, topology, { ...requester, replied, logIn }, names),
-      (connection, replies) => dispatcher.replied(connection, replies),
-    );
     // The finder reports here when nodes come and go, so that requests and watches move to another node.
     const owner: LeaderFinderOwner = {
       tryAgain: () => {
@@ -70,6 +70,8 @@ export class Channel {
       },
       lost: (connection, error) => {
         dispatcher.lost(connection, error);
+        // A second connection that a quota has refused must not take the place that has just become free.
+        if (connection.answers > 0 && this.#hedge.refusal !== null) void this.#hedge.hangUp();
         watches.left(connection);
       },
       gone: (error) => {
@@ -81,18 +83,25 @@ export class Channel {
         watches.left(connection);
       },
       left: (connection) => watches.left(connection),
+      // Under a quota of connections, the second must not take the place that the first needs at a new leader.
+      elected: () => void this.#hedge.hangUp(),
     };
-    const finder = new LeaderFinder(settings, owner, dial);
-    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins, (connection, id) =>
-      this.#hedge.sent(connection, id),
+    const finder = new LeaderFinder(settings, owner, dial, first?.finder);
+    const dispatcher: Dispatcher = new Dispatcher(
+      finder,
+      settings,
+      logins,
+      first === null ? this.#hedge : null,
     );
     const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
+    this.#first = first;
+    this.#names = names;
     this.settings = settings;
     this.finder = finder;
     this.logins = logins;
     this.dispatcher = dispatcher;
     this.watches = watches;
-    this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
+    this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits, this.#hedge);
   }
 
   close(): Promise<void> {
@@ -102,11 +111,11 @@ export class Channel {
       this.#closing = new Promise<void>((resolve) => {
         resolveClosing = resolve;
       });
-      this.logins?.close();
+      if (this.#first === null) this.logins?.close();
       this.leases.close();
       this.watches.close();
       this.dispatcher.close();
-      void Promise.all([this.finder.close(), this.#hedge.close()]).then(resolveClosing);
+      void Promise.all([this.finder.close(), this.#hedge.hangUp()]).then(resolveClosing);
     }
     return this.#closing;
   }

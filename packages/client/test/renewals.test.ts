@@ -10,7 +10,7 @@ describe("Renewals.mayHaveSaved (C15)", () => {
    */
   function mayHaveSaved(...daysAgo: number[]): boolean {
     const renewals = new Renewals(10 * DAY_MS, () => {});
-    for (const days of daysAgo) renewals.sent(-days * DAY_MS);
+    for (const days of daysAgo) renewals.sent(-days * DAY_MS, DAY_MS);
     return renewals.mayHaveSaved(-20 * DAY_MS, DAY_MS);
   }
 

@@ -20,7 +20,7 @@ export class Renewals {
   /** Sends the due renewals of all the client's leases. Call it before and after code that may block the event loop. */
   readonly keepUp: () => void;
   /** Is called just before each renewal is sent, so that its requests travel with the renewal. */
-  onSent: (() => void) | null = null;
+  onSent: ((timeoutMs: number) => void) | null = null;
   readonly #ttlMs: number;
   /** The times at which the unanswered renewals were sent. */
   readonly #unanswered: number[] = [];
@@ -69,11 +69,11 @@ export class Renewals {
     this.#onRenewed = listener;
   }
 
-  sent(sentAt: number): void {
+  sent(sentAt: number, timeoutMs: number): void {
     if (!this.isUnanswered) this.lateMs = Math.max(this.lateMs, sentAt - this.dueAtMs);
     this.#unanswered.push(sentAt);
     this.dueAtMs = sentAt + this.#ttlMs / 3;
-    this.onSent?.();
+    this.onSent?.(timeoutMs);
   }
 
   /** Records that the oldest unanswered renewal has succeeded or failed. */

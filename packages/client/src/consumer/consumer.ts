@@ -169,7 +169,8 @@ export class Consumer {
     try {
       // A slow handler may use up the transaction's timeout. With `requestMsMin`, each read and the commit still get
       // the full `timeoutMs`.
-      const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
+      const { signal = null } = this.#positionKey.options;
+      const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal };
       const onQuota = plan.follow ? (refusal: RaftKvError) => this.#outageWarning.failed(refusal) : undefined;
       if (!(await transact(context.stm, body, { ...options, onQuota }))) return null;
     } catch (error) {

@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo, StreamInfoReply, StreamSeek } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
+import { patiently } from "../base/passing.js";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, put } from "../model/operations.js";
 import type { RequestOptions } from "../options/options.js";
@@ -47,10 +48,11 @@ export class PositionKey {
 
   constructor(context: StreamContext, name: Uint8Array, key: Uint8Array, plan: ReadPlan) {
     this.key = key;
-    this.options = { timeoutMs: plan.timeoutMs, ...(plan.signal === null ? {} : { signal: plan.signal }) };
+    const signal = plan.follow ? patiently(plan.signal ?? new AbortController().signal) : plan.signal;
+    this.options = { timeoutMs: plan.timeoutMs, ...(signal === null ? {} : { signal }) };
     this.#context = context;
     this.#name = name;
-    this.#plan = { ...plan, follow: false, linearizable: true };
+    this.#plan = { ...plan, signal, follow: false, linearizable: true };
   }
 
   async read(): Promise<StoredPosition | null> {

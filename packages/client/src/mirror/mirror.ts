@@ -14,7 +14,7 @@ import {
 } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import { warnOfOption } from "../options/refusal.js";
-import { pause, willPass } from "../base/passing.js";
+import { patiently, pause, willPass } from "../base/passing.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { INNER } from "../watch/open-watch.js";
 import { closedError } from "../requests/outcome.js";
@@ -227,7 +227,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   }
 
   async #loadThroughOutages(): Promise<void> {
-    const { signal } = this;
+    const signal = patiently(this.signal);
     const outageWarning = new OutageWarning(this.#client, "a watch");
     for (let tries = 0; ; tries += 1) {
       try {

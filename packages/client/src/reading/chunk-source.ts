@@ -8,6 +8,7 @@ import { streamInfoCall } from "../calls/stream-calls.js";
 import type { KeyValue } from "../model/key-value.js";
 import { backoffMs } from "../base/backoff.js";
 import { OutageWarning } from "../base/outage-warning.js";
+import { isPatient, patiently } from "../base/passing.js";
 import type { ReadPlan } from "./read-plan.js";
 import type { StreamContext } from "./stream-context.js";
 
@@ -45,7 +46,7 @@ export class ChunkSource {
     this.context = context;
     this.name = name;
     this.plan = plan;
-    this.signal = signal;
+    this.signal = plan.follow || isPatient(plan.signal) ? patiently(signal) : signal;
     this.outageWarning = new OutageWarning(context.watches, "a follower of a stream");
     this.#streamId = plan.id;
   }

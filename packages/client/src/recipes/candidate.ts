@@ -16,7 +16,7 @@ import { OutageWarning } from "../base/outage-warning.js";
 import { RENEWALS } from "../base/renewals.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { AT_LEADER } from "../calls/range-call.js";
-import { pause, willPass } from "../base/passing.js";
+import { patiently, pause, willPass } from "../base/passing.js";
 import { giveUpAfter } from "../base/give-up.js";
 import { INNER } from "../watch/open-watch.js";
 
@@ -73,7 +73,7 @@ class Candidate {
     try {
       for (let tries = 0, { wasInLine = false } = this.#candidacy; ; tries += 1) {
         try {
-          const { ahead, entry, waitSignal } = await waiters.joining.run(() => this.#join(), { signal });
+          const { ahead, entry, waitSignal } = await waiters.joining.run(() => this.#join(true), { signal });
           wasInLine = true;
           await this.#waitForTurn(entry, ahead, waitSignal, waiters);
           return entry;
@@ -98,7 +98,7 @@ class Candidate {
     // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
     const { before } = await this.#candidacy.queue.ahead(null, null, { signal: this.#cancellation });
     if (before !== null) return null;
-    const { ahead, entry } = await this.#join();
+    const { ahead, entry } = await this.#join(false);
     if (ahead.before === null) return entry;
     await this.leave();
     return null;
@@ -110,13 +110,14 @@ class Candidate {
   }
 
   /** Enters the queue, and reads who is ahead. `waitSignal` also aborts when the entry's lease is lost. */
-  async #join(): Promise<{ entry: LineEntry; ahead: Ahead; waitSignal: AbortSignal }> {
+  async #join(isPatient: boolean): Promise<{ entry: LineEntry; ahead: Ahead; waitSignal: AbortSignal }> {
     const { marginPercent, ttlSeconds = TTL_SECONDS } = this.#candidacy;
     for (;;) {
       const options = { signal: this.#cancellation, marginPercent, ttlSeconds };
       const lease = await liveLease(this.#client, this.#lease, options);
       this.#lease = lease;
-      const waitSignal = AbortSignal.any([this.#cancellation, lease.signal]);
+      const either = AbortSignal.any([this.#cancellation, lease.signal]);
+      const waitSignal = isPatient ? patiently(either) : either;
       const entry = await this.#enqueue(lease, waitSignal);
       if (entry !== null) return { entry, ahead: await this.#lookAhead(entry, null, waitSignal), waitSignal };
       await endLease(lease, { signal: this.#cancellation });
@@ -205,9 +206,9 @@ function lostError({ key, lease }: LineEntry): RaftKvError {
  * A watch would tell sooner, but would cost requests also for the many locks that are released before a renewal.
  */
 function checkWithRenewals(client: RecipeClient, entry: LineEntry): void {
-  entry.lease[RENEWALS].onSent = () => {
+  entry.lease[RENEWALS].onSent = (timeoutMs) => {
     const check = client.txn().if(...isInLine(entry));
-    check.commit().then(
+    check.commit({ timeoutMs }).then(
       ({ succeeded }) => succeeded || entry.lease.lose(lostError(entry)),
       // The next renewal checks again.
       () => {},

@@ -24,7 +24,7 @@ import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
-import { pause, willPass } from "../base/passing.js";
+import { patiently, pause, willPass } from "../base/passing.js";
 import { INNER } from "../watch/open-watch.js";
 import { WaitingLine, isInLine, requestOptionsOf } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
@@ -250,7 +250,7 @@ export class Election {
   async *observe(options: ObserveOptions = NO_OPTIONS): AsyncGenerator<KeyValue<string>, void, undefined> {
     OBSERVE_OPTIONS.check("observe", options);
     if (this.#isClosed()) throw closedError();
-    const signal = toSignal(options.signal) ?? new AbortController().signal;
+    const signal = patiently(toSignal(options.signal) ?? new AbortController().signal);
     const outageWarning = new OutageWarning(this.#client, "a lock or an election");
     let lastRevision = 0;
     for (let tries = 0; ; tries += 1) {

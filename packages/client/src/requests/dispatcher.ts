@@ -12,6 +12,8 @@ import type { LeaderFinder } from "../transport/leader-finder.js";
 import type { Settings } from "../options/options.js";
 import { closedError, expired, unknownOutcome } from "./outcome.js";
 import { PendingRequest, isRefusal, refusalError } from "./pending-request.js";
+import { isRenewal } from "./renewal-hedge.js";
+import type { RenewalHedge } from "./renewal-hedge.js";
 import { Resumptions } from "./resumptions.js";
 import { afterLoginMs, afterRefusal } from "./retry.js";
 import { SendQueue } from "./send-queue.js";
@@ -19,9 +21,9 @@ import { SessionKeeper, leaveSession } from "./session.js";
 import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "../base/when-aborted.js";
-import type { OnRenewal, Routes } from "./send-queue.js";
+import type { Routes } from "./send-queue.js";
 import type { OutageFacts } from "./outcome.js";
-import { lastingSignals } from "../base/passing.js";
+import { isPatient, lastingSignals } from "../base/passing.js";
 
 type Finder = Routes & OutageFacts & Pick<LeaderFinder, "limits" | "refused">;
 
@@ -40,6 +42,8 @@ const UNPACED_OPS: ReadonlySet<Op> = new Set([
 const REPEATED_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionKeepAlive, Op.watch]);
 /** Nodes of 0.6.0 name no delay with a quota. Only a write can meet one that does not pass. */
 const OLD_QUOTA_RETRY_MS = 1_000;
+/** A connection that has received less than this within a timeout has carried only pings and small replies. */
+const DATA_BYTES_MIN = 1_024;
 
 /** A request that is waiting for its retry. */
 class Delay extends Timed {
@@ -66,19 +70,21 @@ export class Dispatcher implements SessionTransport {
   readonly #delays = new Timeouts<Delay>((delay) => this.#queue.add(delay.request));
   readonly #queue: SendQueue;
   readonly #logins: Pick<Logins, "logIn"> | null;
+  readonly #hedge: RenewalHedge | null;
   #closed = false;
 
   constructor(
     finder: Finder,
     settings: Settings,
     logins: Pick<Logins, "logIn"> | null = null,
-    onRenewal: OnRenewal = () => {},
+    hedge: RenewalHedge | null = null,
   ) {
+    this.#hedge = hedge;
     this.#logins = logins;
     this.#finder = finder;
     this.#settings = settings;
     this.#sessions = new SessionKeeper(settings.sessionTtlMs, this);
-    this.#queue = new SendQueue(finder, this.#sessions, settings.sessions, this.#fail.bind(this), onRenewal);
+    this.#queue = new SendQueue(finder, this.#sessions, settings.sessions, this.#fail.bind(this));
   }
 
   /** Resolves with the call's result, or rejects with a RaftKvError or the signal's reason. */
@@ -99,7 +105,9 @@ export class Dispatcher implements SessionTransport {
     if (fault !== null) return Promise.reject(fault);
     return new Promise((resolve, reject) => {
       const request = new PendingRequest(call, timeoutMs, resolve, reject);
+      request.isPatient = isPatient(signal) || call.op === Op.watch;
       if (signal !== null) this.#failOnAbort(request, signal);
+      if (isRenewal(request)) this.#hedge?.watch(request);
       chain?.add(request);
       this.#deadlines.add(request, timeoutMs);
       this.#queue.add(request);
@@ -237,11 +245,6 @@ export class Dispatcher implements SessionTransport {
     return limits === null ? null : call.fault(limits);
   }
 
-  /** Returns an id for a request that bypasses the queue. */
-  nextRead(): number {
-    return this.#queue.nextRead();
-  }
-
   cancelWatch(connection: Connection, watchId: number): void {
     connection.cancelWatch(watchId, this.#queue.nextRead());
   }
@@ -347,6 +350,14 @@ export class Dispatcher implements SessionTransport {
   }
 
   #expire(request: PendingRequest): void {
+    const bytesRead = request.connection?.bytesRead ?? 0;
+    if (request.isPatient && bytesRead - request.bytesReadBefore >= DATA_BYTES_MIN) {
+      const startedAt = request.dueAt - request.timeoutMs;
+      this.#deadlines.add(request, this.#settings.timeoutMs);
+      request.timeoutMs = Math.ceil(request.dueAt - startedAt);
+      request.bytesReadBefore = bytesRead;
+      return;
+    }
     const opening = this.#queue.wantsSession(request) ? this.#sessions.opening : null;
     this.#fail(request, expired(request, opening, this.#finder));
   }

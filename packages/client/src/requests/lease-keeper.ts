@@ -11,6 +11,7 @@ import { toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/option
 import type { RequestOptions } from "../options/options.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./outcome.js";
+import type { RenewalHedge } from "./renewal-hedge.js";
 
 /**
  * The maximum number of leases in one keep-alive. It is below the cluster's default limit on operations per request.
@@ -24,6 +25,7 @@ const MANY_LEASES = 8;
 
 /** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
 export class LeaseKeeper {
+  readonly hedge: Pick<RenewalHedge, "refusal">;
   readonly #dispatcher: Dispatcher;
   readonly #timeoutMs: number;
   readonly #limits: () => Limits | null;
@@ -34,7 +36,8 @@ export class LeaseKeeper {
   #closed = false;
 
   /** @param limits returns the cluster's limits, or null until a node has reported them. */
-  constructor(dispatcher: Dispatcher, timeoutMs: number, limits: () => Limits | null) {
+  constructor(dispatcher: Dispatcher, timeoutMs: number, limits: () => Limits | null, hedge: RenewalHedge) {
+    this.hedge = hedge;
     this.#dispatcher = dispatcher;
     this.#timeoutMs = timeoutMs;
     this.#limits = limits;
@@ -153,9 +156,9 @@ export class LeaseKeeper {
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
     // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
     const leftMs = leases.map((lease) => Math.max(lease.remainingMs, lease[RENEWALS].hopedMs));
-    const timeoutMs = Math.max(1, Math.ceil(Math.max(...leftMs)));
-    for (const lease of leases) lease[RENEWALS].sent(sentAt);
-    this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
+    const timeoutMs = Math.min(this.#timeoutMs, Math.max(1, Math.ceil(Math.max(...leftMs))));
+    for (const lease of leases) lease[RENEWALS].sent(sentAt, timeoutMs);
+    this.#dispatcher.submit(call, timeoutMs, null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),
       (error: RaftKvError) => leases.forEach((lease) => lease.notRenewed(error)),
     );

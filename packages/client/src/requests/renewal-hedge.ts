@@ -1,87 +1,67 @@
+// The rule: any late renewal is repeated over a second connection, which finds the leader and logs in like any other.
+// The first answer counts. A renewal is late once a tenth of its timeout has passed without a reply.
+//
+// A renewal needs this because nothing can overtake the requests and replies that are already in a socket (C5).
 import { Op } from "@raftkv/protocol";
-import type { Reply } from "@raftkv/protocol";
-import { performance, setTimeout } from "@raftkv/protocol/timers";
-import type { DialTarget, Outgoing, Requester, TopologyListener } from "../transport/connection-listeners.js";
-import type { Connection } from "../transport/connection.js";
-import { isRefusal } from "./pending-request.js";
+import type { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import type { PendingRequest } from "./pending-request.js";
+import type { Requests } from "./requests.js";
 
-/** A renewal is sent a second time once it has been unanswered for this long. */
-const HEDGE_MS = 100;
-const FEW_REQUESTS = 16;
+/** The second connection stays this long after its last use, so that a slow cluster is not dialed for each renewal. */
+const IDLE_MS = 10_000;
 
-type Dial = (target: DialTarget, topology: TopologyListener, replied: Requester["replied"]) => Connection;
-
-/**
- * Repeats late renewals over a second connection to the same node, because nothing can overtake the requests and
- * replies that are already in a socket (C5). That connection lasts only until they are answered. Its failures are
- * ignored, since the first copies are still under way.
- */
-export class RenewalHedge {
-  readonly #dial: Dial;
-  readonly #replied: Requester["replied"];
-  readonly #secondOf = new Map<Connection, Connection>();
-  #closed = false;
-
-  constructor(dial: Dial, replied: Requester["replied"]) {
-    this.#dial = dial;
-    this.#replied = replied;
-  }
-
-  /** Notes a renewal that has been sent. If little is ahead of it, a second copy would be no faster. */
-  sent(first: Connection, id: number): void {
-    setTimeout(() => {
-      if (this.#closed || first.inFlight.get(id) === undefined || !isBusy(first)) return;
-      if (this.#secondOf.has(first)) this.sent(first, id);
-      else this.#hedge(first);
-    }, HEDGE_MS).unref();
-  }
-
-  async close(): Promise<void> {
-    this.#closed = true;
-    await Promise.all([...this.#secondOf.values()].map((second) => second.close()));
-  }
-
-  #hedge(first: Connection): void {
-    const ignore = (): void => {};
-    const end = (second: Connection): void => {
-      if (this.#secondOf.get(first) === second) this.#secondOf.delete(first);
-      void second.close();
-    };
-    const opened = (second: Connection): void => {
-      for (const renewal of first.inFlight.values(isRenewal))
-        second.send({ ...renewal, toWire: (now) => renewal.toWire(now) }, performance.now());
-      second.flush();
-      if (second.inFlight.size === 0) end(second);
-    };
-    const replied = (second: Connection, replies: readonly Reply[]): void => {
-      for (const { requestId } of replies) second.inFlight.delete(requestId);
-      this.#replied(
-        first,
-        replies.filter((reply) => !isRefusal(reply)),
-      );
-    };
-    const { address, isRelayed, welcome } = first;
-    const dialled = this.#dial(
-      { address, isRelayed, clusterId: welcome?.clusterId ?? null },
-      { opened, idle: end, down: end, leaderChanged: ignore, membersChanged: ignore },
-      replied,
-    );
-    this.#secondOf.set(first, dialled);
-  }
+interface SecondConnection {
+  readonly dispatcher: Pick<Requests, "submit">;
+  close(): Promise<void>;
 }
 
 /** A holder's check must keep up with its renewals, or a lock that was taken away would seem to be held (C23). */
-export function isRenewal({ call }: Pick<Outgoing, "call">): boolean {
+export function isRenewal({ call }: PendingRequest): boolean {
   return call.op === Op.leaseKeepAlive || call.isCheck === true;
 }
 
-/** Any read may have a large reply. */
-function isBusy({ congested, inFlight }: Connection): boolean {
-  if (congested || inFlight.size > FEW_REQUESTS) return true;
-  return inFlight
-    .values()
-    .some(
-      ({ call }) =>
-        call.isBulk === true || !(call.isWrite || call.op === Op.sessionKeepAlive || isRenewal({ call })),
-    );
+export class RenewalHedge {
+  /** The quota that has refused the second connection, or null. A lease that is lost meanwhile names it. */
+  refusal: RaftKvError | null = null;
+  readonly #open: () => SecondConnection;
+  #second: SecondConnection | null = null;
+  #idleTimer: Timer | null = null;
+
+  constructor(open: () => SecondConnection) {
+    this.#open = open;
+  }
+
+  /** Repeats the renewal once it is late. */
+  watch(renewal: PendingRequest): void {
+    const look = (): void => {
+      if (renewal.ended) return;
+      // While the client has no connection to send it on, dialing the same nodes twice would not help.
+      if (renewal.connection === null && this.#second === null) this.watch(renewal);
+      else this.#repeat(renewal);
+    };
+    // After a blocked event loop, `setImmediate` lets the reply be read first.
+    setTimeout(() => setImmediate(look), renewal.timeoutMs / 10).unref();
+  }
+
+  /** Closes the second connection. The next late renewal opens another. */
+  async hangUp(): Promise<void> {
+    const second = this.#second;
+    this.#second = this.refusal = null;
+    clearTimeout(this.#idleTimer);
+    await second?.close();
+  }
+
+  #repeat(renewal: PendingRequest): void {
+    const { call, resolve, timeoutMs } = renewal;
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = setTimeout(() => void this.hangUp(), timeoutMs + IDLE_MS);
+    this.#second ??= this.#open();
+    // A failure does not end the renewal, because its first copy may still be answered.
+    this.#second.dispatcher.submit(call, timeoutMs, null).then(resolve, (error: RaftKvError) => {
+      if (error.code === "QUOTA_EXCEEDED") this.refusal = error;
+      this.watch(renewal);
+    });
+  }
 }

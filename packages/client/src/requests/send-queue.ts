@@ -10,7 +10,6 @@ import type { Session, SessionKeeper } from "./session.js";
 import { isRenewal } from "./renewal-hedge.js";
 import { SendPriority } from "./send-priority.js";
 
-export type OnRenewal = (connection: Connection, id: number) => void;
 export type Routes = Pick<LeaderFinder, "connectionFor" | "lessBusy" | "seek">;
 
 /**
@@ -22,7 +21,6 @@ export class SendQueue {
   readonly #sessions: Pick<SessionKeeper, "currentAt" | "open">;
   readonly #usesSessions: boolean;
   readonly #fail: (request: PendingRequest, error: RaftKvError) => void;
-  readonly #onRenewal: OnRenewal;
   /** The requests that are ready to send. A request that settles meanwhile stays here until the next flush. */
   #waiting: PendingRequest[] = [];
   readonly #priority = new SendPriority();
@@ -38,9 +36,7 @@ export class SendQueue {
     sessions: Pick<SessionKeeper, "currentAt" | "open">,
     usesSessions: boolean,
     fail: (request: PendingRequest, error: RaftKvError) => void,
-    onRenewal: OnRenewal,
   ) {
-    this.#onRenewal = onRenewal;
     this.#finder = finder;
     this.#sessions = sessions;
     this.#usesSessions = usesSessions;
@@ -124,8 +120,8 @@ export class SendQueue {
       if (request.id === 0 && !this.#assignId(request, now)) continue;
       if (op === Op.range) rangeReadCounts.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
-      if (isRenewal(request)) this.#onRenewal(connection, request.id);
-      else lastSentRequest = request;
+      if (request.isPatient) request.bytesReadBefore = connection.bytesRead;
+      if (!isRenewal(request)) lastSentRequest = request;
       usedConnections.add(connection);
     }
     for (const connection of usedConnections) connection.flush();

@@ -50,14 +50,15 @@ export class ConnectionPool {
   #closed = false;
   readonly #hasConnection = (address: string): boolean => this.#connections.has(address);
 
-  constructor(settings: Settings, owner: ConnectionPoolOwner, dial: Dial) {
+  /** @param known a pool of the same client, with which this one shares the addresses and their backoffs. */
+  constructor(settings: Settings, owner: ConnectionPoolOwner, dial: Dial, known?: ConnectionPool) {
     this.#settings = settings;
     this.#owner = owner;
     this.#createConnection = dial;
-    this.endpoints = new Endpoints(settings.endpoints);
+    this.endpoints = known?.endpoints ?? new Endpoints(settings.endpoints);
     this.relays = new RelayPlanner(this.endpoints);
     this.home = settings.endpoints.length === 1 ? (settings.endpoints[0] ?? null) : null;
-    this.clusterId = settings.clusterId;
+    this.clusterId = known?.clusterId ?? settings.clusterId;
   }
 
   get all(): Iterable<Connection> {

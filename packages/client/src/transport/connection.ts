@@ -140,6 +140,11 @@ export class Connection {
     return !certificate || "raw" in certificate;
   }
 
+  /** The count also grows while a large reply is still arriving. */
+  get bytesRead(): number {
+    return this.#stream?.bytesRead ?? 0;
+  }
+
   /** Whether the socket's buffer is over its limit. Senders must then wait for `roomAgain` (J). */
   get congested(): boolean {
     return this.#congested;

@@ -11,6 +11,8 @@ export interface LeaderFinderOwner {
   gone(error: RaftKvError): void;
   /** Called when a node may never answer its requests, for example because it does not know of the new leader. */
   superseded(connection: Connection): void;
+  /** Called when the leader of a new term becomes known. */
+  elected(): void;
   /** Called when the pool drops an idle connection. */
   left(connection: Connection): void;
 }

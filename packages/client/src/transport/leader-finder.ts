@@ -18,7 +18,7 @@ import { OtherClusters } from "./other-clusters.js";
 import { giveUpAfter } from "../base/give-up.js";
 
 /**
- * A follower may serve range reads to relieve the leader (see `lessBusy`). If the follower sends no reply for this
+ * A follower may serve range reads to relieve the leader (see `lessBusy`). If the follower sends nothing for this
  * long, its reads move back to the leader.
  */
 const HELPER_MS = 250;
@@ -47,9 +47,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
   #limits: Limits | null = null;
   #stopHelperTimer: (() => void) | null = null;
 
-  constructor(settings: Settings, owner: LeaderFinderOwner, dial: Dial) {
+  /** @param known a finder of the same client, whose leader and addresses this one starts from. */
+  constructor(settings: Settings, owner: LeaderFinderOwner, dial: Dial, known?: LeaderFinder) {
     this.#owner = owner;
-    this.#pool = new ConnectionPool(settings, this, dial);
+    this.#pool = new ConnectionPool(settings, this, dial, known && known.#pool);
+    if (known !== undefined) [this.#leader, this.#leaderTerm] = [known.#leader, known.#leaderTerm];
     this.otherClusters = new OtherClusters(this.#pool, settings);
   }
 
@@ -94,11 +96,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
   /** Moves the helper's reads back to the leader if the helper stops replying, since it may be frozen or far behind. */
   #watchHelper(helper: Connection): void {
     if (this.#stopHelperTimer !== null) return;
-    const { answers: earlierAnswers } = helper;
+    const { answers, bytesRead } = helper;
     this.#stopHelperTimer = giveUpAfter(HELPER_MS, () => {
       this.#stopHelperTimer = null;
       if (helper.inFlight.size === 0 || !helper.isOpen) return;
-      if (helper.answers !== earlierAnswers) this.#watchHelper(helper);
+      if (helper.answers !== answers || helper.bytesRead !== bytesRead) this.#watchHelper(helper);
       else {
         helper.isSlow = true;
         this.#owner.superseded(helper);
@@ -267,6 +269,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   #enterTerm(hint: LeaderHint, source: Connection, previousLeader: Connection | null): void {
     // The new leader may now accept requests that it rejected earlier.
     this.#pool.elected(hint);
+    this.#owner.elected();
     const leader =
       this.#leaderConnection() ?? this.#pool.firstOpen((connection) => this.#isLeader(connection, hint));
     if (leader !== null) {

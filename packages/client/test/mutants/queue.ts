@@ -8,6 +8,11 @@ const ofRuns = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/runs");
 
 /** Errors in the controls of a queue. The simulator's table has those that need faults to show. */
 export const QUEUE_MUTANTS: readonly Mutant[] = [
+  mutantsIn("queue/worker/job-run.ts", "queue/quota")(
+    "F19",
+    "a job that waits for room keeps its place in the line",
+    ["this.#epoch.passOver(entry.name);", "this.#epoch.passOver(`${entry.name} `);"],
+  ),
   ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
     "if (line.hasUnreadDue(nowMs)) break;",
     "",

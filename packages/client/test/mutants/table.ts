@@ -336,6 +336,21 @@ export const MUTANTS: readonly Mutant[] = [
     "keys.toSorted((a, b) => a.createRevision - b.createRevision)",
     "keys",
   ]),
+  mutantsIn("channel.ts", "requests/renewal-hedge")(
+    "C5",
+    "a second connection keeps its place at the next leader",
+    ["elected: () => void this.#hedge.hangUp()", "elected: () => {}"],
+  ),
+  mutantsIn("channel.ts", "requests/renewal-hedge")(
+    "C5",
+    "a refused second connection takes the place of the first",
+    ["connection.answers > 0", "connection.answers < 0"],
+  ),
+  mutantsIn("requests/dispatcher.ts", "requests/patience")(
+    "C28",
+    "a watch is opened again behind its own events",
+    ["isPatient(signal) || call.op === Op.watch", "isPatient(signal)"],
+  ),
   ...QUEUE_MUTANTS,
   {
     rule: "F6",

@@ -38,7 +38,7 @@ function newQueue({ usesSessions = true } = {}) {
     seek: () => events.push("seek"),
   };
   const onFailure = (_request: unknown, { code }: { code: string }) => events.push(code);
-  const queue = new SendQueue(standIn(finder), standIn(sessions), usesSessions, onFailure, () => {});
+  const queue = new SendQueue(standIn(finder), standIn(sessions), usesSessions, onFailure);
   /** Queues a request for `call`, and sends whatever can be sent. `state` overrides the fields of a new request. */
   const send = (call: object, state = {}) => {
     const request = requestWith(call, state);

@@ -65,6 +65,7 @@ function setUp(names: readonly string[], { relay = "" } = {}) {
     left() {},
     lost() {},
     gone() {},
+    elected() {},
   };
   const latestDialTo = (name: string) => dialed.findLast(({ address }) => address === addressOf(name));
   const settings = toSettings({ endpoints: names.map(addressOf) });

@@ -106,16 +106,18 @@ describe("teams that share a cluster", () => {
         );
     }));
 
-  it("cannot outgrow a quota with a job that enqueues its own next step (F19)", () =>
+  it("cannot outgrow twice a quota with a job that enqueues its own next step (F19)", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       await client.quotas.set({ prefix: "reports/" }, { keys: 20 });
       const queue = client.namespace("reports/").queue<number>("sync");
       const kept = { keepMs: 86_400_000, attempts: 2, backoffMs: 10 };
       await queue.add(0, kept);
-      queue.work(({ data }, tx) => tx.enqueue(queue.job(data + 1, kept)), { onError() {} });
-      await until("the job has died", async () => (await queue.counts()).dead === 1);
-      expect((await client.quotas.list())[0]?.used.keys).to.be.within(15, 25);
+      let refusals = 0;
+      queue.work(({ data }, tx) => tx.enqueue(queue.job(data + 1, kept)), { onError: () => (refusals += 1) });
+      await until("the job has been refused more often than it has attempts", () => refusals > 2);
+      expect((await queue.counts()).dead).to.equal(0);
+      expect((await client.quotas.list())[0]?.used.keys).to.be.within(35, 42);
     }));
 
   for (const [limit, max] of [
@@ -123,13 +125,14 @@ describe("teams that share a cluster", () => {
     ["bytes", 2_000],
   ] as const)
     for (const failures of [0, 1])
-      it(`cannot outgrow ${max} ${limit} with a loop that writes a key after ${failures} failures, once all members are upgraded (F1, F19)`, () =>
+      it(`cannot outgrow twice ${max} ${limit} with a loop that writes a key after ${failures} failures, once all members are upgraded (F1, F19)`, () =>
         simulate({ partsOf: { n2: { logFormat: 11 } } }, async (cluster) => {
           const client = await cluster.connect();
           const queue = client.namespace("reports/").queue<number>("sync");
           const options = { attempts: 4, backoffMs: 1 };
           const pages = () => client.count({ prefix: "reports/pages/" });
           await client.quotas.set({ prefix: "reports/" }, { [limit]: max });
+          let refusals = 0;
           const work = () =>
             queue.work(
               async ({ attempt, data }, tx) => {
@@ -138,11 +141,11 @@ describe("teams that share a cluster", () => {
                 tx.enqueue(queue.job(data + 1, options));
                 tx.put(`pages/${data}`, "x".repeat(60));
               },
-              { onError() {} },
+              { onError: (_error, job) => (refusals += Number(job === null)) },
             );
           await queue.add(0, options);
           const worker = work();
-          await until("the loop has passed the quota", async () => (await pages()) > 30);
+          await until("the loop has passed the quota", async () => (await pages()) > 60);
           await worker.close();
           const written = await pages();
 
@@ -150,9 +153,10 @@ describe("teams that share a cluster", () => {
           cluster.partsOf.delete("n2");
           await cluster.start("n2");
           await until("the format is raised", async () => (await cluster.leader()).logFormat === LOG_FORMAT);
+          refusals = 0;
           work();
-          await until("the job has died", async () => (await queue.counts()).dead === 1);
-          expect(await pages()).to.equal(written);
+          await until("the job has been refused three times", () => refusals >= 3);
+          expect([await pages(), (await queue.counts()).dead]).to.deep.equal([written, 0]);
         }));
 
   it("revert a full prefix if the result fits, in whatever order its keys are (F19)", () =>

@@ -271,6 +271,12 @@ export class SimulatedCluster {
     return this.world.network.impair({ from: machine(from), to: machine(to), lane, delayMs: Infinity });
   }
 
+  /** Limits each of the clients' connections to this rate. The members' links stay fast. */
+  thinOut(bytesPerMs: number): void {
+    this.world.network.thinLink = { machine: this.driver.machine, bytesPerMs };
+    this.world.network.windowBytes = 64 * 1024;
+  }
+
   /** Keeps the members' writes to their write-ahead logs from starting. Returns a function that lets them start. */
   holdLog(...names: string[]): () => void {
     const disks = names.map((name) => this.machine(name).disk);

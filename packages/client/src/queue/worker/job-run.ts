@@ -49,6 +49,8 @@ export class JobRun implements Controls {
   /** Whether the end of the job is on its way, or has been committed. */
   #isCommitting = false;
   #isEntryGone = false;
+  /** Whether a quota has refused the handler's writes, so that the job is put back and keeps its attempt (F19). */
+  #waitsForRoom = false;
   /** Whether the job is no longer this run's to end, because it was removed or the epoch is over. */
   #isVoid = false;
   /** Why the run does not wait for its handler any longer, and whether the attempt then counts. */
@@ -157,7 +159,7 @@ export class JobRun implements Controls {
       // A read through `tx` that meets a passing error is no fault of the job.
       const isPassing = !this.#isVoid && this.#tx?.hasFailedWith(error) === true && willPass(error);
       if (isPassing) this.#epoch.report(error, null);
-      const countsAsFailure = this.#cutShortBy?.isFailure ?? !isPassing;
+      const countsAsFailure = this.#cutShortBy?.isFailure ?? !(isPassing || this.#waitsForRoom);
       if (!this.#isVoid) await (countsAsFailure ? this.#fail(error) : this.giveBack());
     }
     void this.#progress?.close();
@@ -245,9 +247,18 @@ export class JobRun implements Controls {
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
     } catch (error) {
+      if (error instanceof RaftKvError && error.code === "QUOTA_EXCEEDED") this.#waitForRoom(error);
       this.#applyInterruptions();
       throw error;
     }
+  }
+
+  #waitForRoom(cause: RaftKvError): void {
+    const { entry, id } = this.#job;
+    this.#waitsForRoom = true;
+    this.#epoch.passOver(entry.name);
+    const message = `the job ${id} waits, because ${cause.message}`;
+    this.#epoch.report(new RaftKvError(cause.code, message, { cause, limit: cause.limit }), null);
   }
 
   async #fail(error: unknown): Promise<void> {

@@ -9,7 +9,7 @@ import type { WatchEvent } from "../../watch/event-batch.js";
 import { pauseIgnored } from "../changes.js";
 import { Claims, readVersions } from "../claims.js";
 import type { Claim } from "../claims.js";
-import { lastingSignals, willPass } from "../../base/passing.js";
+import { patiently, willPass } from "../../base/passing.js";
 import type { Entry } from "../layout.js";
 import { Backlog } from "./backlog.js";
 import { Batcher, leaseEnded } from "./batcher.js";
@@ -97,8 +97,7 @@ export class WorkerEpoch {
   /** The key of `name` under `claimer` must have been attached to the lease. */
   constructor(config: WorkerConfig, name: string, lease: Lease, running: Running) {
     const { context, report } = config;
-    const { signal } = this.#stop;
-    lastingSignals.add(signal);
+    const signal = patiently(this.#stop.signal);
     const abandon = (reason: unknown): void => this.#abandon(reason);
     const key = context.layout.claimer + name;
     const batcher = new Batcher(context, { key, signal, report: (error) => report(error, null), abandon });
@@ -109,6 +108,7 @@ export class WorkerEpoch {
       renewals: lease[RENEWALS],
       signal,
       wake: () => this.wake(),
+      passOver: (entry) => this.#view?.backlog.refused.add(entry),
       abandon,
     };
     this.#name = name;
@@ -166,6 +166,7 @@ export class WorkerEpoch {
     scheduleRunner.addDueJobs(nowMs);
     const nextDueMs = Math.min(scheduleRunner.nextDueMs, backlog.nextDueMs(nowMs));
     if (nextDueMs !== Infinity) this.#awaitDue(nextDueMs - nowMs);
+    this.#wakeIn(backlog.refused.retryIfDue());
     this.#claimDue(backlog, nowMs);
   }
 
@@ -355,7 +356,9 @@ export class WorkerEpoch {
     const { claimer, cron, delay, due } = this.#shared.context.layout;
     for (const { key, kv, revision } of events) {
       if (key.startsWith(due)) {
-        this.#claimedJobs.changed(key.slice(due.length), revision);
+        const name = key.slice(due.length);
+        this.#claimedJobs.changed(name, revision);
+        if (kv === null) backlog.refused.ended(name);
         continue;
       }
       if (kv !== null && key.startsWith(delay)) this.#claimedJobs.delayed(key.slice(delay.length), revision);

@@ -179,7 +179,7 @@ function warnIfIdle({ name, stm }: QueueContext, handler: JobHandler): void {
 function warningListener(queue: string): WorkerErrorListener {
   const warnedAtMs = new Map<string, number>();
   return (error, job) => {
-    if (job === null && willPass(error)) {
+    if (job === null && willPass(error, "quota")) {
       if (performance.now() - (warnedAtMs.get(error.code) ?? -Infinity) < WARN_EVERY_MS) return;
       warnedAtMs.set(error.code, performance.now());
     }

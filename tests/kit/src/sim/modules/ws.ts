@@ -143,7 +143,7 @@ export class WebSocket extends EventEmitter {
     this.#socket.write(Buffer.concat([head, data]));
   }
 
-  /** No write ends inside a frame's header, and raftkv masks with zeros, so the payloads can be handed on as they are. */
+  /** raftkv masks with zeros, so the payloads can be handed on as they are. */
   #parse(written: Buffer): void {
     const bytes = this.#unfinished === null ? written : Buffer.concat([this.#unfinished, written]);
     this.#unfinished = null;
@@ -151,9 +151,14 @@ export class WebSocket extends EventEmitter {
       const opcode = (bytes[at] as number) & 0x0f;
       const second = bytes[at + 1] as number;
       const short = second & 0x7f;
-      const length =
-        short < 126 ? short : short === 126 ? bytes.readUInt16BE(at + 2) : bytes.readUInt32BE(at + 6);
       const from = at + (short < 126 ? 2 : short === 126 ? 4 : 10) + (second >= 0x80 ? MASK_BYTES : 0);
+      // A packet may end inside the header.
+      const length =
+        from > bytes.length || short < 126
+          ? short
+          : short === 126
+            ? bytes.readUInt16BE(at + 2)
+            : bytes.readUInt32BE(at + 6);
       if (length > (this.#options.maxPayload ?? Infinity))
         throw new Error(`a WebSocket frame of ${length} bytes is too large`);
       if (from + length > bytes.length) {

@@ -36,6 +36,8 @@ export class Network {
   /** The probability that a packet takes up to a hundred times the usual latency. */
   slowPacketChance = 0;
   bytesPerMs = 100_000;
+  /** Each connection of this machine has a rate of its own, and its long writes arrive piece by piece. */
+  thinLink: { readonly machine: Machine; readonly bytesPerMs: number } | null = null;
   /** The number of bytes that the kernels accept for a connection before the receiver has read them. */
   windowBytes = 1024 * 1024;
   readonly #world: World;
@@ -75,6 +77,14 @@ export class Network {
     for (const impairment of this.#impairments)
       if (impairment.delayMs === Infinity && affects(impairment, socket)) return true;
     return false;
+  }
+
+  /** Returns the rate of a connection over the thin link, or null for any other. */
+  thinRateOf({ owner, remote }: Socket): number | null {
+    const link = this.thinLink;
+    return link !== null && (owner.machine === link.machine || remote === link.machine)
+      ? link.bytesPerMs
+      : null;
   }
 
   travelMs(socket: Socket): number {

@@ -9,10 +9,12 @@ import { currentProcess } from "./world.js";
 
 /** Node.js reads about this much from a socket in one callback. */
 const READ_BYTES = 64 * 1024;
+/** A write arrives in one piece, except over the thin link. */
+const PIECE_BYTES = 16 * 1024;
 
 type Packet = Buffer | "connect" | "connected" | "refused" | "end" | "reset";
 
-/** One end of a TCP connection, with the part of `net.Socket` that raftkv uses. Each write arrives in one piece. */
+/** One end of a TCP connection, with the part of `net.Socket` that raftkv uses. */
 export class Socket extends EventEmitter {
   readonly owner: Process;
   /** During a lookup, this is the owner's own machine. */
@@ -75,6 +77,14 @@ export class Socket extends EventEmitter {
     return this.owner.machine.address;
   }
 
+  /** Node.js shows here how much of a write the kernel has yet to accept. */
+  get _handle(): { readonly writeQueueSize: number } | null {
+    const { network } = this.owner.world;
+    if (network.thinRateOf(this) === null) return null;
+    const accepted = (this.peer?.bytesRead ?? 0) + network.windowBytes;
+    return { writeQueueSize: (this.#blocked[0]?.end ?? accepted) - accepted };
+  }
+
   get isHeldBack(): boolean {
     return this.#arrived > 0;
   }
@@ -85,7 +95,10 @@ export class Socket extends EventEmitter {
     const { network } = this.owner.world;
     this.owner.world.trace(crc32(bytes));
     this.bytesWritten += bytes.length;
-    this.#send(bytes);
+    let rest = bytes;
+    for (; rest.length > PIECE_BYTES && network.thinRateOf(this) !== null; rest = rest.subarray(PIECE_BYTES))
+      this.#send(rest.subarray(0, PIECE_BYTES));
+    this.#send(rest);
     if (
       this.#blocked.length === 0 &&
       this.bytesWritten - (this.peer?.bytesRead ?? 0) <= network.windowBytes
@@ -180,7 +193,8 @@ export class Socket extends EventEmitter {
   #send(packet: Packet): void {
     const { world } = this.owner;
     const { network } = world;
-    const sendingMs = typeof packet === "string" ? 0 : packet.length / network.bytesPerMs;
+    const sendingMs =
+      typeof packet === "string" ? 0 : packet.length / (network.thinRateOf(this) ?? network.bytesPerMs);
     const leftAtMs = Math.max(this.owner.nowMs, world.nowMs);
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, leftAtMs + network.travelMs(this)) + sendingMs;
     this.#sent.push(packet);
