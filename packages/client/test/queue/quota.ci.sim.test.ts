@@ -34,7 +34,7 @@ describe("a job whose step a quota refuses (F19)", () => {
   for (const limits of [{ keys: 30 }, { bytes: 4_000 }])
     for (const workers of [[1], [4, 4]])
       it(
-        `lets the jobs behind it free the room, under ${JSON.stringify(limits)} with workers of ${workers.join(" and ")}`,
+        `lets the jobs behind it free the room, under ${JSON.stringify(limits)} with workers of ${workers.join(" and ")}${"bytes" in limits ? " @long" : ""}`,
         onOneNode(async ({ client }) => {
           const { orders, queue, seen, work } = await twoStepBacklog(client, limits, 5);
           for (const concurrency of workers) work(concurrency);

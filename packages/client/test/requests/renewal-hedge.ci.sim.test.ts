@@ -66,7 +66,7 @@ function watchSockets({ driver, world }: SimulatedCluster): () => { dialed: numb
 
 describe("a lock's holder on a thin link (C5)", () => {
   for (const path of ["directly", "behind a balancer"])
-    for (const login of ["without a login", "with a login", "with a password that is not needed yet"])
+    for (const login of ["without a login", "with a login", "with a password that is not needed yet @long"])
       it(`keeps its lock beside each kind of its own traffic, ${path}, ${login}`, () =>
         simulate({}, async (cluster) => {
           const operator = await cluster.connect();
