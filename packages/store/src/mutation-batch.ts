@@ -32,11 +32,11 @@ export interface BatchTarget {
   readonly position: { -readonly [Field in keyof Position]: Position[Field] };
 }
 
-/** Counts some of the store's keys. A key's size is the length of the key plus that of its value. */
+/** Counts some of the store's keys. */
 export interface KeyMeter {
   covers(put: PlacedPut): boolean;
-  /** Called before each change of a covered key. A size of null means that the key is absent. */
-  changing(key: Uint8Array, sizeBefore: number | null, sizeAfter: number | null): void;
+  /** Called before each change of a covered key. A null `value` deletes it, and `batch` is null if the key is new. */
+  changing(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void;
 }
 
 const NOTHING = Buffer.alloc(0);
@@ -138,7 +138,7 @@ export class MutationBatch {
 
   /** Like `put`, for a key and value that are ranges of larger buffers. Both are copied. */
   putPlaced(put: PlacedPut, lease: number): number {
-    if (this.meter?.covers(put) === true) this.#meterPut(put, false);
+    if (this.meter?.covers(put) === true) this.#meterPut(put, this);
     this.#target.latest.lookUpBefore(put);
     return this.#change(put, true, lease);
   }
@@ -148,7 +148,7 @@ export class MutationBatch {
    * the key must not have been written since. Numbered keys, such as stream chunks, skip the lookup and the key index.
    */
   putNew(put: PlacedPut): number {
-    if (this.meter?.covers(put) === true) this.#meterPut(put, true);
+    if (this.meter?.covers(put) === true) this.#meterPut(put, null);
     this.#target.latest.lookUpNew(put);
     return this.#change(put, true, 0);
   }
@@ -157,12 +157,12 @@ export class MutationBatch {
   delete(key: Uint8Array, ifLease?: (lease: number) => boolean): boolean {
     const deletion = placed(key, NOTHING);
     const { latest } = this.#target;
-    // The size is read first, because no other lookup may come between `lookUpBefore` and the change.
-    const size = this.meter?.covers(deletion) === true ? this.sizeOf(key) : null;
+    // The meter reads first, because no other lookup may come between `lookUpBefore` and the change.
+    if (this.meter?.covers(deletion) === true && ifLease?.(this.peek(key)?.lease ?? 0) !== false)
+      this.meter.changing(key, null, this);
     latest.lookUpBefore(deletion);
     if (latest.before.version === 0) return false;
     if (ifLease !== undefined && !ifLease(latest.before.lease)) return false;
-    if (size !== null) this.meter?.changing(key, size, null);
     this.#change(deletion, false, 0);
     return true;
   }
@@ -216,9 +216,9 @@ export class MutationBatch {
     position.revision = emptyRevisions.raisedTo = revision;
   }
 
-  #meterPut({ keySource, keyFrom, keyTo, valueFrom, valueTo }: PlacedPut, isNew: boolean): void {
-    const key = keySource.subarray(keyFrom, keyTo);
-    this.meter?.changing(key, isNew ? null : this.sizeOf(key), key.length + valueTo - valueFrom);
+  #meterPut(put: PlacedPut, batch: this | null): void {
+    const key = put.keySource.subarray(put.keyFrom, put.keyTo);
+    this.meter?.changing(key, put.valueSource.subarray(put.valueFrom, put.valueTo), batch);
   }
 
   /** Atomically makes the changes that were written ahead visible. */

@@ -1,11 +1,12 @@
-// The rule (F19): a write is admitted if it does not grow the prefix, or leaves it within its quota. The step of a job
-// may leave it within twice the quota, because a backlog that has filled the quota needs room to drain.
+// The rule (F19): a job's step is admitted if it does not grow the prefix, or leaves it within twice its quota. Any other
+// write that grows the prefix must leave it within the quota itself.
 //
-// Only data and jobs grow a prefix. What a queue notes about its jobs, such as claims, ids, errors and results, is never
-// refused, so a worker can always take a job and record its outcome.
+// - A step is measured without the queue's notes: claims, ids, delays, and the errors of jobs that will run again. They
+//   thus neither block a backlog that has failed, nor pay for a loop's next step.
+// - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
+//   counts. A worker can thus always claim a job, keep its result or bury it.
 //
-// The figures are exact, and include those notes. A key counts for every prefix that it begins with, and its bytes are
-// those of the key and of its current value.
+// A key counts for every prefix that it begins with, and its bytes are those of the key and of its current value.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
@@ -18,57 +19,71 @@ import { STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
+import type { Figures } from "./quota-limits.js";
 import { ReleasedEffect } from "./released-quota-rules.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
 /** These are the keys of a queue's stored format. A job's record is under `due/` until the job is done or dead. */
-const RECORD_KEY = /queues\/[^/]+\/v1\/(due|dead|result)\//;
-const NOTE_KEY =
-  /queues\/[^/]+\/v1\/(time\0|(claim|claimed|claimer|control|cron|delay|job|progress|quota|rate)\/)/;
-/** A job weighs this much beside its data. No record's key and header are shorter. */
-const JOB_BYTES = 64;
+const QUEUE_KEY =
+  /queues\/[^/]+\/v1\/(?:(due|payload|dead|result)\/|time\0|(?:claim|claimed|claimer|control|cron|delay|job|progress|quota|rate)\/)/;
 
-/** Adds up what one entry would do to one prefix, and applies the rule. */
+/** Adds up what one entry does to one prefix, and applies the rule. */
 class Effect {
-  readonly #net = new Use();
-  readonly #dataAndJobs = new Use();
+  readonly net = new Use();
+  readonly #withoutNotes = new Use();
+  readonly #withoutQueueGrowth = new Use();
   /** A step ends an attempt, so it deletes or rewrites a record under `due/`. */
   #isStep = false;
   #enqueues = false;
 
-  add(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch): void {
-    const [name, before, after] = [nameOf(key), batch.sizeOf(key), value && key.length + value.length];
-    const state = RECORD_KEY.exec(name)?.[1];
-    this.#net.change(before, after);
-    if (state !== undefined) this.#dataAndJobs.change(jobWeight(batch.get(key)?.value), jobWeight(value));
-    else if (!NOTE_KEY.test(name)) this.#dataAndJobs.change(before, after);
-    this.#isStep ||= state === "due" && before !== null;
-    this.#enqueues ||= state === "due" && before === null && after !== null;
+  add(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
+    const [before, after] = [batch?.sizeOf(key) ?? null, value && key.length + value.length];
+    const queueKey = QUEUE_KEY.exec(nameOf(key));
+    const part = queueKey?.[1];
+    this.net.change(before, after);
+    if (queueKey === null || (after ?? 0) < (before ?? 0)) this.#withoutQueueGrowth.change(before, after);
+    if (part === "due") {
+      this.#withoutNotes.change(jobSize(key, batch?.get(key)?.value), jobSize(key, value));
+      this.#isStep ||= before !== null;
+      this.#enqueues ||= before === null && after !== null;
+    } else if (part === "payload") {
+      // Only the value counts, because a job that fails may have to move its data here.
+      this.#withoutNotes.bytes += (after ?? key.length) - (before ?? key.length);
+    } else if (queueKey === null || part !== undefined) this.#withoutNotes.change(before, after);
   }
 
-  exceeds(limit: "keys" | "bytes", used: number, max: number): boolean {
-    const net = this.#net[limit];
-    // A loop could pay for each step with the notes of the one before, so only a last step may use the room of notes.
-    const grows = this.#dataAndJobs[limit] > 0 && (net > 0 || this.#enqueues);
-    return grows && used + net > (this.#isStep ? 2 * max : max);
+  /** The figure lacks the notes of older log formats. They count as data until they are deleted. */
+  notesAfter({ notes }: PrefixQuota, limit: keyof Figures): number {
+    return Math.max(0, notes[limit] + this.net[limit] - this.#withoutNotes[limit]);
+  }
+
+  exceeds(quota: PrefixQuota, limit: keyof Figures, max: number): boolean {
+    const [net, notes] = [this.net[limit], this.notesAfter(quota, limit)];
+    const growth = this.#enqueues ? net - (notes - quota.notes[limit]) : this.#withoutQueueGrowth[limit];
+    return growth > 0 && (this.#isStep ? quota[limit] + net - notes > 2 * max : quota[limit] + net > max);
   }
 }
 
 /** A record has a line of notes, and then the job's data. */
-function jobWeight(record: Uint8Array | null | undefined): number | null {
-  return record ? JOB_BYTES + record.length - (record.indexOf(0x0a) + 1) : null;
+function jobSize(key: Uint8Array, record: Uint8Array | null | undefined): number | null {
+  return record ? key.length + record.length - (record.indexOf(0x0a) + 1) : null;
 }
 
-/** The keys from `uncounted` on are not in the figures. It is null once all are. */
-export interface Count extends Pick<Use, "keys" | "bytes"> {
-  uncounted: Uint8Array | null;
+/** One more page of the keys that a prefix holds already, and the first key after it, or null if it is the last. */
+export interface Count {
+  readonly page: Effect;
+  readonly uncounted: Uint8Array | null;
 }
 
-interface PrefixQuota extends Count {
+interface PrefixQuota extends Figures {
   readonly name: string;
+  /** The part of the figures that is the queues' notes. */
+  readonly notes: Figures;
   limits: QuotaFigures;
+  /** The keys from here on are not in the figures. It is null once all are. */
+  uncounted: Uint8Array | null;
 }
 
 /** A node of the tree of prefixes, which has a level for each byte. A lookup thus costs the same for any number. */
@@ -85,7 +100,7 @@ export class PrefixQuotas {
   readonly #byName = new Map<string, PrefixQuota>();
   #root: Branch = { quota: null, next: new Map() };
   /** An entry may write over several turns, and a checkpoint in between must not see its changes in the figures. */
-  readonly #unsettled = new Map<PrefixQuota, Use>();
+  readonly #unsettled = new Map<PrefixQuota, Effect>();
   readonly #logFormat: () => number;
 
   constructor(logFormat: () => number) {
@@ -113,22 +128,23 @@ export class PrefixQuotas {
     return branch !== undefined && branch.quota !== null;
   }
 
-  changing(key: Uint8Array, sizeBefore: number | null, sizeAfter: number | null): void {
+  changing(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
     for (const quota of this.#quotasOf(key)) {
       if (quota.uncounted !== null && compareBytes(key, quota.uncounted) >= 0) continue;
-      const use = this.#unsettled.get(quota) ?? new Use();
-      this.#unsettled.set(quota, use);
-      use.change(sizeBefore, sizeAfter);
+      const effect = this.#unsettled.get(quota) ?? new Effect();
+      this.#unsettled.set(quota, effect);
+      effect.add(key, value, batch);
     }
   }
 
   /** Must be called in the event-loop turn in which an entry takes effect. */
   settle(): void {
     if (this.#unsettled.size === 0) return;
-    for (const [quota, { keys, bytes }] of this.#unsettled) {
-      quota.keys += keys;
-      quota.bytes += bytes;
-    }
+    for (const [quota, effect] of this.#unsettled)
+      for (const limit of QUOTA_LIMITS.prefix) {
+        if (this.#logFormat() >= STEPS_FORMAT) quota.notes[limit] = effect.notesAfter(quota, limit);
+        quota[limit] += effect.net[limit];
+      }
     this.#unsettled.clear();
   }
 
@@ -157,27 +173,31 @@ export class PrefixQuotas {
       ...PAGE,
       isForEntry: true,
     });
-    const keys = (quota?.keys ?? 0) + entries.length;
-    const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, quota?.bytes ?? 0);
+    const page = new Effect();
+    for (const { key, value } of entries) page.add(key, value, null);
     const last = more ? entries.at(-1) : undefined;
-    return { keys, bytes, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
+    return { page, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
   }
 
   /** `count` is the result of `countMore`. */
   change(change: QuotaChange, count: Count | null): CommandResult {
     const name = nameOf(change.name);
-    const quota = this.#byName.get(name);
-    const limits = changedLimits(quota?.limits, change.limits);
-    if (limits === null) this.#remove(name);
-    else if (quota !== undefined) Object.assign(quota, { limits }, count);
-    else if (this.size >= PREFIX_QUOTAS_MAX)
-      return refused("TOO_LARGE", { prefixQuotasMax: PREFIX_QUOTAS_MAX });
-    else if (count !== null) this.#add({ name, limits, ...count });
-    return {
-      kind: "quotaChange",
-      existed: quota !== undefined,
-      isCounted: (count?.uncounted ?? null) === null,
+    const existed = this.#byName.has(name);
+    const quota = this.#byName.get(name) ?? {
+      name,
+      keys: 0,
+      bytes: 0,
+      notes: new Use(),
+      limits: {},
+      uncounted: null,
     };
+    const limits = changedLimits(quota.limits, change.limits);
+    if (limits === null) this.#remove(name);
+    else if (!existed && this.size >= PREFIX_QUOTAS_MAX)
+      return refused("TOO_LARGE", { prefixQuotasMax: PREFIX_QUOTAS_MAX });
+    else this.#add(Object.assign(quota, { limits, uncounted: count?.uncounted ?? null }));
+    if (count !== null) this.#unsettled.set(quota, count.page);
+    return { kind: "quotaChange", existed, isCounted: (count?.uncounted ?? null) === null };
   }
 
   write(writer: ByteWriter): void {
@@ -189,15 +209,21 @@ export class PrefixQuotas {
       // The first page is counted at once, so `uncounted` follows a key and is never empty.
       writer.blob(uncounted ?? new Uint8Array());
     });
+    if (this.#logFormat() < STEPS_FORMAT) return;
+    for (const { notes } of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix) writer.varint(notes[limit]);
   }
 
   read(reader: ByteReader): void {
     reader.list(() => {
       const name = readName(reader);
       const limits = changedLimits({}, readLimits(reader, "prefix")) ?? {};
-      const [keys, bytes, uncounted] = [reader.varint(), reader.varint(), Uint8Array.from(reader.blob())];
-      this.#add({ name, limits, keys, bytes, uncounted: uncounted.length === 0 ? null : uncounted });
+      const [keys, bytes, from] = [reader.varint(), reader.varint(), Uint8Array.from(reader.blob())];
+      this.#add({ name, limits, keys, bytes, notes: new Use(), uncounted: from.length === 0 ? null : from });
     });
+    if (reader.isAtEnd) return;
+    for (const { notes } of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix) notes[limit] = reader.varint();
   }
 
   #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
@@ -242,7 +268,7 @@ function refusalOf(effects: Effects): Refused | null {
   for (const [quota, effect] of [...effects].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
     for (const limit of QUOTA_LIMITS.prefix) {
       const max = quota.limits[limit] ?? Infinity;
-      if (effect.exceeds(limit, quota[limit], max)) return overQuota(quota.name, limit, max, quota[limit]);
+      if (effect.exceeds(quota, limit, max)) return overQuota(quota.name, limit, max, quota[limit]);
     }
   return null;
 }

@@ -9,6 +9,8 @@ import type { Refused } from "../command/result.js";
 /** Each limit has one of these tags, and a figure follows the last. */
 const [ABSENT, LIFTED, GIVEN] = [0, 1, 2];
 
+export type Figures = Pick<Use, "keys" | "bytes">;
+
 /** A sum of changes to keys. */
 export class Use {
   keys = 0;

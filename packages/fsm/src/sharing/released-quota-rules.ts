@@ -4,6 +4,7 @@ import type { MutationBatch } from "@raftkv/store";
 import { nameOf } from "../bytes/bytes.js";
 import { LOOPS_FORMAT, SUCCESSORS_FORMAT } from "../command/log-format.js";
 import { Use } from "./quota-limits.js";
+import type { Figures } from "./quota-limits.js";
 
 const QUEUE_KEY =
   /queues\/[^/]+\/v1\/(?:time\0|(?:(due|dead|result)|claim|claimed|claimer|control|cron|delay|job|payload|progress|quota|rate)\/)/;
@@ -35,13 +36,14 @@ export class ReleasedEffect {
     if (queueKey === null) this.#outsideQueues.change(before, after);
   }
 
-  exceeds(limit: "keys" | "bytes", used: number, max: number): boolean {
+  exceeds(used: Figures, limit: keyof Figures, max: number): boolean {
+    const room = max - used[limit];
     const [enqueues, hasMoreJobs] = [this.#newEntries.keys > 0, this.#jobs.keys > 0];
     const addsJob =
       this.#entries.keys > 0 || (this.#logFormat >= SUCCESSORS_FORMAT && enqueues && hasMoreJobs);
-    if ((addsJob ? this.#net : this.#withoutQueueGrowth)[limit] > Math.max(max - used, 0)) return true;
+    if ((addsJob ? this.#net : this.#withoutQueueGrowth)[limit] > Math.max(room, 0)) return true;
     if (this.#logFormat < LOOPS_FORMAT || !enqueues) return false;
     const furtherJobs = limit === "keys" ? this.#jobs.keys : this.#newEntries.bytes;
-    return this.#outsideQueues[limit] + (hasMoreJobs ? furtherJobs : 0) > 0 && this.#net[limit] > max - used;
+    return this.#outsideQueues[limit] + (hasMoreJobs ? furtherJobs : 0) > 0 && this.#net[limit] > room;
   }
 }

@@ -11,13 +11,12 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,
   ...PAST_MUTANTS,
-  ofQuotas("F19", "a job's notes pay for a loop's step", [
-    "(net > 0 || this.#enqueues)",
-    "(net > 0 || (this.#enqueues && net === 0))",
-  ]),
-  ofQuotas("F19", "any write may fill twice the quota", [
-    "this.#isStep ? 2 * max : max",
-    "this.#isStep ? 2 * max : max + max",
+  ofQuotas("F19", "a job's notes pay for a loop's step", ["net - (notes - quota.notes[limit])", "net"]),
+  ofQuotas("F19", "the errors of a backlog block its steps", ["net - notes > 2 * max", "net > 2 * max"]),
+  ofQuotas("F19", "any write may fill twice the quota", ["+ net > max)", "+ net > 2 * max)"]),
+  ofQuotas("F19", "a restart forgets the notes", [
+    "notes[limit] = reader.varint()",
+    "notes[limit] = 0 * reader.varint()",
   ]),
   ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
     "format >= STEPS_FORMAT",

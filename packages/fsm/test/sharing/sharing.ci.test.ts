@@ -189,7 +189,8 @@ describe("a shared cluster", () => {
     it("admits a step up to twice the quota, and any other write up to the quota", async () => {
       const pages = [page, put("a/second", "")];
       const outcomes = [];
-      for (const keys of [2, 3]) outcomes.push(await outcomeOf([end, next, ...pages], { keys }));
+      for (const more of [[put("a/third", "")], []])
+        outcomes.push(await outcomeOf([end, next, ...pages, ...more], { keys: 2 }));
       for (const keys of [5, 6]) outcomes.push(await outcomeOf([next, page], { keys }));
       expect(outcomes).to.deep.equal(["QUOTA_EXCEEDED", "txn", "QUOTA_EXCEEDED", "txn"]);
     });
@@ -198,6 +199,12 @@ describe("a shared cluster", () => {
       const admitted = {
         "a claim": [put(`${Q}claim/1`, text(50))],
         "a failed attempt": [end, record("due/1", 2_000, 100), put(`${Q}job/1`, "")],
+        "a failed attempt that moves its data": [
+          end,
+          record("due/1", 60, 0),
+          put(`${Q}payload/1`, text(100)),
+        ],
+        "a burial that moves its data": [end, record("dead/0", 60, 0), put(`${Q}payload/1`, text(100))],
         "a burial": [end, record("dead/0", 2_000, 100), put(`${Q}job/1`, "")],
         "a last step that keeps its result": [end, record("result/0", 2_000, 100)],
         "a last step in the room of the job's notes": [end, del(`${Q}job/0`), page, put("a/more", text(600))],
@@ -215,13 +222,69 @@ describe("a shared cluster", () => {
         "a key of its own": [page],
         "a kept result": [record("result/0", 60, 0)],
         "a second successor": [record("due/2", 60, 0)],
-        "large data": [put(`${Q}payload/1`, text(100))],
       };
       const step = [end, next, del(`${Q}job/0`), del(`${Q}claim/0`)];
       for (const limits of [{ keys: 1 }, { bytes: 1 }])
         for (const [name, writes] of Object.entries(refused))
           expect(await outcomeOf([...step, ...writes], limits), name).to.equal("QUOTA_EXCEEDED");
-      expect(await outcomeOf([end, record("due/1", 60, 101)], { bytes: 1 })).to.equal("QUOTA_EXCEEDED");
+      for (const larger of [
+        [record("due/1", 60, 101)],
+        [record("due/1", 60, 0), put(`${Q}payload/1`, text(101))],
+      ])
+        expect(await outcomeOf([end, ...larger], { bytes: 1 })).to.equal("QUOTA_EXCEEDED");
+    });
+
+    it("buries a job whatever the quota of the dead jobs is", async () => {
+      await quota("prefix", `${Q}dead/`, { keys: 0 });
+      expect(await outcomeOf([end, record("dead/0", 60, 100)], { keys: 9 })).to.equal("txn");
+    });
+  });
+
+  describe("whose backlog has failed, and fills many times its quota with errors (F19)", () => {
+    const Q = "a/queues/q/v1/";
+    const job = (number: number, error = "") => put(`${Q}due/${number}`, `${error}\n`);
+    const ERROR = "e".repeat(1_000);
+    const setQuota = () => quota("prefix", "a/", { bytes: 500 });
+    const storeBacklog = () => log.apply(txn([], [job(10, ERROR), job(20, ERROR), job(30, ERROR)]));
+
+    /** Each step writes 100 bytes and enqueues the next, which fails once. Returns how many are admitted. */
+    async function loop(): Promise<number> {
+      for (let step = 0; step < 100; step += 1) {
+        const [now, next] = step % 2 === 0 ? [10, 11] : [11, 10];
+        const page = put(`a/${100 + step}`, "v".repeat(95));
+        if ((await log.apply(txn([], [del(`${Q}due/${now}`), job(next), page]))).kind !== "txn") return step;
+        await log.apply(job(next, ERROR));
+        if (step === 3) await log.restart();
+      }
+      return Infinity;
+    }
+
+    // The three jobs have 60 bytes, so nine pages fit into 1,000.
+    const ORDERS: Record<string, (() => Promise<unknown>)[]> = {
+      "under its quota": [setQuota, () => log.apply(txn([], [job(10), job(20), job(30)])), storeBacklog],
+      "before its quota was set": [storeBacklog, setQuota],
+      "after the purge of another such backlog": [
+        storeBacklog,
+        setQuota,
+        () => log.apply(delRange("a", "b")),
+        () => log.apply(txn([], [job(10), job(20), job(30)])),
+        storeBacklog,
+      ],
+    };
+    for (const [when, steps] of Object.entries(ORDERS))
+      it(`admits steps up to twice the quota without the errors, if it failed ${when}`, async () => {
+        await raise(LOG_FORMAT);
+        for (const step of steps) await step();
+        expect(await loop()).to.equal(9);
+      });
+
+    it("lets the errors of an older log format pay for one step (F1)", async () => {
+      await raise(12);
+      await storeBacklog();
+      await setQuota();
+      await log.restart();
+      await raise(LOG_FORMAT);
+      expect(await loop()).to.equal(1);
     });
   });
 });

@@ -117,7 +117,7 @@ describe("teams that share a cluster", () => {
       queue.work(({ data }, tx) => tx.enqueue(queue.job(data + 1, kept)), { onError: () => (refusals += 1) });
       await until("the job has been refused more often than it has attempts", () => refusals > 2);
       expect((await queue.counts()).dead).to.equal(0);
-      expect((await client.quotas.list())[0]?.used.keys).to.be.within(35, 42);
+      expect(await client.count({ prefix: "reports/queues/sync/v1/result/" })).to.equal(39);
     }));
 
   for (const [limit, max] of [

@@ -5,6 +5,7 @@ import { Refusal, refuse } from "./refusal.js";
 
 type Change = (Command & { kind: "quotaChange" })["change"];
 type Limits = Readonly<Record<string, number>>;
+type Use = Record<"keys" | "bytes", number>;
 
 /** Who has sent an entry. Both names are null in the log formats that have no owners. */
 export interface Sender {
@@ -24,11 +25,15 @@ export function ownerOf({ client, user }: Sender): string | null {
 /** The quotas and the reserve. Nothing is counted as it changes: every figure is added up when it is needed. */
 export class ModelSharing {
   readonly #quotas = { user: new Map<string, Limits>(), prefix: new Map<string, Limits>() };
+  /** The notes of older log formats that count as data. The figure is null until the first entry of format 13. */
+  readonly #oldNotes = new Map<string, Use | null>();
 
-  change({ limits, name, scope }: Change): CommandResult {
+  change({ limits, name, scope }: Change, logFormat: number): CommandResult {
     const quotas = this.#quotas[scope];
     const before = quotas.get(nameOf(name));
     const after = Object.entries({ ...before, ...limits }).filter(([, figure]) => figure !== null);
+    if (scope === "prefix" && before === undefined)
+      this.#oldNotes.set(nameOf(name), logFormat < 13 ? null : { keys: 0, bytes: 0 });
     if (after.length === 0) quotas.delete(nameOf(name));
     else quotas.set(nameOf(name), Object.fromEntries(after) as Limits);
     return { kind: "quotaChange", existed: before !== undefined, isCounted: true };
@@ -61,18 +66,29 @@ export class ModelSharing {
   demandWithinQuotas(before: ModelKeys, after: ModelKeys, logFormat: number): void {
     const prefixes = [...this.#quotas.prefix.keys()].sort();
     if (logFormat < 13) return this.#demandAsReleased(prefixes, before, after, logFormat);
-    for (const prefix of prefixes) {
+    const oldNotes = prefixes.map((prefix) => {
       const [dueBefore, dueAfter] = [dueIn(prefix, before), dueIn(prefix, after)];
       const isStep = dueBefore.some(({ key, modRevision }) => after.get(key)?.modRevision !== modRevision);
       const enqueues = dueAfter.some(({ key }) => before.get(key) === null);
+      const [used, wanted] = [useOf(prefix, before), useOf(prefix, after)];
+      const [notesBefore, notesAfter] = [notesOf(prefix, before), notesOf(prefix, after)];
+      const old = { ...(this.#oldNotes.get(prefix) ?? notesBefore) };
       for (const limit of ["keys", "bytes"] as const) {
         const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
-        const [used, wanted] = [useOf(prefix, before)[limit], useOf(prefix, after)[limit]];
-        if (wanted <= (isStep ? 2 : 1) * quota || (wanted <= used && !enqueues)) continue;
-        if (dataAndJobsOf(prefix, after)[limit] > dataAndJobsOf(prefix, before)[limit])
-          refuseAtQuota(prefix, { [limit]: quota, used });
+        const dataBefore = used[limit] - notesBefore[limit] + old[limit];
+        old[limit] = Math.min(old[limit], notesAfter[limit]);
+        const dataAfter = wanted[limit] - notesAfter[limit] + old[limit];
+        if (isStep ? dataAfter <= 2 * quota : wanted[limit] <= quota) continue;
+        if (
+          enqueues
+            ? dataAfter > dataBefore
+            : useOf(prefix, withoutQueueGrowth(before, after))[limit] > used[limit]
+        )
+          refuseAtQuota(prefix, { [limit]: quota, used: used[limit] });
       }
-    }
+      return [prefix, old] as const;
+    });
+    for (const [prefix, old] of oldNotes) this.#oldNotes.set(prefix, old);
   }
 
   /** In the log formats up to 12, a queue's own keys count as if they had not grown, unless a job is added. */
@@ -88,13 +104,8 @@ export class ModelSharing {
     const dueBefore = new Set(jobsIn(before, "due"));
     const hasSuccessor =
       hasMore("due|dead|result") && jobsIn(after, "due").some((name) => !dueBefore.has(name));
-    const judged = after.copy();
-    for (const { key, value } of hasMore("due") || (logFormat >= 11 && hasSuccessor) ? [] : after.all()) {
-      const earlier = /queues\/[^/]+\/v1\//.test(nameOf(key)) ? before.get(key) : undefined;
-      if (earlier === null) judged.delete(key);
-      else if (earlier !== undefined && earlier.value.length < value.length)
-        judged.put(key, earlier.value, 0, 0);
-    }
+    const judged =
+      hasMore("due") || (logFormat >= 11 && hasSuccessor) ? after : withoutQueueGrowth(before, after);
     for (const prefix of prefixes) {
       const [used, wanted] = [useOf(prefix, before), useOf(prefix, judged)];
       const mustFit = logFormat >= 12 ? figuresRaisedByStep(prefix, before, after) : null;
@@ -146,15 +157,26 @@ function partOf(key: Uint8Array): string | null {
   return /queues\/[^/]+\/v1\/([a-z]+)/.exec(nameOf(key))?.[1] ?? null;
 }
 
-/** Leaves out a queue's notes. A job weighs 64 bytes and its data, which follows the first line of its record. */
-function dataAndJobsOf(prefix: string, keys: ModelKeys): { keys: number; bytes: number } {
-  const use = useOf(prefix, keys, (key) => [null, "payload"].includes(partOf(key)));
-  for (const { key, value } of keys.all()) {
-    if (!nameOf(key).startsWith(prefix) || !["due", "dead", "result"].includes(partOf(key) ?? "")) continue;
-    use.keys += 1;
-    use.bytes += 64 + nameOf(value).replace(/^[^\n]*\n/, "").length;
+/** Returns the keys as they would be if none of a queue's had been created or had grown. */
+function withoutQueueGrowth(before: ModelKeys, after: ModelKeys): ModelKeys {
+  const judged = after.copy();
+  for (const { key, value } of after.all()) {
+    const earlier = partOf(key) === null ? undefined : before.get(key);
+    if (earlier === null) judged.delete(key);
+    else if (earlier !== undefined && earlier.value.length < value.length)
+      judged.put(key, earlier.value, 0, 0);
   }
-  return use;
+  return judged;
+}
+
+/** The notes are the first line of a waiting job's record, the key of a payload, and a queue's keys that hold no job. */
+function notesOf(prefix: string, keys: ModelKeys): Use {
+  const notes = useOf(prefix, keys, (key) => ![null, "due", "dead", "result"].includes(partOf(key)));
+  for (const { key, value } of keys.all().filter((one) => nameOf(one.key).startsWith(prefix))) {
+    if (partOf(key) === "payload") notes.bytes -= value.length;
+    if (partOf(key) === "due") notes.bytes += /^[^\n]*\n/.exec(nameOf(value))?.[0].length ?? 0;
+  }
+  return notes;
 }
 
 /** Says which figures an entry raises with data outside the queues or with further jobs, or null if it enqueues nothing. */
