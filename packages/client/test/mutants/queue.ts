@@ -11,7 +11,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutantsIn("queue/worker/job-run.ts", "queue/quota")(
     "F19",
     "a job that waits for room keeps its place in the line",
-    ["this.#epoch.passOver(entry.name);", "this.#epoch.passOver(`${entry.name} `);"],
+    ["this.#job.postpone(delayMs)))", "(delayMs > 0 ? this.#job.giveBack() : this.#job.postpone(0))))"],
   ),
   ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
     "if (line.hasUnreadDue(nowMs)) break;",

@@ -8,45 +8,110 @@ import { LONG, NONE, QUIET, codeOf, onOneNode, reaches } from "./scene.js";
 const ONCE = { attempts: 1 };
 
 /** Adds jobs until the quota of "shop/" refuses one. The first step of each stores `notes` keys, and the second deletes them. */
-async function twoStepBacklog(client: Client, limits: object, notes: number) {
+async function twoStepBacklog(client: Client, limits: object, notes: number, failures = 0) {
   await client.quotas.set({ prefix: "shop/" }, limits);
   const queue = client.namespace("shop/").queue<{ order: number; step: number }>("orders");
   let orders = 0;
-  while ((await codeOf(() => queue.add({ order: orders, step: 1 }, ONCE))) !== "QUOTA_EXCEEDED") orders += 1;
+  while (
+    (await codeOf(() => queue.add({ order: orders, step: 1 }, { attempts: failures + 1 }))) !==
+    "QUOTA_EXCEEDED"
+  )
+    orders += 1;
   const seen = { runs: 0, refusals: 0, finished: new Set<number>() };
   const work = (concurrency: number) =>
     queue.work(
-      async ({ data: { order, step } }, tx) => {
+      async ({ attempt, data: { order, step } }, tx) => {
         seen.runs += 1;
         await pause(100);
+        if (step === 1 && attempt <= failures) throw new Error("the provider is down. ".repeat(40));
         for (let note = 0; note < notes; note += 1)
           if (step === 1) tx.put(`notes/${order}/${note}`, "x".repeat(200));
           else tx.delete(`notes/${order}/${note}`);
         if (step === 1) tx.enqueue(queue.job({ order, step: 2 }, ONCE));
         else seen.finished.add(order);
       },
-      { concurrency, onError: () => (seen.refusals += 1) },
+      { concurrency, onError: (_error, job) => (seen.refusals += Number(job === null)) },
     );
-  return { orders, queue, seen, work };
+  // Counting the jobs is costly, so that waits for the handlers.
+  const drained = () =>
+    until("all orders are finished", () => seen.finished.size === orders, LONG).then(() => reaches(queue));
+  return { drained, orders, seen, work };
 }
 
 describe("a job whose step a quota refuses (F19)", () => {
-  for (const limits of [{ keys: 30 }, { bytes: 4_000 }])
+  for (const limits of [{ keys: 15 }, { bytes: 4_000 }])
     for (const workers of [[1], [4, 4]])
       it(
-        `lets the jobs behind it free the room, under ${JSON.stringify(limits)} with workers of ${workers.join(" and ")}${"bytes" in limits ? " @long" : ""}`,
+        `lets the jobs behind it free the room, under ${JSON.stringify(limits)} with workers of ${workers.join(" and ")}${"bytes" in limits || workers.length > 1 ? " @long" : ""}`,
         onOneNode(async ({ client }) => {
-          const { orders, queue, seen, work } = await twoStepBacklog(client, limits, 5);
+          const { drained, orders, seen, work } = await twoStepBacklog(client, limits, 5);
           for (const concurrency of workers) work(concurrency);
-          await reaches(queue);
+          await drained();
           expect([seen.finished.size, seen.refusals > 0]).to.deep.equal([orders, true]);
           expect(seen.runs).to.be.below(6 * orders);
           expect(await client.count({ prefix: "shop/notes/" })).to.equal(0);
         }),
       );
 
+  // A worker before 0.9.0 drains a backlog only if no step is refused.
+  for (const notes of [0, 5])
+    it(
+      `is ${notes === 0 ? "unknown to" : "no obstacle to"} a backlog that has failed once, whose steps write ${notes} keys`,
+      onOneNode(async ({ client }) => {
+        const { drained, orders, seen, work } = await twoStepBacklog(client, { bytes: 2_000 }, notes, 1);
+        work(4);
+        await until(
+          "the errors fill the prefix",
+          async () => Number((await client.quotas.list())[0]?.used.bytes) > 10_000,
+        );
+        await drained();
+        expect([seen.finished.size, seen.refusals > 0]).to.deep.equal([orders, notes > 0]);
+      }),
+    );
+
   it(
-    "waits with a warning, runs seldom, keeps its attempt, and goes on once the quota is raised",
+    "runs soon after its own quota has room, though other jobs keep the worker busy in vain",
+    onOneNode(async ({ client, jobs }) => {
+      for (const prefix of ["a/", "b/"]) await client.quotas.set({ prefix }, { keys: 0 });
+      for (let job = 0; job < 10; job += 1) await jobs.add(`a/${job}`, ONCE);
+      await jobs.add("b/0", ONCE);
+      const tried = new Set<unknown>();
+      jobs.work(async ({ data }, tx) => {
+        tried.add(data);
+        await pause(1_000);
+        tx.put(String(data), "");
+      }, QUIET);
+      await until("the last job has had its turn", () => tried.has("b/0"), LONG);
+      await pause(2_000);
+      await client.quotas.remove({ prefix: "b/" });
+      await until("it is done", () => client.get("b/0"), { limitMs: 20_000, everyMs: 500 });
+    }),
+  );
+
+  it(
+    "keeps its attempt if its time limit passes while the commit is on its way",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      await client.quotas.set({ prefix: "full/" }, { keys: 0 });
+      await jobs.add("", ONCE);
+      const errors: unknown[] = [];
+      const worker = jobs.work(
+        (_job, tx) => {
+          void pause(500).then(cluster.holdLog("n1"));
+          tx.put("full/key", "");
+        },
+        { timeLimitMs: 200, onError: (error, job) => errors.push([(error as RaftKvError).code, job]) },
+      );
+      await until("the step is refused", () => errors.length > 0);
+      await worker.close();
+      expect([errors, await jobs.counts()]).to.deep.equal([
+        [["QUOTA_EXCEEDED", null]],
+        { ...NONE, delayed: 1 },
+      ]);
+    }),
+  );
+
+  it(
+    "waits with a warning, runs every few seconds, keeps its attempt, and goes on once the quota is raised",
     onOneNode(async ({ client, cluster, jobs }) => {
       const warnings = warningsOf(cluster);
       await client.quotas.set({ prefix: "full/" }, { keys: 0 });
@@ -56,13 +121,14 @@ describe("a job whose step a quota refuses (F19)", () => {
         attempts.push(attempt);
         tx.put(String(data), "");
       });
-      await pause(50_000);
-      expect(attempts.length).to.be.within(12, 20);
+      await pause(10_000);
+      expect(attempts.length).to.be.within(20, 50);
       expect(warnings).to.have.length(1);
       expect(warnings[0]).to.match(/the job \S+ waits, because the prefix "full\/" has a quota of 0 keys/);
       await jobs.add("free", ONCE);
       await until("another job has passed them", () => client.get("free"));
       await client.quotas.remove({ prefix: "full/" });
+      await pause(6_500);
       await reaches(jobs);
       await worker.close();
       expect([await client.count({ prefix: "full/" }), [...new Set(attempts)]]).to.deep.equal([10, [1]]);
@@ -80,8 +146,11 @@ describe("a job whose step a quota refuses (F19)", () => {
       );
       await pause(10_000);
       await worker.close();
-      expect((await client.quotas.list())[0]?.used.bytes).to.be.within(5_000, 6_000);
-      expect(await jobs.counts()).to.deep.equal({ ...NONE, waiting: 10 });
+      const { entries } = await client.getRange({ prefix: "queues/jobs/v1/due/" });
+      const sizes = entries.map((kv) => kv.key.length + String(kv.text().split("\n")[1]).length);
+      expect(sizes.reduce((sum, size) => sum + size)).to.be.within(5_800, 6_000);
+      const { delayed, waiting } = await jobs.counts();
+      expect(delayed + waiting).to.equal(10);
     }),
   );
 
@@ -98,16 +167,16 @@ describe("a job whose step a quota refuses (F19)", () => {
     }),
   );
 
-  it("outlasts the stricter rule of a cluster that is not yet upgraded (F1)", () =>
+  it("outlasts the stricter rule of a cluster that is not yet upgraded (F1) @long", () =>
     simulate({ partsOf: { n2: { logFormat: 12 } } }, async (cluster) => {
-      const { orders, queue, seen, work } = await twoStepBacklog(await cluster.connect(), { keys: 10 }, 1);
+      const { drained, orders, seen, work } = await twoStepBacklog(await cluster.connect(), { keys: 10 }, 1);
       work(4);
       await until("every job has been refused", () => seen.refusals >= orders, LONG);
       expect(seen.finished.size).to.equal(0);
       await cluster.stop("n2");
       cluster.partsOf.delete("n2");
       await cluster.start("n2");
-      await reaches(queue);
+      await drained();
       expect(seen.finished.size).to.equal(orders);
     }));
 });

@@ -6,18 +6,16 @@ import type { Entry } from "../layout.js";
 import { LINES } from "../lines.js";
 import { LineView } from "./line-view.js";
 import type { Choice } from "./line-view.js";
-import { RefusedJobs } from "./refused-jobs.js";
 
 /**
  * A worker's cache of the unclaimed jobs, with one `LineView` for each priority ("line"), highest first. It offers a
  * job only when no line of a higher priority can have a due one (C17).
  */
 export class Backlog {
-  readonly refused = new RefusedJobs((name) => this.#lines.forEach((line) => line.readAgainSoon(name)));
   readonly #lines: readonly LineView[];
 
   constructor(context: Pick<QueueContext, "client" | "layout">, claims: Claims) {
-    this.#lines = LINES.map((line) => new LineView(context, claims, line, this.refused));
+    this.#lines = LINES.map((line) => new LineView(context, claims, line));
   }
 
   /** Returns the first time after `nowMs` at which a line's next job may be due, or Infinity. */

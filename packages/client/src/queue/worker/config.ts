@@ -25,8 +25,6 @@ export interface RunContext extends WorkerConfig {
   readonly signal: AbortSignal;
   /** Makes the epoch look at its state again in the next turn of the event loop. */
   readonly wake: () => void;
-  /** Makes the epoch take other jobs before the one with this entry, whose step a quota has refused. */
-  readonly passOver: (name: string) => void;
   /** Ends the epoch and lets its lease expire, which returns its jobs to the queue. */
   readonly abandon: (reason: unknown) => void;
 }

@@ -23,6 +23,8 @@ import { willPass } from "../../base/passing.js";
 const CONFLICTS_MS = 60_000;
 /** A handler that has not returned this long after its job was removed is reported. */
 const STUCK_MS = 10_000;
+/** A job whose step a quota refuses waits for 2 to 6 seconds. The spread lets jobs that free room run in between. */
+const ROOM_MS = { least: 2_000, spread: 4_000 };
 
 /**
  * One attempt at a job, from its claim until the job is done, dead or put back. The handler runs in an `stm`
@@ -49,8 +51,6 @@ export class JobRun implements Controls {
   /** Whether the end of the job is on its way, or has been committed. */
   #isCommitting = false;
   #isEntryGone = false;
-  /** Whether a quota has refused the handler's writes, so that the job is put back and keeps its attempt (F19). */
-  #waitsForRoom = false;
   /** Whether the job is no longer this run's to end, because it was removed or the epoch is over. */
   #isVoid = false;
   /** Why the run does not wait for its handler any longer, and whether the attempt then counts. */
@@ -159,7 +159,7 @@ export class JobRun implements Controls {
       // A read through `tx` that meets a passing error is no fault of the job.
       const isPassing = !this.#isVoid && this.#tx?.hasFailedWith(error) === true && willPass(error);
       if (isPassing) this.#epoch.report(error, null);
-      const countsAsFailure = this.#cutShortBy?.isFailure ?? !(isPassing || this.#waitsForRoom);
+      const countsAsFailure = this.#cutShortBy?.isFailure ?? !isPassing;
       if (!this.#isVoid) await (countsAsFailure ? this.#fail(error) : this.giveBack());
     }
     void this.#progress?.close();
@@ -247,18 +247,19 @@ export class JobRun implements Controls {
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
     } catch (error) {
-      if (error instanceof RaftKvError && error.code === "QUOTA_EXCEEDED") this.#waitForRoom(error);
+      if (error instanceof RaftKvError && error.code === "QUOTA_EXCEEDED") return this.#waitForRoom(error);
       this.#applyInterruptions();
       throw error;
     }
   }
 
-  #waitForRoom(cause: RaftKvError): void {
-    const { entry, id } = this.#job;
-    this.#waitsForRoom = true;
-    this.#epoch.passOver(entry.name);
-    const message = `the job ${id} waits, because ${cause.message}`;
+  /** Postpones the job, which so goes behind those that may free the room, and keeps its attempt (F19). */
+  async #waitForRoom(cause: RaftKvError): Promise<true> {
+    const message = `the job ${this.#job.id} waits, because ${cause.message}`;
     this.#epoch.report(new RaftKvError(cause.code, message, { cause, limit: cause.limit }), null);
+    const delayMs = ROOM_MS.least + Math.floor(Math.random() * ROOM_MS.spread);
+    if (await this.#settle(() => this.#job.postpone(delayMs))) this.#outcome = "postponed";
+    return true;
   }
 
   async #fail(error: unknown): Promise<void> {

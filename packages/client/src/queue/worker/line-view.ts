@@ -8,7 +8,6 @@ import { dueMsOf, entryOf, nameOf } from "../layout.js";
 import type { Entry } from "../layout.js";
 import { isNameInLine } from "../lines.js";
 import type { Line } from "../lines.js";
-import type { RefusedJobs } from "./refused-jobs.js";
 
 const PAGE_ENTRIES = 512;
 const WINDOW_ENTRIES_MAX = 4_096;
@@ -37,26 +36,19 @@ export class LineView {
   readonly #context: Pick<QueueContext, "client" | "layout">;
   readonly #claims: Claims;
   readonly #line: Line;
-  readonly #refused: RefusedJobs;
   /** The free entries before the cursor, in order. */
   #free: Entry[] = [];
   /** The first entry that has not been read, or null if all have been. */
   #cursor: string | null;
-  /** The names of entries before the cursor whose delay or wait for a quota has ended. They have to be read again. */
+  /** The names of entries before the cursor whose key under `delay` has expired. They have to be read again. */
   readonly #expiredDelays = new Set<string>();
   /** Null unless a read is running. These events are applied again after the read, which may predate them. */
   #eventsDuringRead: WatchEvent<string>[] | null = null;
 
-  constructor(
-    context: Pick<QueueContext, "client" | "layout">,
-    claims: Claims,
-    line: Line,
-    refused: RefusedJobs,
-  ) {
+  constructor(context: Pick<QueueContext, "client" | "layout">, claims: Claims, line: Line) {
     this.#context = context;
     this.#claims = claims;
     this.#line = line;
-    this.#refused = refused;
     this.#cursor = line.start;
   }
 
@@ -134,10 +126,6 @@ export class LineView {
     if (this.#eventsDuringRead === null && this.#free.length > WINDOW_ENTRIES_MAX) this.#shrink();
   }
 
-  readAgainSoon(name: string): void {
-    if (this.#isBeforeCursor(name)) this.#expiredDelays.add(name);
-  }
-
   /** Drops the later entries, and moves the cursor back so that they are read again. */
   #shrink(): void {
     const dropped = this.#free.splice(WINDOW_ENTRIES_MAX / 2);
@@ -194,11 +182,7 @@ export class LineView {
   #set(name: string, entry: Entry | null): void {
     const at = this.#positionOf(name);
     const isPresent = this.#free[at]?.name === name;
-    const isFree =
-      entry !== null &&
-      isNameInLine(name) &&
-      !this.#refused.has(name) &&
-      this.#claims.holderOf(entry.version) === null;
+    const isFree = entry !== null && isNameInLine(name) && this.#claims.holderOf(entry.version) === null;
     if (isFree && isPresent) this.#free[at] = entry;
     else if (isFree) this.#free.splice(at, 0, entry);
     else if (isPresent) this.#free.splice(at, 1);

@@ -108,7 +108,6 @@ export class WorkerEpoch {
       renewals: lease[RENEWALS],
       signal,
       wake: () => this.wake(),
-      passOver: (entry) => this.#view?.backlog.refused.add(entry),
       abandon,
     };
     this.#name = name;
@@ -166,7 +165,6 @@ export class WorkerEpoch {
     scheduleRunner.addDueJobs(nowMs);
     const nextDueMs = Math.min(scheduleRunner.nextDueMs, backlog.nextDueMs(nowMs));
     if (nextDueMs !== Infinity) this.#awaitDue(nextDueMs - nowMs);
-    this.#wakeIn(backlog.refused.retryIfDue());
     this.#claimDue(backlog, nowMs);
   }
 
@@ -356,9 +354,7 @@ export class WorkerEpoch {
     const { claimer, cron, delay, due } = this.#shared.context.layout;
     for (const { key, kv, revision } of events) {
       if (key.startsWith(due)) {
-        const name = key.slice(due.length);
-        this.#claimedJobs.changed(name, revision);
-        if (kv === null) backlog.refused.ended(name);
+        this.#claimedJobs.changed(key.slice(due.length), revision);
         continue;
       }
       if (kv !== null && key.startsWith(delay)) this.#claimedJobs.delayed(key.slice(delay.length), revision);
