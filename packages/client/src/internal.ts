@@ -18,7 +18,7 @@ export { listSchedules } from "./queue/schedules.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";
 export { toOperation, txn } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
-export { willPass } from "./base/passing.js";
+export { patiently, willPass } from "./base/passing.js";
 export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
 export { lacksChanges, tooEarly } from "./past/past.js";

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { willPass } from "@raftkv/client/internal";
+import { patiently, willPass } from "@raftkv/client/internal";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { CliError } from "../base/errors.js";
@@ -99,7 +99,7 @@ async function keepMirroring(
       { prefix },
       {
         consistency,
-        signal,
+        signal: patiently(signal),
         onInvalid: (_key, { message }) => warn(`${message}, and is left out`),
         onChange(changes) {
           if (changes.some(({ key, previous, value }) => isShown(key, value) || isShown(key, previous)))

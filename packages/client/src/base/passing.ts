@@ -36,25 +36,23 @@ const REFUSED_MS = { first: 10, last: 5_000 };
 /** The signals of long-lived calls. The requests under them are repeated anyway, so none needs a login of its own. */
 export const lastingSignals = new WeakSet<AbortSignal>();
 
-const patientSignals = new WeakSet<AbortSignal>();
 const patientTwins = new WeakMap<AbortSignal, AbortSignal>();
 
 /**
- * Returns the signal for the requests of a long-lived call. They do not time out while their connection delivers data,
- * because a repetition would only queue behind the abandoned reply. It is a twin, since a program may share `signal`.
+ * Returns the signal for the requests of a long-lived call. Once sent, they outlast their timeout, because a repetition
+ * would only queue behind the abandoned copy or its reply. It is a twin, since a program may share `signal`.
  */
 export function patiently(signal: AbortSignal): AbortSignal {
   // `AbortSignal.any` cannot follow a polyfill's signal.
   if (!(signal instanceof EventTarget)) return signal;
   const twin = patientTwins.get(signal) ?? AbortSignal.any([signal]);
-  patientTwins.set(signal, twin);
-  patientSignals.add(twin);
+  patientTwins.set(signal, twin).set(twin, twin);
   lastingSignals.add(twin);
   return twin;
 }
 
 export function isPatient(signal: AbortSignal | null): boolean {
-  return signal !== null && patientSignals.has(signal);
+  return signal !== null && patientTwins.get(signal) === signal;
 }
 
 /** Returns whether a long-lived call should wait and try again. @param also kinds that this call always outlasts. */

@@ -16,7 +16,7 @@ import { OutageWarning } from "../base/outage-warning.js";
 import { RENEWALS } from "../base/renewals.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { AT_LEADER } from "../calls/range-call.js";
-import { patiently, pause, willPass } from "../base/passing.js";
+import { pause, willPass } from "../base/passing.js";
 import { giveUpAfter } from "../base/give-up.js";
 import { INNER } from "../watch/open-watch.js";
 
@@ -73,7 +73,7 @@ class Candidate {
     try {
       for (let tries = 0, { wasInLine = false } = this.#candidacy; ; tries += 1) {
         try {
-          const { ahead, entry, waitSignal } = await waiters.joining.run(() => this.#join(true), { signal });
+          const { ahead, entry, waitSignal } = await waiters.joining.run(() => this.#join(), { signal });
           wasInLine = true;
           await this.#waitForTurn(entry, ahead, waitSignal, waiters);
           return entry;
@@ -98,7 +98,7 @@ class Candidate {
     // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
     const { before } = await this.#candidacy.queue.ahead(null, null, { signal: this.#cancellation });
     if (before !== null) return null;
-    const { ahead, entry } = await this.#join(false);
+    const { ahead, entry } = await this.#join();
     if (ahead.before === null) return entry;
     await this.leave();
     return null;
@@ -110,14 +110,13 @@ class Candidate {
   }
 
   /** Enters the queue, and reads who is ahead. `waitSignal` also aborts when the entry's lease is lost. */
-  async #join(isPatient: boolean): Promise<{ entry: LineEntry; ahead: Ahead; waitSignal: AbortSignal }> {
+  async #join(): Promise<{ entry: LineEntry; ahead: Ahead; waitSignal: AbortSignal }> {
     const { marginPercent, ttlSeconds = TTL_SECONDS } = this.#candidacy;
     for (;;) {
       const options = { signal: this.#cancellation, marginPercent, ttlSeconds };
       const lease = await liveLease(this.#client, this.#lease, options);
       this.#lease = lease;
-      const either = AbortSignal.any([this.#cancellation, lease.signal]);
-      const waitSignal = isPatient ? patiently(either) : either;
+      const waitSignal = AbortSignal.any([this.#cancellation, lease.signal]);
       const entry = await this.#enqueue(lease, waitSignal);
       if (entry !== null) return { entry, ahead: await this.#lookAhead(entry, null, waitSignal), waitSignal };
       await endLease(lease, { signal: this.#cancellation });

@@ -24,7 +24,7 @@ import type { Health } from "./health-checks.js";
 import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, liveLease } from "./leased-keys.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { keyAfter } from "./waiting-line.js";
-import { patiently, pause, willPass } from "../base/passing.js";
+import { pause, willPass } from "../base/passing.js";
 import { INNER } from "../watch/open-watch.js";
 
 export interface RegisterOptions extends RequestOptions {
@@ -217,10 +217,7 @@ export class Registration {
     if (lease !== this.#lease && this.#owner === "this") this.#owner = "nobody";
     this.#lease = lease;
     for (;;) {
-      const { entries, revision } = await client.getRange(
-        { start: key, end: keyAfter(key) },
-        { signal: patiently(signal) },
-      );
+      const { entries, revision } = await client.getRange({ start: key, end: keyAfter(key) }, { signal });
       const [kv] = entries;
       if (kv !== undefined && kv.lease !== 0 && kv.lease !== lease.id && kv.lease >= this.#takesBelow) {
         this.#giveWay();

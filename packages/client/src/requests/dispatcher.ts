@@ -42,8 +42,8 @@ const UNPACED_OPS: ReadonlySet<Op> = new Set([
 const REPEATED_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionKeepAlive, Op.watch]);
 /** Nodes of 0.6.0 name no delay with a quota. Only a write can meet one that does not pass. */
 const OLD_QUOTA_RETRY_MS = 1_000;
-/** A connection that has received less than this within a timeout has carried only pings and small replies. */
-const DATA_BYTES_MIN = 1_024;
+/** A long-lived call waits this long for a reply on a live connection. A silent connection is dropped much sooner. */
+const PATIENCE_MS = 300_000;
 
 /** A request that is waiting for its retry. */
 class Delay extends Timed {
@@ -105,7 +105,6 @@ export class Dispatcher implements SessionTransport {
     if (fault !== null) return Promise.reject(fault);
     return new Promise((resolve, reject) => {
       const request = new PendingRequest(call, timeoutMs, resolve, reject);
-      request.isPatient = isPatient(signal) || call.op === Op.watch;
       if (signal !== null) this.#failOnAbort(request, signal);
       if (isRenewal(request)) this.#hedge?.watch(request);
       chain?.add(request);
@@ -350,12 +349,10 @@ export class Dispatcher implements SessionTransport {
   }
 
   #expire(request: PendingRequest): void {
-    const bytesRead = request.connection?.bytesRead ?? 0;
-    if (request.isPatient && bytesRead - request.bytesReadBefore >= DATA_BYTES_MIN) {
-      const startedAt = request.dueAt - request.timeoutMs;
+    const { call, connection, dueAt, signal, timeoutMs } = request;
+    if (connection !== null && timeoutMs < PATIENCE_MS && (isPatient(signal) || call.op === Op.watch)) {
       this.#deadlines.add(request, this.#settings.timeoutMs);
-      request.timeoutMs = Math.ceil(request.dueAt - startedAt);
-      request.bytesReadBefore = bytesRead;
+      request.timeoutMs += Math.ceil(request.dueAt - dueAt);
       return;
     }
     const opening = this.#queue.wantsSession(request) ? this.#sessions.opening : null;

@@ -80,7 +80,8 @@ export class Logins {
    * the hello saves a separate login request, which would queue behind other clients' writes on a new leader.
    */
   get ticket(): string | null {
-    return this.failure === null ? this.#ticket : null;
+    // A quota refuses one more connection, which says nothing about the ticket.
+    return this.failure === null || this.failure.code === "QUOTA_EXCEEDED" ? this.#ticket : null;
   }
 
   /**
@@ -238,7 +239,7 @@ export class Logins {
   #renewIn(delayMs: number, retryMs = Math.max(delayMs / 4, RETRY_MS.last)): void {
     this.#cancelTimer(this.#renewalTimer);
     this.#renewalTimer = this.#startTimer(delayMs, () => {
-      if (this.failure !== null) return;
+      if (this.ticket === null) return;
       // Schedule a retry in case this renewal fails. Receiving a new ticket cancels the retry.
       this.#renewIn(retryMs, retryMs);
       const connection = this.#owner.anyConnection();

@@ -22,7 +22,7 @@ export class PendingRequest extends Timed {
   /** Assigned on the first send. A write keeps its id across connections. If 0, the next send assigns a new id. */
   id = 0;
   readonly call: Call;
-  /** The time from the request's start to its deadline. */
+  /** The time from the request's start to its deadline, which moves for a long-lived call. */
   timeoutMs: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
@@ -49,10 +49,6 @@ export class PendingRequest extends Timed {
   ended = false;
   forgetSignal: (() => void) | null = null;
   signal: AbortSignal | null = null;
-  /** Whether the deadline moves while the connection delivers data (see `patiently`). */
-  isPatient = false;
-  /** The connection's `bytesRead` when a patient request was sent, or when its deadline last moved. */
-  bytesReadBefore = 0;
 
   constructor(
     call: Call,

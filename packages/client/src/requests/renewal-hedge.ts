@@ -58,10 +58,16 @@ export class RenewalHedge {
     clearTimeout(this.#idleTimer);
     this.#idleTimer = setTimeout(() => void this.hangUp(), timeoutMs + IDLE_MS);
     this.#second ??= this.#open();
-    // A failure does not end the renewal, because its first copy may still be answered.
-    this.#second.dispatcher.submit(call, timeoutMs, null).then(resolve, (error: RaftKvError) => {
-      if (error.code === "QUOTA_EXCEEDED") this.refusal = error;
-      this.watch(renewal);
-    });
+    this.#second.dispatcher.submit(call, timeoutMs, null).then(
+      (result) => {
+        this.refusal = null;
+        resolve(result);
+      },
+      // A failure does not end the renewal, because its first copy may still be answered.
+      (error: RaftKvError) => {
+        if (error.code === "QUOTA_EXCEEDED") this.refusal = error;
+        this.watch(renewal);
+      },
+    );
   }
 }

@@ -120,7 +120,6 @@ export class SendQueue {
       if (request.id === 0 && !this.#assignId(request, now)) continue;
       if (op === Op.range) rangeReadCounts.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
-      if (request.isPatient) request.bytesReadBefore = connection.bytesRead;
       if (!isRenewal(request)) lastSentRequest = request;
       usedConnections.add(connection);
     }

@@ -54,8 +54,6 @@ export interface Outgoing {
   readonly call: {
     readonly op: number;
     readonly isWrite: boolean;
-    readonly isBulk?: boolean;
-    readonly isCheck?: boolean;
     readonly isOutsideSessions?: boolean;
   };
   readonly session: FrameSession | null;

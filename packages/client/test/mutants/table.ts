@@ -346,6 +346,11 @@ export const MUTANTS: readonly Mutant[] = [
     "a refused second connection takes the place of the first",
     ["connection.answers > 0", "connection.answers < 0"],
   ),
+  mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
+    "C5",
+    "a loss names a quota that has had room since",
+    ["this.refusal = null;\n        resolve(result);", "resolve(result);"],
+  ),
   mutantsIn("requests/dispatcher.ts", "requests/patience")(
     "C28",
     "a watch is opened again behind its own events",

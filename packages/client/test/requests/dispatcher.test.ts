@@ -190,6 +190,22 @@ describe("Dispatcher, with sessions", () => {
     expect(pacedCallers).to.equal(1);
   });
 
+  it("gives a long-lived call five minutes for a reply, and no more (C28)", async () => {
+    const { connection, send, timers } = await setUp();
+    async function hasTimedOut(id: number, afterMs: number): Promise<boolean> {
+      for (let ms = 0; ms < afterMs; ms += TIMEOUT_MS) {
+        timers.pass(TIMEOUT_MS);
+        await settle();
+      }
+      return connection.inFlight.get(id) === undefined;
+    }
+    const { request } = await send({ ...READ, op: Op.watch });
+    expect([await hasTimedOut(request.id, 290_000), await hasTimedOut(request.id, 20_000)]).to.deep.equal([
+      false,
+      true,
+    ]);
+  });
+
   describe("after a refusal", () => {
     it("repeats an idempotent write whose outcome is unknown", async () => {
       const { send, sentIds, timers } = await setUp();

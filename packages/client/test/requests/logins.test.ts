@@ -52,6 +52,14 @@ function newLogins({ hasTls = false, password = async () => Buffer.from("passwor
 }
 
 describe("Logins", () => {
+  it("keeps its ticket for the next hello if a quota refuses one more connection (C5)", async () => {
+    const logins = newLogins();
+    await logins.logIn(connectionAnswering([ACCEPTED]));
+    const overQuota = refusalWith("QUOTA_EXCEEDED");
+    const failure = await logins.logIn(connectionAnswering([overQuota, overQuota]));
+    expect([failure?.code, logins.ticket]).to.deep.equal(["QUOTA_EXCEEDED", "ticket"]);
+  });
+
   it("holds a refused password back for a while, but not a new one or one that a caller insists on (A7)", async () => {
     const clock = stopClock();
     let password = "old";

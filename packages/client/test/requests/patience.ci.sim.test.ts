@@ -90,6 +90,22 @@ describe("on a link that is too thin for the timeout (C28)", () => {
         },
       ));
 
+  it("a worker sends a large commit once, and goes on", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const [queue, errors] = [(await cluster.connect(IMPATIENT)).queue("jobs"), [] as unknown[]];
+      for (const size of [10, 0]) await queue.add(size);
+      cluster.thinOut(THIN_BYTES_PER_MS);
+      // A buffer, such as a proxy's, takes the whole commit, so the client cannot see it move.
+      cluster.world.network.windowBytes = 20 * LARGE.length;
+      let runs = 0;
+      const worker = queue.work(({ data }, tx) => tx.put(`out${(runs += 1)}`, LARGE.repeat(Number(data))), {
+        onError: (error) => errors.push(error),
+      });
+      await until("both jobs have run", () => runs === 2, { limitMs: 15_000, everyMs: 100 });
+      await worker.close();
+      expect([errors, (await queue.counts()).waiting]).to.deep.equal([[], 0]);
+    }));
+
   it("a single request still times out, even with the signal of a long-lived call", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect(IMPATIENT);

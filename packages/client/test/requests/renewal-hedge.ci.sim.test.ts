@@ -64,10 +64,26 @@ function watchSockets({ driver, world }: SimulatedCluster): () => { dialed: numb
   return () => ({ dialed: seen.size, open: [...seen].filter(({ destroyed }) => !destroyed).length });
 }
 
+/** Returns the list of the hellos, which grows with each connection that a client opens. */
+function watchHellos({ driver, world }: SimulatedCluster): string[] {
+  const [{ sockets }, hellos] = [world.network, [] as string[]];
+  const add = sockets.add.bind(sockets);
+  sockets.add = (socket) => {
+    const write = socket.write.bind(socket);
+    if (socket.owner === driver)
+      socket.write = (bytes, ...rest) => {
+        hellos.push(...(/holder-\d+/.exec(String(bytes.slice(0, 500))) ?? []));
+        return write(bytes, ...rest);
+      };
+    return add(socket);
+  };
+  return hellos;
+}
+
 describe("a lock's holder on a thin link (C5)", () => {
   for (const path of ["directly", "behind a balancer"])
-    for (const login of ["without a login", "with a login", "with a password that is not needed yet @long"])
-      it(`keeps its lock beside each kind of its own traffic, ${path}, ${login}`, () =>
+    for (const login of ["without a login", "with a login", "with a password that is not needed yet"])
+      it(`keeps its lock beside each kind of its own traffic, ${path}, ${login}${login.includes(path === "directly" ? "not needed" : "with a login") ? "" : " @long"}`, () =>
         simulate({}, async (cluster) => {
           const operator = await cluster.connect();
           await stock(operator);
@@ -76,14 +92,21 @@ describe("a lock's holder on a thin link (C5)", () => {
           const endpoints = path === "directly" ? cluster.endpoints : [addBalancer(cluster)];
           if (path !== "directly") for (const name of cluster.names) cluster.cut("driver", name);
           cluster.thinOut(THIN_BYTES_PER_MS);
-          const holders = Object.entries(TRAFFIC).map(async ([name, fill]) => {
+          const hellos = watchHellos(cluster);
+          const holders = Object.entries(TRAFFIC).map(async ([name, fill], at) => {
+            const clientName = `holder-${at}`;
+            const dials = (): number => hellos.filter((hello) => hello === clientName).length;
             const holder = await cluster.connect({
+              clientName,
               endpoints,
               timeoutMs: 60_000,
               ...(login !== "without a login" && TEAM),
             });
             const lock = await holder.lock(name, SHORT);
+            await pause(500);
+            const dialsBefore = dials();
             await Promise.all([fill(holder), pause(4_000)]);
+            expect(dials(), `${name} made a renewal late`).to.be.above(dialsBefore);
             expect(lock.signal.reason, name).to.equal(undefined);
           });
           await Promise.all(holders);
@@ -137,6 +160,23 @@ describe("the second connection of a late renewal (C5)", () => {
       await pause(15_000);
       expect(sockets().dialed).to.be.within(1, 3);
       expect([sockets().open, lease.signal.aborted]).to.deep.equal([0, false]);
+    }));
+
+  it("is not blamed for a later loss once its quota has room", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      await addUsers(await cluster.connect(), 1);
+      const [operator, holder] = [await cluster.connect(ROOT), await cluster.connect(TEAM)];
+      const lease = await holder.lease({ ttlSeconds: 3 });
+      const sockets = watchSockets(cluster);
+      const slow = { from: cluster.machine("n1"), to: cluster.driver.machine, lane: null, delayMs: 400 };
+      cluster.world.network.impair(slow);
+      await pause(5_000);
+      expect(sockets().dialed).to.be.above(0);
+      await operator.quotas.remove({ user: TEAM.user });
+      await pause(5_000);
+      cluster.cut("driver", "n1");
+      await until("the lease is lost", () => lease.signal.aborted);
+      expect(String(lease.signal.reason)).to.contain("not kept alive").and.not.to.contain("quota");
     }));
 
   it("does not take the one place that a quota leaves when the first connection breaks", () =>

@@ -87,6 +87,8 @@ export class KeepAlive {
         this.partialBytes > 0 ? "it left a frame incomplete" : "it was silent and answered no ping";
       return { kind, why: `${kind} for ${Math.round(silentMs)} ms` };
     }
+    // The client's pings wait behind its large frame, so it would take this node for dead and send the frame again.
+    if (this.partialBytes > 0) this.#webSocket.pong();
     if (silentMs * 2 < silenceMs) return null;
     // If the client is still receiving earlier data, it is alive and needs no ping. On a slow link, a ping would only
     // queue behind that data.

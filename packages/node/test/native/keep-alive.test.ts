@@ -31,6 +31,15 @@ describe("KeepAlive", () => {
     }
   });
 
+  it("shows a client whose frame is still arriving that the node is alive (C28)", () => {
+    const { keepAlive, sent, socket } = client();
+    socket.bytesRead = 1_000;
+    keepAlive.silence(10, false, 100);
+    keepAlive.heardMessage();
+    keepAlive.silence(20, false, 100);
+    expect(sent).to.deep.equal(["pong"]);
+  });
+
   it("does not count a ping as part of an incomplete message, and answers it once", () => {
     const { keepAlive, sent, socket } = client();
     // The ping takes 8 of these bytes: 6 for its header and mask, and 2 of data.
