@@ -205,9 +205,9 @@ function lostError({ key, lease }: LineEntry): RaftKvError {
  * A watch would tell sooner, but would cost requests also for the many locks that are released before a renewal.
  */
 function checkWithRenewals(client: RecipeClient, entry: LineEntry): void {
-  entry.lease[RENEWALS].onSent = () => {
+  entry.lease[RENEWALS].onSent = (timeoutMs) => {
     const check = client.txn().if(...isInLine(entry));
-    check.commit().then(
+    check.commit({ timeoutMs }).then(
       ({ succeeded }) => succeeded || entry.lease.lose(lostError(entry)),
       // The next renewal checks again.
       () => {},

@@ -22,7 +22,8 @@ export class PendingRequest extends Timed {
   /** Assigned on the first send. A write keeps its id across connections. If 0, the next send assigns a new id. */
   id = 0;
   readonly call: Call;
-  readonly timeoutMs: number;
+  /** The time from the request's start to its deadline, which moves for a long-lived call. */
+  timeoutMs: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** The connection on which the request is in flight, or null. */

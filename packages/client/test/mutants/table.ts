@@ -336,6 +336,26 @@ export const MUTANTS: readonly Mutant[] = [
     "keys.toSorted((a, b) => a.createRevision - b.createRevision)",
     "keys",
   ]),
+  mutantsIn("channel.ts", "requests/renewal-hedge")(
+    "C5",
+    "a second connection keeps its place at the next leader",
+    ["elected: () => void this.#hedge.hangUp()", "elected: () => {}"],
+  ),
+  mutantsIn("channel.ts", "requests/renewal-hedge")(
+    "C5",
+    "a refused second connection takes the place of the first",
+    ["connection.answers > 0", "connection.answers < 0"],
+  ),
+  mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
+    "C5",
+    "a loss names a quota that has had room since",
+    ["this.refusal = null;\n        resolve(result);", "resolve(result);"],
+  ),
+  mutantsIn("requests/dispatcher.ts", "requests/patience")(
+    "C28",
+    "a watch is opened again behind its own events",
+    ["isPatient(signal) || call.op === Op.watch", "isPatient(signal)"],
+  ),
   ...QUEUE_MUTANTS,
   {
     rule: "F6",

@@ -1,5 +1,12 @@
-// The quotas of prefixes, and the exact count of the keys and bytes under each (F19). A key counts for every prefix
-// that it begins with, and its bytes are those of the key and of its current value.
+// The rule (F19): a job's step is admitted if it does not grow the prefix, or leaves it within twice its quota. Any other
+// write that grows the prefix must leave it within the quota itself.
+//
+// - A step is measured without the queue's notes: claims, ids, delays, and the errors of jobs that will run again. They
+//   thus neither block a backlog that has failed, nor pay for a loop's next step.
+// - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
+//   counts. A worker can thus always claim a job, keep its result or bury it.
+//
+// A key counts for every prefix that it begins with, and its bytes are those of the key and of its current value.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
@@ -8,33 +15,75 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import { LOOPS_FORMAT, SUCCESSORS_FORMAT } from "../command/log-format.js";
+import { STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
-import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
+import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
+import type { Figures } from "./quota-limits.js";
+import { ReleasedEffect } from "./released-quota-rules.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
-/** These are the keys of a queue's stored format. Each job has one under `due/`, `dead/` or `result/`. */
+/** These are the keys of a queue's stored format. A job's record is under `due/` until the job is done or dead. */
 const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:time\0|(?:(due|dead|result)|claim|claimed|claimer|control|cron|delay|job|payload|progress|quota|rate)\/)/;
+  /queues\/[^/]+\/v1\/(?:(due|payload|dead|result)\/|time\0|(?:claim|claimed|claimer|control|cron|delay|job|progress|quota|rate)\/)/;
 
-interface Use {
-  keys: number;
-  bytes: number;
+/** Adds up what one entry does to one prefix, and applies the rule. */
+class Effect {
+  readonly net = new Use();
+  readonly #withoutNotes = new Use();
+  readonly #withoutQueueGrowth = new Use();
+  /** A step ends an attempt, so it deletes or rewrites a record under `due/`. */
+  #isStep = false;
+  #enqueues = false;
+
+  add(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
+    const [before, after] = [batch?.sizeOf(key) ?? null, value && key.length + value.length];
+    const queueKey = QUEUE_KEY.exec(nameOf(key));
+    const part = queueKey?.[1];
+    this.net.change(before, after);
+    if (queueKey === null || (after ?? 0) < (before ?? 0)) this.#withoutQueueGrowth.change(before, after);
+    if (part === "due") {
+      this.#withoutNotes.change(jobSize(key, batch?.get(key)?.value), jobSize(key, value));
+      this.#isStep ||= before !== null;
+      this.#enqueues ||= before === null && after !== null;
+    } else if (part === "payload") {
+      // Only the value counts, because a job that fails may have to move its data here.
+      this.#withoutNotes.bytes += (after ?? key.length) - (before ?? key.length);
+    } else if (queueKey === null || part !== undefined) this.#withoutNotes.change(before, after);
+  }
+
+  /** The figure lacks the notes of older log formats. They count as data until they are deleted. */
+  notesAfter({ notes }: PrefixQuota, limit: keyof Figures): number {
+    return Math.max(0, notes[limit] + this.net[limit] - this.#withoutNotes[limit]);
+  }
+
+  exceeds(quota: PrefixQuota, limit: keyof Figures, max: number): boolean {
+    const [net, notes] = [this.net[limit], this.notesAfter(quota, limit)];
+    const growth = this.#enqueues ? net - (notes - quota.notes[limit]) : this.#withoutQueueGrowth[limit];
+    return growth > 0 && (this.#isStep ? quota[limit] + net - notes > 2 * max : quota[limit] + net > max);
+  }
 }
 
-const NOTHING: Readonly<Use> = { keys: 0, bytes: 0 };
-
-/** The keys from `uncounted` on are not in the figures. It is null once all are. */
-export interface Count extends Use {
-  uncounted: Uint8Array | null;
+/** A record has a line of notes, and then the job's data. */
+function jobSize(key: Uint8Array, record: Uint8Array | null | undefined): number | null {
+  return record ? key.length + record.length - (record.indexOf(0x0a) + 1) : null;
 }
 
-interface PrefixQuota extends Count {
+/** One more page of the keys that a prefix holds already, and the first key after it, or null if it is the last. */
+export interface Count {
+  readonly page: Effect;
+  readonly uncounted: Uint8Array | null;
+}
+
+interface PrefixQuota extends Figures {
   readonly name: string;
+  /** The part of the figures that is the queues' notes. */
+  readonly notes: Figures;
   limits: QuotaFigures;
+  /** The keys from here on are not in the figures. It is null once all are. */
+  uncounted: Uint8Array | null;
 }
 
 /** A node of the tree of prefixes, which has a level for each byte. A lookup thus costs the same for any number. */
@@ -43,14 +92,15 @@ interface Branch {
   readonly next: Map<number, Branch>;
 }
 
-/** A key that is about to be written, and the length of its value, or null if it is deleted. */
-export type PlannedWrite = readonly [key: Uint8Array, valueBytes: number | null];
+/** A key that is about to be written, and its value, or null if it is deleted. */
+export type PlannedWrite = readonly [key: Uint8Array, value: Uint8Array | null];
+type Effects = Map<PrefixQuota, Effect | ReleasedEffect>;
 
 export class PrefixQuotas {
   readonly #byName = new Map<string, PrefixQuota>();
   #root: Branch = { quota: null, next: new Map() };
   /** An entry may write over several turns, and a checkpoint in between must not see its changes in the figures. */
-  readonly #unsettled = new Map<PrefixQuota, Use>();
+  readonly #unsettled = new Map<PrefixQuota, Effect>();
   readonly #logFormat: () => number;
 
   constructor(logFormat: () => number) {
@@ -78,36 +128,39 @@ export class PrefixQuotas {
     return branch !== undefined && branch.quota !== null;
   }
 
-  changing(key: Uint8Array, sizeBefore: number | null, sizeAfter: number | null): void {
-    const counting = this.#quotasOf(key).filter(
-      ({ uncounted }) => uncounted === null || compareBytes(key, uncounted) < 0,
-    );
-    tally(this.#unsettled, counting, sizeBefore, sizeAfter);
+  changing(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
+    for (const quota of this.#quotasOf(key)) {
+      if (quota.uncounted !== null && compareBytes(key, quota.uncounted) >= 0) continue;
+      const effect = this.#unsettled.get(quota) ?? new Effect();
+      this.#unsettled.set(quota, effect);
+      effect.add(key, value, batch);
+    }
   }
 
   /** Must be called in the event-loop turn in which an entry takes effect. */
   settle(): void {
     if (this.#unsettled.size === 0) return;
-    for (const [quota, { keys, bytes }] of this.#unsettled) {
-      quota.keys += keys;
-      quota.bytes += bytes;
-    }
+    for (const [quota, effect] of this.#unsettled)
+      for (const limit of QUOTA_LIMITS.prefix) {
+        if (this.#logFormat() >= STEPS_FORMAT) quota.notes[limit] = effect.notesAfter(quota, limit);
+        quota[limit] += effect.net[limit];
+      }
     this.#unsettled.clear();
   }
 
-  refusePut(key: Uint8Array, valueBytes: number, batch: MutationBatch): Refused | null {
+  refusePut(key: Uint8Array, value: Uint8Array, batch: MutationBatch): Refused | null {
     if (this.#byName.size === 0) return null;
-    const plan = new Plan();
-    this.#plan(plan, [key, valueBytes], batch);
-    return plan.refusal(this.#logFormat());
+    const effects: Effects = new Map();
+    this.#plan(effects, [key, value], batch);
+    return refusalOf(effects);
   }
 
   /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
   *refuseWrites(writes: Iterable<PlannedWrite>, batch: MutationBatch): Generator<void, Refused | null, void> {
     if (this.#byName.size === 0) return null;
-    const plan = new Plan();
-    for (const write of writes) yield this.#plan(plan, write, batch);
-    return plan.refusal(this.#logFormat());
+    const effects: Effects = new Map();
+    for (const write of writes) yield this.#plan(effects, write, batch);
+    return refusalOf(effects);
   }
 
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
@@ -120,27 +173,31 @@ export class PrefixQuotas {
       ...PAGE,
       isForEntry: true,
     });
-    const keys = (quota?.keys ?? 0) + entries.length;
-    const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, quota?.bytes ?? 0);
+    const page = new Effect();
+    for (const { key, value } of entries) page.add(key, value, null);
     const last = more ? entries.at(-1) : undefined;
-    return { keys, bytes, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
+    return { page, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
   }
 
   /** `count` is the result of `countMore`. */
   change(change: QuotaChange, count: Count | null): CommandResult {
     const name = nameOf(change.name);
-    const quota = this.#byName.get(name);
-    const limits = changedLimits(quota?.limits, change.limits);
-    if (limits === null) this.#remove(name);
-    else if (quota !== undefined) Object.assign(quota, { limits }, count);
-    else if (this.size >= PREFIX_QUOTAS_MAX)
-      return refused("TOO_LARGE", { prefixQuotasMax: PREFIX_QUOTAS_MAX });
-    else if (count !== null) this.#add({ name, limits, ...count });
-    return {
-      kind: "quotaChange",
-      existed: quota !== undefined,
-      isCounted: (count?.uncounted ?? null) === null,
+    const existed = this.#byName.has(name);
+    const quota = this.#byName.get(name) ?? {
+      name,
+      keys: 0,
+      bytes: 0,
+      notes: new Use(),
+      limits: {},
+      uncounted: null,
     };
+    const limits = changedLimits(quota.limits, change.limits);
+    if (limits === null) this.#remove(name);
+    else if (!existed && this.size >= PREFIX_QUOTAS_MAX)
+      return refused("TOO_LARGE", { prefixQuotasMax: PREFIX_QUOTAS_MAX });
+    else this.#add(Object.assign(quota, { limits, uncounted: count?.uncounted ?? null }));
+    if (count !== null) this.#unsettled.set(quota, count.page);
+    return { kind: "quotaChange", existed, isCounted: (count?.uncounted ?? null) === null };
   }
 
   write(writer: ByteWriter): void {
@@ -152,21 +209,31 @@ export class PrefixQuotas {
       // The first page is counted at once, so `uncounted` follows a key and is never empty.
       writer.blob(uncounted ?? new Uint8Array());
     });
+    if (this.#logFormat() < STEPS_FORMAT) return;
+    for (const { notes } of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix) writer.varint(notes[limit]);
   }
 
   read(reader: ByteReader): void {
     reader.list(() => {
       const name = readName(reader);
       const limits = changedLimits({}, readLimits(reader, "prefix")) ?? {};
-      const [keys, bytes, uncounted] = [reader.varint(), reader.varint(), Uint8Array.from(reader.blob())];
-      this.#add({ name, limits, keys, bytes, uncounted: uncounted.length === 0 ? null : uncounted });
+      const [keys, bytes, from] = [reader.varint(), reader.varint(), Uint8Array.from(reader.blob())];
+      this.#add({ name, limits, keys, bytes, notes: new Use(), uncounted: from.length === 0 ? null : from });
     });
+    if (reader.isAtEnd) return;
+    for (const { notes } of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix) notes[limit] = reader.varint();
   }
 
-  #plan(plan: Plan, [key, valueBytes]: PlannedWrite, batch: MutationBatch): void {
-    const quotas = this.#quotasOf(key);
-    if (quotas.length > 0)
-      plan.add(key, quotas, batch.sizeOf(key), valueBytes === null ? null : key.length + valueBytes);
+  #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
+    const format = this.#logFormat();
+    for (const quota of this.#quotasOf(key)) {
+      const effect =
+        effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new ReleasedEffect(format));
+      effects.set(quota, effect);
+      effect.add(key, value, batch);
+    }
   }
 
   #quotasOf(key: Uint8Array): PrefixQuota[] {
@@ -196,84 +263,14 @@ export class PrefixQuotas {
   }
 }
 
-/**
- * Adds up what an entry would change. Workers must write claims and outcomes before a queue can shrink, so the growth of
- * a queue's own keys is judged only if the entry adds a job under that quota (F19). A retry only moves a job, but a
- * successor is one more if its predecessor is kept.
- */
-class Plan {
-  readonly #all = new Map<PrefixQuota, Use>();
-  readonly #withoutQueueGrowth = new Map<PrefixQuota, Use>();
-  readonly #outsideQueues = new Map<PrefixQuota, Use>();
-  /** These count the keys under `due/`, those of them that are created, and the jobs in any state. */
-  readonly #entries = new Map<PrefixQuota, Use>();
-  readonly #newEntries = new Map<PrefixQuota, Use>();
-  readonly #jobs = new Map<PrefixQuota, Use>();
-
-  /** An entry that adds nothing is never refused, so a full prefix can shrink. Of several quotas, the lowest is named. */
-  refusal(logFormat: number): Refused | null {
-    for (const [quota, net] of [...this.#all].sort(([a], [b]) => (a.name < b.name ? -1 : 1))) {
-      const growth = this.#addsJob(quota, logFormat) ? net : (this.#withoutQueueGrowth.get(quota) ?? NOTHING);
-      const leftBehind = logFormat >= LOOPS_FORMAT ? this.#leftBehind(quota) : NOTHING;
-      for (const limit of QUOTA_LIMITS.prefix) {
-        const max = quota.limits[limit] ?? Infinity;
-        const room = max - quota[limit];
-        if (growth[limit] > Math.max(room, 0) || (leftBehind[limit] > 0 && net[limit] > room))
-          return overQuota(quota.name, limit, max, quota[limit]);
-      }
+/** Of several quotas that refuse an entry, the lowest is named. */
+function refusalOf(effects: Effects): Refused | null {
+  for (const [quota, effect] of [...effects].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
+    for (const limit of QUOTA_LIMITS.prefix) {
+      const max = quota.limits[limit] ?? Infinity;
+      if (effect.exceeds(quota, limit, max)) return overQuota(quota.name, limit, max, quota[limit]);
     }
-    return null;
-  }
-
-  add(
-    key: Uint8Array,
-    quotas: readonly PrefixQuota[],
-    sizeBefore: number | null,
-    sizeAfter: number | null,
-  ): void {
-    const queueKey = QUEUE_KEY.exec(nameOf(key));
-    const state = queueKey?.[1];
-    if (state !== undefined) tally(this.#jobs, quotas, sizeBefore, sizeAfter);
-    if (state === "due") tally(this.#entries, quotas, sizeBefore, sizeAfter);
-    if (state === "due" && sizeBefore === null) tally(this.#newEntries, quotas, null, sizeAfter);
-    tally(this.#all, quotas, sizeBefore, sizeAfter);
-    if (queueKey === null || (sizeAfter ?? 0) < (sizeBefore ?? 0))
-      tally(this.#withoutQueueGrowth, quotas, sizeBefore, sizeAfter);
-    if (queueKey === null) tally(this.#outsideQueues, quotas, sizeBefore, sizeAfter);
-  }
-
-  #addsJob(quota: PrefixQuota, logFormat: number): boolean {
-    const gains = (sums: Map<PrefixQuota, Use>): boolean => (sums.get(quota)?.keys ?? 0) > 0;
-    return (
-      gains(this.#entries) || (logFormat >= SUCCESSORS_FORMAT && gains(this.#newEntries) && gains(this.#jobs))
-    );
-  }
-
-  /**
-   * Returns what an entry that enqueues a job adds for good: data outside the queues, and further jobs. What it frees in
-   * a queue is not subtracted, because claims, retries and successors grow unjudged, and would pay for a loop's every step.
-   */
-  #leftBehind(quota: PrefixQuota): Use {
-    const enqueued = this.#newEntries.get(quota) ?? NOTHING;
-    if (enqueued.keys === 0) return NOTHING;
-    const data = this.#outsideQueues.get(quota) ?? NOTHING;
-    const jobs = this.#jobs.get(quota)?.keys ?? 0;
-    return jobs > 0 ? { keys: data.keys + jobs, bytes: data.bytes + enqueued.bytes } : data;
-  }
-}
-
-function tally(
-  sums: Map<PrefixQuota, Use>,
-  quotas: readonly PrefixQuota[],
-  sizeBefore: number | null,
-  sizeAfter: number | null,
-): void {
-  for (const quota of quotas) {
-    const sum = sums.get(quota) ?? { keys: 0, bytes: 0 };
-    sum.keys += Number(sizeAfter !== null) - Number(sizeBefore !== null);
-    sum.bytes += (sizeAfter ?? 0) - (sizeBefore ?? 0);
-    sums.set(quota, sum);
-  }
+  return null;
 }
 
 /** Returns the lowest key above all keys with the prefix, or null if there is none. */

@@ -1,14 +1,27 @@
-import { mutant } from "@raftkv/kit";
+import { mutant, mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { FORMAT_6_MUTANTS } from "./format-6.js";
 import { PAST_MUTANTS } from "./past.js";
 import { USERS_MUTANTS } from "./users.js";
+
+const ofQuotas = mutantsIn("sharing/prefix-quotas.ts", "sharing/sharing");
 
 /** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
 export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,
   ...PAST_MUTANTS,
+  ofQuotas("F19", "a job's notes pay for a loop's step", ["net - (notes - quota.notes[limit])", "net"]),
+  ofQuotas("F19", "the errors of a backlog block its steps", ["net - notes > 2 * max", "net > 2 * max"]),
+  ofQuotas("F19", "any write may fill twice the quota", ["+ net > max)", "+ net > 2 * max)"]),
+  ofQuotas("F19", "a restart forgets the notes", [
+    "notes[limit] = reader.varint()",
+    "notes[limit] = 0 * reader.varint()",
+  ]),
+  ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
+    "format >= STEPS_FORMAT",
+    "format >= STEPS_FORMAT - 1",
+  ]),
   mutant(
     "F1",
     "the floor that refuses a compaction is that of this replica's checkpoint",

@@ -9,7 +9,7 @@ import type { WatchEvent } from "../../watch/event-batch.js";
 import { pauseIgnored } from "../changes.js";
 import { Claims, readVersions } from "../claims.js";
 import type { Claim } from "../claims.js";
-import { lastingSignals, willPass } from "../../base/passing.js";
+import { patiently, willPass } from "../../base/passing.js";
 import type { Entry } from "../layout.js";
 import { Backlog } from "./backlog.js";
 import { Batcher, leaseEnded } from "./batcher.js";
@@ -97,8 +97,7 @@ export class WorkerEpoch {
   /** The key of `name` under `claimer` must have been attached to the lease. */
   constructor(config: WorkerConfig, name: string, lease: Lease, running: Running) {
     const { context, report } = config;
-    const { signal } = this.#stop;
-    lastingSignals.add(signal);
+    const signal = patiently(this.#stop.signal);
     const abandon = (reason: unknown): void => this.#abandon(reason);
     const key = context.layout.claimer + name;
     const batcher = new Batcher(context, { key, signal, report: (error) => report(error, null), abandon });
