@@ -54,6 +54,8 @@ async function ofWhole() {
     const own = (await patchMisfits(patchesOf(mutant))).filter((text) => !ofPlainBuild.includes(text));
     if (MUTANTS.filter(({ says }) => says.includes(mutant.says)).length > 1)
       own.push("--mutant cannot select it, because another description contains this one");
+    for (const test of mutant.tests ?? [])
+      if (!existsSync(fromRoot(test)) || test.includes(".long.")) own.push(`CI has no test file ${test}`);
     problems.push(...own.map((text) => `"${mutant.says}": ${text}`));
   }
   return { name: "whole", count: MUTANTS.length, problems };

@@ -40,7 +40,7 @@ const TASKS = {
   "package:test": async (args) => {
     const { inPackage, test } = await import("./test.mjs");
     const folder = relative(".", startedIn);
-    return test(["quick"], inPackage(folder, args), `${folder}/`);
+    return test(["quick", "ci"], inPackage(folder, args), `${folder}/`);
   },
   lint: Object.assign(async () => (await import("./lint.mjs")).lint(), { types: "checked" }),
   format: (args) => run(join("node_modules", ".bin", "oxfmt"), args),

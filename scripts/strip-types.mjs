@@ -21,8 +21,9 @@ const OPTIONS = { tsconfig: false, typescript: { onlyRemoveTypeImports: true } }
 const namesIn = (folder) => (existsSync(folder) ? readdirSync(folder, { recursive: true }) : []);
 
 /** An output carries the time of its source, so a change to either file shows. Setting a time rounds it. */
-function isCurrent(output, sourceMs) {
-  return Math.abs((statSync(output, { throwIfNoEntry: false })?.mtimeMs ?? 0) - sourceMs) < 0.01;
+function isCurrent(output, { ctimeMs, mtimeMs }) {
+  const written = statSync(output, { throwIfNoEntry: false });
+  return written !== undefined && Math.abs(written.mtimeMs - mtimeMs) < 0.01 && written.ctimeMs >= ctimeMs;
 }
 
 /**
@@ -35,19 +36,23 @@ export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
     const [from, to] = [join(folder, part), join(folder, OUTPUTS[part])];
     // Editors keep their locks and drafts in hidden files.
     const sources = new Set(namesIn(from).filter((name) => /(?:^|\/)[^./][^/]*(?<!\.d)\.ts$/.test(name)));
-    for (const name of namesIn(to))
-      if (COMPILED.test(name) && !sources.has(name.replace(COMPILED, ".ts"))) rmSync(join(to, name));
+    const orphans = namesIn(to).filter(
+      (name) => COMPILED.test(name) && !sources.has(name.replace(COMPILED, ".ts")),
+    );
+    // The compiler trusts its record, and would not write a declaration again whose source returns.
+    if (orphans.length > 0) rmSync(join(to, ".tsbuildinfo"), { force: true });
+    for (const name of orphans) rmSync(join(to, name));
     for (const name of sources) {
       const [source, output] = [join(from, name), join(to, name.replace(/ts$/, "js"))];
-      const { mtimeMs } = statSync(source);
-      if (isCurrent(output, mtimeMs)) continue;
-      const { transformSync } = await import("rolldown/experimental");
+      const stats = statSync(source);
+      if (isCurrent(output, stats)) continue;
+      const { transformSync } = await import("rolldown/utils");
       const { code, errors } = transformSync(source, readFileSync(source, "utf8"), OPTIONS);
       messages.push(...errors.map(({ message }) => message));
       if (errors.length > 0) continue;
       mkdirSync(dirname(output), { recursive: true });
       writeFileSync(output, code);
-      utimesSync(output, mtimeMs / 1000, mtimeMs / 1000);
+      utimesSync(output, stats.mtimeMs / 1000, stats.mtimeMs / 1000);
     }
   }
   return messages;

@@ -1,5 +1,6 @@
 // In a checkout, `raftkv` runs this file first if its bundle is outdated, or if another command builds or starts.
 import { accessSync, constants } from "node:fs";
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { waitForOthers, withLock } from "./lock.mjs";
 import { makeReady } from "./ready.mjs";
@@ -18,4 +19,8 @@ await waitForOthers(["start", "lock", "group"]);
 if (!isBundled()) {
   process.exitCode = await withLock("`raftkv`", () => makeReady({ productOnly: true }));
   if (process.exitCode === 0) await waitForOthers(["start"]);
+  else
+    console.error(
+      `error: the build failed; \`node ${resolve("packages/cli/bin/raftkv.cjs")}\` runs the last one`,
+    );
 }

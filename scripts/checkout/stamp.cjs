@@ -33,7 +33,11 @@ function inputs() {
 
 /** Returns the stamp of a bundle that was made from `given`, with the outputs as they are now. */
 function stamp(given) {
-  const loaded = ["node_modules/.raftkv-install", ...inPackages("dist/index.js")];
+  const loaded = [
+    "node_modules/.raftkv-install",
+    "node_modules/.package-lock.json",
+    ...inPackages("dist/index.js"),
+  ];
   return `${given} ${stampOf(["packages/cli/dist/bundle", "packages/console/dist/page.json", ...loaded])}`;
 }
 

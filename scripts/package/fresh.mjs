@@ -23,7 +23,8 @@ export async function refuseBusyPorts() {
 /** Copies the files that a clone would have, including uncommitted changes. Resolves with `to`. */
 export async function copyCheckout(to) {
   const listed = await step(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-  for (const file of listed.split("\0").filter(existsSync)) cpSync(file, join(to, file));
+  for (const file of listed.split("\0").filter(existsSync))
+    cpSync(file, join(to, file), { verbatimSymlinks: true });
   return to;
 }
 

@@ -5,13 +5,17 @@ import { Failure, Skipped, attempt, inTemporaryFolder, userEnvironment } from ".
 import { tryTypes } from "../package/typed.mjs";
 import { sumUp } from "../test.mjs";
 import { followContrib } from "./contrib.mjs";
-import { followReadme, readmeBlocks } from "./readme.mjs";
+import { followFirstScreen, followReadme, readmeBlocks } from "./readme.mjs";
 
 const PAGES = {
-  async readme(folder, check, withChaos) {
-    const blocks = readmeBlocks();
+  async readme(folder, check) {
     const shell = { cwd: await repositoryIn(join(folder, "raftkv")), env: userEnvironment() };
-    await followReadme(blocks, { shell, folder, check, withChaos, tryTypes });
+    await followReadme(readmeBlocks(), { shell, folder, check, tryTypes });
+  },
+  // CI has time only for this part of the README.
+  async "first-screen"(folder, check) {
+    const shell = { cwd: await copyCheckout(join(folder, "raftkv")), env: userEnvironment() };
+    await check("the README's first screen, and its program", () => followFirstScreen(readmeBlocks(), shell));
   },
   async contrib(folder, check) {
     await followContrib({ context: await copyCheckout(join(folder, "context")), folder, check });
@@ -21,7 +25,7 @@ const PAGES = {
 /** Prints `N passed, N failed` last, and resolves with an exit code. */
 export async function checkReadme(args) {
   if (!args.every((name) => Object.hasOwn(PAGES, name))) {
-    console.error(`error: name ${Object.keys(PAGES).join(" or ")}, or nothing for both`);
+    console.error(`error: name ${Object.keys(PAGES).join(", ")}, or nothing for all`);
     return 2;
   }
   const totals = { passed: 0, skipped: 0, failed: [] };
@@ -33,9 +37,8 @@ export async function checkReadme(args) {
   };
   try {
     await refuseBusyPorts();
-    // CI names a page, and has no time for the README's chaos tests. It has shorter ones.
-    for (const name of args.length > 0 ? args : Object.keys(PAGES))
-      await inTemporaryFolder((folder) => PAGES[name](folder, check, args.length === 0));
+    for (const name of args.length > 0 ? args : ["readme", "contrib"])
+      await inTemporaryFolder((folder) => PAGES[name](folder, check));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     totals.failed.push({ title: "npm run check readme", error: error.message });

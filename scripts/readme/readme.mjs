@@ -54,8 +54,14 @@ async function runWithCluster(commands, shell, expected = /^hello\s*hello$/m) {
   }
 }
 
+export function followFirstScreen(blocks, shell) {
+  rmSync(join(shell.cwd, ".raftkv"), { recursive: true, force: true });
+  writeFileSync(join(shell.cwd, "hello.mjs"), blocks.hello);
+  return runWithCluster(blocks.firstScreen + blocks.runHello, shell);
+}
+
 /** Follows the README in the fresh clone `shell.cwd`. `check(title, work)` runs one part and records its result. */
-export async function followReadme(blocks, { shell, folder, check, withChaos = true, tryTypes }) {
+export async function followReadme(blocks, { shell, folder, check, tryTypes }) {
   const clone = shell.cwd;
   const install = async (name, block) => {
     const project = { ...newProject(join(folder, name)), env: shell.env };
@@ -78,13 +84,9 @@ export async function followReadme(blocks, { shell, folder, check, withChaos = t
       });
     }),
   );
-  await check("the README's first screen, and its program", () => {
-    rmSync(join(clone, ".raftkv"), { recursive: true, force: true });
-    writeFileSync(join(clone, "hello.mjs"), blocks.hello);
-    return runWithCluster(blocks.firstScreen + blocks.runHello, shell);
-  });
+  await check("the README's first screen, and its program", () => followFirstScreen(blocks, shell));
   await check("FSM_SYNC_MODE and raftkv bench", () => runWithCluster(blocks.synced, shell, /PASSED/));
-  if (withChaos) await check("the chaos tests", () => runBlock(blocks.chaos, shell));
+  await check("the chaos tests", () => runBlock(blocks.chaos, shell));
   // The demo must ignore the cluster that its user has chosen.
   await check("the demo", () => runBlock(`export RAFTKV_CLIENT_DIR=/nowhere\n${blocks.demo}`, shell));
   await check("a project with the tarball", async () => {

@@ -56,7 +56,7 @@ describe("a test run", () => {
         "exits.test.mjs": 'it("d", () => { process.reallyExit(0); });',
         "loads.test.mjs": 'throw new Error("unloadable");',
         "stray.test.mjs": 'it("e", () => { void Promise.reject(new Error()); });',
-        "z-stray.test.mjs": 'it("f", () => { void Promise.reject(new Error()); });',
+        "z-stray.test.mjs": 'void Promise.reject(new Error()); it("f", () => {});',
       },
       { RAFTKV_SEED: "7", RAFTKV_TEST_TIERS: TIERS.join() },
     );

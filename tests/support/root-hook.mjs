@@ -22,6 +22,10 @@ let openAtStart = [];
 
 const noteStray = (reason, promise) => strays.set(promise, reason);
 process.on("unhandledRejection", noteStray);
+// A worker of mocha removes all listeners after each file, and the next file may reject a promise while it loads.
+process.on("removeListener", (name, listener) => {
+  if (listener === noteStray) queueMicrotask(() => process.on(name, noteStray));
+});
 process.on("exit", () => {
   if (strays.size === 0) return;
   console.error(strayError("outside of any test").message);
@@ -76,34 +80,37 @@ function leftOpen() {
   return open;
 }
 
+/** Fails if the tests have left a rejection or an open handle behind. */
+async function expectNothingLeft() {
+  await new Promise(settle);
+  // The timer of this hook would count as open.
+  this.test.clearTimeout();
+  for (let waitedMs = 0; leftOpen().length > 0 && waitedMs < EXIT_GRACE_MS; waitedMs += POLL_MS) {
+    await scheduler.wait(POLL_MS);
+    await new Promise(settle);
+  }
+  if (strays.size > 0) throw strayError("outside of any test");
+  const open = leftOpen().join(", ");
+  if (open !== "")
+    throw new Error(`something keeps the process alive after ${[...new Set(files)].join(", ")}: ${open}`);
+}
+
 // In a parallel run, these hooks run around each file.
 export const mochaHooks = {
   beforeAll() {
     const root = this.test.parent;
     files = [...root.suites, ...root.tests].map(({ file }) => file);
     if (TIERS !== null) select(root);
-    // Mocha removes all listeners after each file.
-    process.off("unhandledRejection", noteStray).on("unhandledRejection", noteStray);
+    // The last hooks of the previous file may have started something.
+    misnamed(files);
     // The standard streams are opened at their first use.
     void [process.stdout, process.stderr];
     openAtStart = getActiveResourcesInfo();
+    // A hook that is added now runs after those of the files.
+    root.afterAll(expectNothingLeft);
   },
 
   beforeEach() {
     watch(this.currentTest);
-  },
-
-  async afterAll() {
-    await new Promise(settle);
-    // The timer of this hook would count as open.
-    this.test.clearTimeout();
-    for (let waitedMs = 0; leftOpen().length > 0 && waitedMs < EXIT_GRACE_MS; waitedMs += POLL_MS) {
-      await scheduler.wait(POLL_MS);
-      await new Promise(settle);
-    }
-    if (strays.size > 0) throw strayError("outside of any test");
-    const open = leftOpen().join(", ");
-    if (open !== "")
-      throw new Error(`something keeps the process alive after ${[...new Set(files)].join(", ")}: ${open}`);
   },
 };

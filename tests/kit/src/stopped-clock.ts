@@ -90,8 +90,9 @@ export function stepClock(): void {
   const own = timeSource.fake;
   const step = async (): Promise<void> => {
     for (let turn = 1; timeSource.fake === own; turn += 1) {
-      if (turn % TURNS_PER_MS !== 0) await nextTurn();
-      else await scheduler.wait(1).then(() => timeSource.fake === own && clock.pass(1));
+      // A timer that throws then fails the test as an uncaught exception, and the clock goes on.
+      if (turn % TURNS_PER_MS === 0) setImmediate(() => timeSource.fake === own && clock.pass(1));
+      await (turn % TURNS_PER_MS === 1 ? scheduler.wait(1) : nextTurn());
     }
   };
   void step();

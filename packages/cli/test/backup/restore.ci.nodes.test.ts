@@ -80,7 +80,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     expect(await run("backup", "list", place.location)).to.match(/^1: .*without all parts/);
   });
 
-  it("`backup restore` refuses a running node, and needs --cluster once the location has a copy (B15) @long", async () => {
+  it("`backup restore` refuses a running node, and needs --cluster once the location has a copy (B15)", async () => {
     expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
     const { clusterId, members } = await node.status();
     await node.close();
@@ -141,7 +141,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     );
   });
 
-  it("`backup accept` refuses a missing location; after it accepts a new key, the old key is not needed @long", async () => {
+  it("`backup accept` refuses a missing location; after it accepts a new key, the old key is not needed", async () => {
     await node.close();
     node = await start("shop", { backupTo: join(place.cwd, "typo") });
     await until("the location fails", async () => (await node.status()).backup?.failure ?? null);

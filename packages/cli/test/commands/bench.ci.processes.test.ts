@@ -39,7 +39,7 @@ const FAULTS = [
 
 describe("raftkv bench exits with 1 against a node that", () => {
   for (const [fault, place, replacement, finding] of FAULTS)
-    it(fault, async () => {
+    it(fault === "drops one write" ? fault : `${fault} @long`, async () => {
       const env = patchedEnv([{ ...place, replacement }], join(temporaryDirectory(), "patches.json"));
       const cluster = await startCluster({ nodes: 1, processes: true, env });
       // With one caller, no put is under way that would make the older value a right answer.

@@ -92,7 +92,7 @@ describe("snapshot restore --config", () => {
     });
   });
 
-  it("repeats no lease id, even after two restores of one backup or force-new-cluster (F12) @long", async () => {
+  it("repeats no lease id, even after two restores of one backup or force-new-cluster (F12)", async () => {
     expect((await restore()).err).to.not.contain("fencing");
     const once = await serve();
     expect(once.token).to.be.above(original.token);

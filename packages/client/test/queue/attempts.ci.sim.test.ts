@@ -242,7 +242,7 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
         "connect ECONNREFUSED ::1:80",
         "EHOSTUNREACH: no route",
       ]);
-      expect(job?.stack).to.match(/^at .*attempts\.sim\.test/);
+      expect(job?.stack).to.match(/^at .*attempts\.[\w.]*test/);
       await jobs.retry("a");
       expect(await jobs.get("a")).to.include({ state: "waiting", error: null, stack: null });
     }),

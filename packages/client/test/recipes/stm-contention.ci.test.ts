@@ -262,8 +262,8 @@ describe("client.stm under contention", () => {
       }
       const holder = withTurn("k", async () => (cluster.leader.script = dropOneRequest));
       holder.catch(() => {});
-      // A body may keep its turn four times as long as its last run took. The first run seems to take 2 s, so that a
-      // busy machine cannot cost the holder its turn.
+      // A body may keep its turn four times as long as its last run took. The first run seems to take 2 s, so the
+      // holder keeps its turn throughout the test.
       clock.nowMs += 2_000;
       await until("the commit is lost", () => isCommitLost);
 
@@ -277,9 +277,7 @@ describe("client.stm under contention", () => {
 
     it("a waiter with a shorter timeout commits without waiting for that reply", async () => {
       const { loseOnce, numberAt } = await setUpStuckHolder();
-      // A busy machine may need more time than the first try has.
-      for (let timeoutMs = 400; timeoutMs < 20_000 && (await numberAt("k")) === 0; timeoutMs *= 2)
-        await commitsInTime(loseOnce("k", { timeoutMs }));
+      await commitsInTime(loseOnce("k", { timeoutMs: 400 }));
       expect(await numberAt("k")).to.equal(1);
     });
 
@@ -303,10 +301,7 @@ describe("client.stm under contention", () => {
   });
 
   describe("at its deadline (C1)", () => {
-    /**
-     * Runs an increment whose commit is answered only after the deadline. If a busy machine times out before the
-     * commit, this tries again with twice the timeout.
-     */
+    /** Runs an increment whose commit is answered only after the deadline. */
     async function incrementAnsweredLate(
       scene: Awaited<ReturnType<typeof setUp>>,
       { beforeCommit = (): void => {}, timeoutMs = 100 } = {},
@@ -323,10 +318,7 @@ describe("client.stm under contention", () => {
       const deadlineMs = clock.nowMs + timeoutMs;
       transaction.catch(() => (seen.hasFailed = true));
       await until("the body has ended", () => seen.commits !== null || seen.hasFailed);
-      if (seen.commits === null) {
-        if (timeoutMs > 10_000) return transaction;
-        return incrementAnsweredLate(scene, { beforeCommit, timeoutMs: 2 * timeoutMs });
-      }
+      if (seen.commits === null) return transaction;
       await seen.commits.arrived(1);
       await until("the deadline has passed", () => clock.nowMs > deadlineMs + 120);
       seen.commits.serve(1);

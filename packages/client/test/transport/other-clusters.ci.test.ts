@@ -276,8 +276,7 @@ describe("endpoints of two clusters in one list (R25)", () => {
     const [node] = await nodesOf("a");
     const endpoints = [node!.address, (await blackHole()).address];
     const options = { endpoints, timeoutMs: 1_000, headStartMs: 600_000, connectTimeoutMs: 600_000 };
-    // On a busy machine the deadline may pass before the other endpoint has answered.
-    const client = await until("it is connected", () => connected(options));
+    const client = await connected(options);
     expect(await client.put("k", "v", PATIENT)).to.deep.equal({ revision: 1 });
   });
 });

@@ -114,7 +114,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     "cluster files": { settings: WITH_FILE },
   };
   for (const [kind, options] of Object.entries(kinds)) {
-    it(`is restored twice in a row with ${kind}, and repeats no revision @long`, () =>
+    it(`is restored twice in a row with ${kind}, and repeats no revision`, () =>
       simulate(options, async (cluster) => {
         for (const value of ["first", "second"]) {
           const seenRevision = await writeAndLoseAll(cluster, value);

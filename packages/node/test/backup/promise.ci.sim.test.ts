@@ -325,7 +325,7 @@ describe("the retention (B14)", () => {
       await untilFindings(cluster, "n1", []);
     }));
 
-  it("costs no listing of old objects while there is nothing to prune (B16) @long", () =>
+  it("costs no listing of old objects while there is nothing to prune (B16)", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;
       await fillBackup(cluster, 4_000);
@@ -379,7 +379,7 @@ describe("a restored cluster (B15)", () => {
         expect((await cluster.status("n1")).clusterId).to.equal(null);
       }));
 
-  it("keeps a standby as a learner, and is restored although every fifth read fails (B17) @long", () =>
+  it("keeps a standby as a learner, and is restored although every fifth read fails (B17)", () =>
     simulate(ALONE, async (cluster) => {
       cluster.plan("n2", { join: true, initialCluster: `n1=${cluster.peer("n1")}` });
       const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });

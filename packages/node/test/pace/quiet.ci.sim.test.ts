@@ -36,7 +36,7 @@ async function idleLeader(cluster: SimulatedCluster): Promise<{ name: string; te
 }
 
 describe("an idle cluster (R34)", () => {
-  it("sends a third of the heartbeats, few pings on unused lanes, and keeps its leader @long", () =>
+  it("sends a third of the heartbeats, few pings on unused lanes, and keeps its leader", () =>
     simulate({}, async (cluster) => {
       const { name, term } = await idleLeader(cluster);
       expect(await writesOf(cluster, name, "control")).to.be.within(65, 90);

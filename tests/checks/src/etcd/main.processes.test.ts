@@ -1,15 +1,15 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { Random } from "@raftkv/kit";
+import { Random, seed } from "@raftkv/kit";
 import { Requests } from "./requests.js";
 
 const LIMIT_MS = 280_000;
 
 describe("etcd and raftkv beside each other", () => {
-  it("both answer random requests alike @long", function () {
+  it("both answer random requests alike @ci", function () {
     const check = fileURLToPath(new URL("main.js", import.meta.url));
-    const args = [check, "--operations", "200", "--grpc-seed", "3"];
+    const args = [check, "--operations", "200", "--seed", String(seed()), "--grpc-seed", "3"];
     const options = { encoding: "utf8", timeout: LIMIT_MS } as const;
     const { error, status, stderr, stdout } = spawnSync(process.execPath, args, options);
     if (status === 77) {

@@ -27,6 +27,7 @@ export class Load {
   steps = 0;
   failure: unknown = null;
   pauseMs = 0;
+  isHeld = false;
 
   constructor(name: string, workload: Workload) {
     this.#workload = workload;
@@ -47,7 +48,8 @@ export class Load {
   async #run(): Promise<void> {
     while (!this.#stopped) {
       if (await this.#workload.step(this.steps)) this.steps += 1;
-      await pause(PAUSE_FACTOR * this.pauseMs);
+      do await pause(PAUSE_FACTOR * this.pauseMs);
+      while (this.isHeld);
     }
   }
 }

@@ -173,13 +173,14 @@ export class MixedCluster {
   /** Compares the replicas at one index. Nodes of different versions do not run hash checks against each other. */
   async expectSameState(): Promise<void> {
     let hashes: (string | null)[] = [];
-    this.#pace(PAUSE_MS.whileStarting);
+    // Replicas under load are hardly ever at one index.
+    const all = [...this.#writers, ...this.#loads];
+    for (const one of all) one.isHeld = true;
     await this.#reach("all hash their state at one index", async () => {
       const hashed = await this.#hashed("");
       hashes = hashed.map(({ stateHash }) => stateHash);
       return new Set(hashed.map(({ stateHashIndex }) => stateHashIndex)).size === 1 && !hashes.includes(null);
-    });
-    this.#pace(PAUSE_MS.usual);
+    }).finally(() => all.forEach((one) => (one.isHeld = false)));
     expect(new Set(hashes), "hashes of keys, sessions, leases and settings").to.have.length(1);
   }
 

@@ -4,7 +4,7 @@ import { byTier } from "@raftkv/kit";
 import { expect } from "chai";
 
 /** The writers slow down while a node starts, to leave processor time for it. */
-export const PAUSE_MS = { usual: byTier(100, 25), whileStarting: 400 };
+export const PAUSE_MS = { usual: byTier(200, 25), whileStarting: 400 };
 
 /** A client that puts new keys sequentially and watches them. */
 export class Writer {
@@ -19,6 +19,7 @@ export class Writer {
   /** The first error from a put or the watch, or null. */
   failure: unknown = null;
   pauseMs = PAUSE_MS.usual;
+  isHeld = false;
 
   constructor(client: Client, prefix: string) {
     this.client = client;
@@ -68,7 +69,8 @@ export class Writer {
   async #write(): Promise<void> {
     for (let at = 0; !this.#stopped; at += 1) {
       this.#acknowledged.push((await this.client.put(this.#keyOf(at), String(at))).revision);
-      await pause(this.pauseMs);
+      do await pause(this.pauseMs);
+      while (this.isHeld);
     }
   }
 

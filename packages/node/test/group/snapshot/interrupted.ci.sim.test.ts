@@ -13,7 +13,7 @@ import { putMany } from "../../support/simulated.js";
 
 describe("an interrupted snapshot transfer", () => {
   for (const [what, interrupt] of Object.entries(INTERRUPTIONS)) {
-    it(`R23: goes on after ${what} @long`, async () => {
+    it(`R23: goes on after ${what}${what === "an election" ? "" : " @long"}`, async () => {
       expect(await interrupted(3, interrupt)).to.equal("went on");
     });
   }

@@ -3,7 +3,7 @@
 import { mutantsIn, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-const testOf = (name: string): string => `packages/node/test/backup/${name}.sim.test.ts`;
+const testOf = (name: string): string => `packages/node/test/backup/${name}.ci.sim.test.ts`;
 const inBackup = mutantsIn("node/src/backup/ship/backup.ts");
 const inShipper = mutantsIn("node/src/backup/ship/shipper.ts");
 const inUpload = mutantsIn("node/src/backup/ship/upload.ts");

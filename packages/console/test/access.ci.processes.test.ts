@@ -73,7 +73,7 @@ describeInBrowser("access to the console", () => {
     expect(await callIn(page, "put", newKey("new"), login)).to.equal("200");
   });
 
-  it("does not exist with --console off", async () => {
+  it("does not exist with --console off @long", async () => {
     const cluster = await startConsole({ settings: { console: "off" } });
     const page = await newPage();
     expect((await page.goto(urlOf(cluster)))?.status()).to.equal(404);
@@ -92,7 +92,7 @@ describeInBrowser("access to the console", () => {
     expect(await callIn(page, "get", GET, login)).to.equal("200");
   });
 
-  it("is read-only by default on a network address, until users are on or --console is on", async () => {
+  it("is read-only by default on a network address, until users are on or --console is on @long", async () => {
     const cluster = await startConsole();
     const page = await openPage(urlOf(cluster));
     expect(await callIn(page, "put", newKey("on loopback"))).to.equal("200");
@@ -109,7 +109,7 @@ describeInBrowser("access to the console", () => {
     expect(await callIn(page, "put", newKey("with users"), await logIn(page))).to.equal("200");
   });
 
-  it("works below a proxy's path, whether the proxy keeps or replaces Host, but only under a known name", async () => {
+  it("works below a proxy's path, whether the proxy keeps or replaces Host, but only under a known name @long", async () => {
     const cluster = await startConsole({ settings: { consoleHosts: "proxy.test" } });
     const client = await cluster.connect();
     for (const keepsHost of [true, false]) {
@@ -129,7 +129,7 @@ describeInBrowser("access to the console", () => {
     }
   });
 
-  it("answers a bad call with a code, over HTTP/1.1 and HTTP/2", async () => {
+  it("answers a bad call with a code, over HTTP/1.1 and HTTP/2 @long", async () => {
     for (const isSecure of [false, true]) {
       const cluster = await startConsole({ settings: { maxValueBytes: 100_000, ...(isSecure ? TLS : {}) } });
       const url = `${isSecure ? "https" : "http"}://${cluster.endpoint("n1")}/`;
@@ -156,7 +156,7 @@ describeInBrowser("access to the console", () => {
     }
   });
 
-  it("accepts a login and a large value over HTTP/2, and refuses a host name used for DNS rebinding", async () => {
+  it("accepts a login and a large value over HTTP/2, and refuses a host name used for DNS rebinding @long", async () => {
     const cluster = await startConsole({ settings: { ...TLS, consoleHosts: "localhost" } });
     const { port } = cluster.option("n1").listenClient;
     const client = await cluster.connect({ tls: { ca: readFileSync(pem("ca")) } });
@@ -191,7 +191,7 @@ describeInBrowser("access to the console", () => {
     );
   });
 
-  it("takes a client certificate as the login, and refuses a browser without one", async () => {
+  it("takes a client certificate as the login, and refuses a browser without one @long", async () => {
     const cluster = await startConsole({
       settings: { ...TLS, clientCertAuth: true, trustedCaFile: pem("ca") },
     });
