@@ -12,6 +12,8 @@ config.useProxy = false;
 /** A handle that outlives the tests of its file by this time was not closed. */
 const EXIT_GRACE_MS = Number(process.env.RAFTKV_TEST_EXIT_GRACE_MS ?? 15_000);
 const POLL_MS = 10;
+/** Tests fake the timers, so the real one is captured before any test runs. */
+const realWait = scheduler.wait.bind(scheduler);
 
 /** By promise, because mocha emits the event a second time for every listener. */
 const strays = new Map();
@@ -86,7 +88,7 @@ async function expectNothingLeft() {
   // The timer of this hook would count as open.
   this.test.clearTimeout();
   for (let waitedMs = 0; leftOpen().length > 0 && waitedMs < EXIT_GRACE_MS; waitedMs += POLL_MS) {
-    await scheduler.wait(POLL_MS);
+    await realWait(POLL_MS);
     await new Promise(settle);
   }
   if (strays.size > 0) throw strayError("outside of any test");

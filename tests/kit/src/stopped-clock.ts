@@ -80,6 +80,8 @@ export function stoppedClock(): StoppedClock {
 
 /** A connection on loopback needs about ten turns of the event loop, so it takes a few virtual milliseconds. */
 const TURNS_PER_MS = 4;
+/** The fake timers of node:test leave `scheduler.wait` broken, so it is captured before any test runs. */
+const realWait = scheduler.wait.bind(scheduler);
 
 /**
  * Gives the running test a clock that counts the turns of the event loop, and is never faster than the real one. Servers
@@ -92,7 +94,7 @@ export function stepClock(): void {
     for (let turn = 1; timeSource.fake === own; turn += 1) {
       // A timer that throws then fails the test as an uncaught exception, and the clock goes on.
       if (turn % TURNS_PER_MS === 0) setImmediate(() => timeSource.fake === own && clock.pass(1));
-      await (turn % TURNS_PER_MS === 1 ? scheduler.wait(1) : nextTurn());
+      await (turn % TURNS_PER_MS === 1 ? realWait(1) : nextTurn());
     }
   };
   void step();
