@@ -10,12 +10,11 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
-import { BACKGROUND_INPUT, exists, inputOf, processRow, programOf } from "./process-table.js";
+import { BACKGROUND_INPUT, inputOf, processRow, programOf } from "./process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
 import { HURRY, Work } from "./work.js";
-import type { WorkPlan } from "./work.js";
 
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
@@ -118,8 +117,11 @@ export class Child {
    * exit code, or 128 plus the number of the signal that killed it.
    */
   async run(): Promise<number> {
-    this.#guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
-    if (mustWarnOfZombies && this.#options.isService === true) {
+    const isService = this.#options.isService === true;
+    this.#guard = new Guard(isService, (why) =>
+      this.#say(`warning: the guard against kill -9 is gone: ${why}`),
+    );
+    if (mustWarnOfZombies && isService) {
       mustWarnOfZombies = false;
       this.#say(
         "warning: as process 1, raftkv cannot reap the processes that the program leaves behind, so they stay as " +
@@ -174,13 +176,6 @@ export class Child {
     const command = [...(IGNORES_HANGUP ? [nohupPath()] : []), this.program, ...this.#args];
     const own = { [RUN_ID_VARIABLE]: runId, ...(IGNORES_HANGUP ? { _: "nohup" } : {}) };
     const env = { ...this.#context.env, ...this.#options.env, ...own };
-    const plan = {
-      mark: `${RUN_ID_VARIABLE}=${runId}`,
-      sharedSession: detached ? null : (processRow(process.pid)?.session ?? 0),
-      isCommandOnly: this.#options.isCommandOnly === true,
-      isService: this.#options.isService === true,
-    };
-    this.#instructGuard(plan);
     const [program = "", ...args] = [...this.#pidSetter(env), ...command];
     const passed = [0, 1, 2, ...(this.#context.descriptors ?? [])];
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
@@ -192,12 +187,15 @@ export class Child {
       !passed.includes(2 + Number(this.#context.env["LISTEN_FDS"] ?? 0))
     )
       this.#say(`warning: the descriptors that LISTEN_FDS names cannot be passed on to ${this.program}`);
+    const sharedSession = detached ? null : (processRow(process.pid)?.session ?? 0);
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
-    const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
+    const { graceMs, isCommandOnly = false, isService = false } = this.#options;
+    const [mark, started] = [`${RUN_ID_VARIABLE}=${runId}`, processRow(child.pid)?.started ?? null];
+    const identity = { pid: child.pid, started, mark, sharedSession, isCommandOnly, isService };
     const work = new Work(identity, (line) => this.#say(line));
     this.#work = work;
-    if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
+    if (isService) this.#service = new Service(work, graceMs);
     this.#instructGuard();
     this.#process = child;
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
@@ -205,8 +203,8 @@ export class Child {
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
     // A start script exits with 0, unasked, and leaves its server running.
-    const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < this.#options.graceMs;
-    const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
+    const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < graceMs;
+    const hasServiceEnded = isService && (code !== 0 || wasAsked);
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
     if (this.#options.isLeavingLeftovers !== true || this.#hasHadSigterm || this.#mayBeEnding)
       await this.#waitForLeftovers(work);
@@ -293,7 +291,8 @@ export class Child {
       if (hasSentSigterm) this.#say(`${warning} SIGTERM to its children`);
       if (hasSentSigterm || this.#work?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
       this.#sentSigkill = true;
-      const processes = processesText(this.#work?.pids.filter(exists) ?? []);
+      this.#work?.freeze();
+      const processes = processesText(this.#work?.pids ?? []);
       this.#work?.signal("SIGKILL");
       this.#say(`${warning} SIGKILL to ${processes}`);
     }, this.#options.graceMs);
@@ -319,9 +318,13 @@ export class Child {
     }
   }
 
-  #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
-    if (work === undefined) return;
-    const [{ graceMs }, held, untilMs] = [this.#options, this.#work?.held ?? [], this.#guardDeadlineMs];
+  #instructGuard(): void {
+    if (this.#work === null) return;
+    const [{ graceMs }, { held, identity: work }, untilMs] = [
+      this.#options,
+      this.#work,
+      this.#guardDeadlineMs,
+    ];
     this.#guard?.send({ work, held, untilMs, graceMs, sentSigterm: this.#sentSigterm });
   }
 

@@ -3,15 +3,11 @@ import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { processRow } from "./process-table.js";
 import type { ProcessId } from "./process-table.js";
-import type { WorkIdentity, WorkPlan } from "./work.js";
+import type { WorkIdentity } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
 export interface GuardOrder {
-  /**
-   * The command to guard. The first order is sent before the command starts, so that the command is never unguarded.
-   * That order carries a `WorkPlan`, which has no pid.
-   */
-  readonly work: WorkPlan | WorkIdentity;
+  readonly work: WorkIdentity;
   /** See `Work.held`. */
   readonly held: readonly ProcessId[];
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */
@@ -43,9 +39,9 @@ export class Guard {
   #isClosed = false;
 
   /** @param onGone is called if the guard fails to start, or exits before `close`. */
-  constructor(onGone: (why: string) => void) {
+  constructor(isService: boolean, onGone: (why: string) => void) {
     const session = String(processRow(process.pid)?.session);
-    this.#process = spawn(process.execPath, [MAIN], {
+    this.#process = spawn(process.execPath, isService ? [MAIN, "s"] : [MAIN], {
       // In its own session, the guard survives a signal to our process group and a terminal hangup.
       detached: true,
       stdio: ["pipe", "ignore", "ignore", 2],

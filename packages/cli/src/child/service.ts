@@ -32,8 +32,7 @@ export class Service {
 
   /** Passes a signal on. SIGTERM also begins the stop, which `continueStop` carries on. */
   signal(signal: NodeJS.Signals, hasSignal: HasSignal = () => false): void {
-    if (signal === "SIGTERM") this.#work.hold();
-    const rows = this.#work.list();
+    const rows = signal === "SIGTERM" ? this.#work.hold() : this.#work.list();
     if (signal === "SIGTERM") {
       this.#beginStop(rows);
       for (const row of rows) if (hasSignal(row) || this.#isHead(row, rows)) this.#terminated.add(idOf(row));

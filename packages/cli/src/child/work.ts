@@ -6,6 +6,7 @@
 // - `su` dies of the signal that stops the job, and may leave its command running. So a stop holds the sessions that it
 //   finds until they are empty. If anybody else kills `su`, its orphans are daemons.
 // - A raftkv within the job gives its own command a session. Its guard lives as long as that command, and stands for it.
+//   If that command is a service, the job gets a second grace period.
 //
 // The processes are looked up only for a signal, and after the command has exited. Of a process outside the job, this
 // file reads only its row in the process table, because its other files block whenever it hangs (C24).
@@ -14,7 +15,7 @@ import { exists, hasSession, idOf, processRow, processTable, stateNow, tableOfOn
 import type { ProcessId, ProcessRow } from "./process-table.js";
 
 const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
-/** A guard's process name is this and the session of its raftkv. Linux keeps 15 characters of a name. */
+/** A guard's process name is this, the session of its raftkv, and an "s" for a service. Linux keeps 15 characters. */
 export const GUARD_NAME = "guard:";
 /**
  * Passes between nested raftkv commands. It tells a guard to kill its work, and a raftkv to stop its service without
@@ -22,8 +23,8 @@ export const GUARD_NAME = "guard:";
  */
 export const HURRY = "SIGURG";
 
-/** Describes how to find the command's processes before its pid is known. It is sent to the guard as JSON. */
-export interface WorkPlan {
+/** Describes how to find the command's processes. It is sent to the guard as JSON. */
+export interface WorkIdentity extends ProcessId {
   /** A unique `NAME=value` pair in the environment of the command and its descendants. */
   readonly mark: string;
   /** The caller's session id if the command stays in that session, or null if it gets its own session and group. */
@@ -33,8 +34,6 @@ export interface WorkPlan {
   /** If true, signals go where service.ts sends them. */
   readonly isService?: boolean;
 }
-
-export type WorkIdentity = WorkPlan & ProcessId;
 
 export class Work {
   readonly identity: WorkIdentity;
@@ -73,9 +72,16 @@ export class Work {
   }
 
   /** Begins a stop: the present sessions stay in the work, whatever becomes of `su`. */
-  hold(): void {
-    this.#scan();
+  hold(): readonly ProcessRow[] {
+    const rows = this.list();
     this.held = [...this.held, ...this.#found.filter((row) => isLeader(row) && !this.#keeps(row.session))];
+    return rows;
+  }
+
+  /** Holds before a SIGKILL, which `su` does not outlive. The command's group is paused first, since a scan may block. */
+  freeze(): void {
+    this.#sendToGroup("SIGSTOP");
+    this.hold();
   }
 
   /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
@@ -85,12 +91,11 @@ export class Work {
       if (this.#innerGuards.some(({ parent }) => parent === pid)) this.send(pid, HURRY);
   }
 
-  /** Grants a raftkv within the work one more grace period, since its last SIGTERM may be due only now (service.ts). */
+  /** Grants a service within the work one more grace period, since its last SIGTERM may be due only now (service.ts). */
   grantsSecondGrace(): boolean {
     if (this.isHurried || this.#hasHadSecondGrace) return false;
     this.#hasHadSecondGrace = true;
-    this.#scan();
-    return this.#innerGuards.length > 0;
+    return this.#innerGuards.some((guard) => guard.name.trim().endsWith("s") && stateNow(guard) !== "ended");
   }
 
   isOver(): boolean {
@@ -112,10 +117,10 @@ export class Work {
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
     if (this.#isOver) return;
     const { pid } = this.identity;
+    if (signal === "SIGKILL") this.freeze();
     // Even a row may block, so the command's group comes first. In a shared session only the scan can tell the work.
-    const hasGroup = this.#hasOwnSession && hasSession(this.identity, tableOfOne(this.identity));
-    if (hasGroup) this.send(-pid, signal);
-    this.hold();
+    const hasGroup = this.#sendToGroup(signal);
+    if (signal !== "SIGKILL") this.hold();
     if (!hasGroup && this.isHidden) this.send(pid, signal);
     const sendTo = (rows: readonly ProcessRow[]): void => {
       for (const row of rows) if (row.group !== (hasGroup ? pid : skipGroup)) this.send(row.pid, signal);
@@ -139,6 +144,12 @@ export class Work {
       this.#unsignallablePids.add(pid);
       this.#say(`warning: process ${pid} could not be signalled: ${message}`);
     }
+  }
+
+  #sendToGroup(signal: NodeJS.Signals): boolean {
+    const hasGroup = this.#hasOwnSession && hasSession(this.identity, tableOfOne(this.identity));
+    if (hasGroup) this.send(-this.identity.pid, signal);
+    return hasGroup;
   }
 
   #keeps(session: number): boolean {

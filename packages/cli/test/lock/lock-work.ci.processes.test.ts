@@ -1,7 +1,6 @@
 // `raftkv lock` runs a command while it holds a lock. The "work" is that command's job. The "guard" is a helper process
 // that stops the work if raftkv itself is killed or stalls. tests/compatibility runs many more scripts.
 import { spawnSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
 import { constants, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
@@ -11,9 +10,8 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
-import { tableFromPs } from "../../dist/child/process-table.js";
+import { processRow, tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
-import { Guard } from "../../dist/child/guard.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 
@@ -199,8 +197,8 @@ describe("raftkv lock and what its command starts", () => {
       skipUnless(this, canMount, "this user cannot make namespaces");
     });
 
-    function inNamespace(flags: string, hasTerminal: boolean, script: string): LockRun {
-      const raftkv = line(["--grace", "1h", "--ttl", "5s"]).map((word) => `'${word}'`);
+    function inNamespace(flags: string, hasTerminal: boolean, script: string, grace = "1h"): LockRun {
+      const raftkv = line(["--grace", grace, "--ttl", "5s"]).map((word) => `'${word}'`);
       const files = {
         "job.sh": script,
         "outer.sh": `${raftkv.join(" ")}; echo "ended with $?."; ${UNTIL_GO}`,
@@ -253,6 +251,21 @@ describe("raftkv lock and what its command starts", () => {
           return run.output.includes(signal === "SIGTERM" ? "ended with" : "lock has exited");
         });
       });
+
+    it("the work is paused if a stranger's row begins to block during the grace", async () => {
+      const script = `mkfifo stuck; echo raftkv=$PPID; setsid sleep 300 & echo daemon=$!; daemon=$!
+        trap 'sleep 0.5; mount --bind stuck /proc/$daemon/stat; exec sleep 300' TERM; echo work=$$; sleep 300`;
+      const run = inNamespace("--mount", false, script, "2s");
+      const [daemon, work] = [await run.pid("daemon"), await run.pid("work")];
+      process.kill(await run.pid("raftkv"), "SIGTERM");
+      await run.until("the work does not run", () => processRow(work)?.state !== "running");
+      process.kill(daemon, "SIGKILL");
+      await run.until("the scan goes on", () => {
+        writeFileSync(join(run.dir, "stuck"), "", { flag: "r+" });
+        return run.output.includes("ended with");
+      });
+      expect(isRunning(work)).to.equal(false);
+    });
 
     for (const hasTerminal of [false, true])
       it(`the command gets its signal under the host's /proc${hasTerminal ? " on a terminal @ci" : " @long"}`, async () => {
@@ -313,22 +326,6 @@ describe("raftkv lock and what its command starts", () => {
     await run.printed(/raftkv lock has exited/);
     const [, flags = ""] = /flags:\s*(\d+)/.exec(readFileSync(`/proc/${work}/fdinfo/2`, "utf8")) ?? [];
     expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
-  });
-
-  it("the guard finds the command by its environment, in case raftkv could not send the pid", async function () {
-    skipUnless(this, process.platform === "linux", "there is no /proc");
-    const guard = new Guard(() => undefined);
-    closeWithTest(guard);
-    const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
-    const [other, run] = [
-      start(["sh", "-c", WORK], {}),
-      start(["env", mark, "sh", "-c", `${WORK}; true`], {}),
-    ];
-    const [bystander, work] = [await other.pid("work"), await run.pid("work")];
-    const order = { held: [], untilMs: 0, graceMs: PATIENCE_MS, sentSigterm: false };
-    guard.send({ ...order, work: { mark, sharedSession: null } });
-    await run.until("the work ends", () => !isRunning(work));
-    expect(isRunning(bystander)).to.equal(true);
   });
 
   it("tableFromPs, the fallback without /proc, reports a process's parent and group", function () {

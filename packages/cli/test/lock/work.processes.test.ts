@@ -31,10 +31,38 @@ describe("the work of a command (C24)", () => {
     closeWithTest({ close: () => work.signal("SIGKILL") });
     return work;
   }
-  async function guardOf(session: number): Promise<void> {
-    const run = start(`printf guard:${session} >/proc/$$/comm; echo named; read line`);
+  async function guardOf(session: number, kind = "s"): Promise<void> {
+    const run = start(`printf guard:${session}${kind} >/proc/$$/comm; echo named; read line`);
     await run.printed(/named/);
   }
+
+  function stopping(pid: number): Work {
+    const work = workOf(pid);
+    work.hold();
+    return work;
+  }
+
+  it("kills what a `su` runs that no scan has seen, though `su` dies at once", async () => {
+    // The script is known by its name. Its child would be a daemon as soon as it had lost its parent.
+    const script =
+      "printf su >/proc/$$/comm; setsid sh -c 'echo child=$$; exec sleep 300' & echo main=$$; wait";
+    const run = start(script);
+    const [child, main] = [await run.pid("child"), await run.pid("main")];
+    const work = workOf(main);
+    // The wait takes the place of a slow scan, or of a second processor.
+    const kill = process.kill.bind(process);
+    process.kill = (target, signal) => {
+      kill(target, signal);
+      while (signal === "SIGKILL" && isRunning(Math.abs(target)));
+      return true;
+    };
+    try {
+      work.signal("SIGKILL");
+    } finally {
+      process.kill = kill;
+    }
+    expect(isRunning(child)).to.equal(false);
+  });
 
   it("finds any number of orphans in a shared session with one search", async () => {
     const command =
@@ -60,15 +88,17 @@ describe("the work of a command (C24)", () => {
     const run = start("sleep 300 & echo child=$!; echo main=$$; wait");
     const [child, main] = [await run.pid("child"), await run.pid("main")];
     await guardOf(child);
-    expect(workOf(main).grantsSecondGrace()).to.equal(false);
+    expect(stopping(main).grantsSecondGrace()).to.equal(false);
     await guardOf(main);
-    expect(workOf(main).grantsSecondGrace()).to.equal(true);
+    expect(stopping(main).grantsSecondGrace()).to.equal(true);
   });
 
-  it("grants an inner raftkv a second grace period once, and none after a lost lock", async () => {
+  it("grants a second grace period only to an inner service, only once, and not after a lost lock", async () => {
     const main = await start("echo main=$$; exec sleep 300").pid("main");
+    await guardOf(main, "");
+    expect(stopping(main).grantsSecondGrace()).to.equal(false);
     await guardOf(main);
-    const [work, lost] = [workOf(main), workOf(main)];
+    const [work, lost] = [stopping(main), stopping(main)];
     lost.hurry();
     expect([work, work, lost].map((one) => one.grantsSecondGrace())).to.deep.equal([true, false, false]);
   });
