@@ -54,7 +54,7 @@ class Effect {
     } else if (queueKey === null || part !== undefined) this.#withoutNotes.change(before, after);
   }
 
-  /** The figure lacks the notes of older log formats. They count as data until they are deleted. */
+  /** The figure may lack notes of older log formats (see `beginNotes`), so deleting those could take it below 0. */
   notesAfter({ notes }: PrefixQuota, limit: keyof Figures): number {
     return Math.max(0, notes[limit] + this.net[limit] - this.#withoutNotes[limit]);
   }
@@ -142,10 +142,18 @@ export class PrefixQuotas {
     if (this.#unsettled.size === 0) return;
     for (const [quota, effect] of this.#unsettled)
       for (const limit of QUOTA_LIMITS.prefix) {
-        if (this.#logFormat() >= STEPS_FORMAT) quota.notes[limit] = effect.notesAfter(quota, limit);
         quota[limit] += effect.net[limit];
+        if (this.#logFormat() < STEPS_FORMAT) continue;
+        quota.notes[limit] = Math.min(quota[limit], effect.notesAfter(quota, limit));
       }
     this.#unsettled.clear();
+  }
+
+  /** Older log formats did not count the notes, so whatever is beyond a quota at the switch is taken for notes (F1). */
+  beginNotes(): void {
+    for (const quota of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix)
+        quota.notes[limit] = Math.max(0, quota[limit] - (quota.limits[limit] ?? Infinity));
   }
 
   refusePut(key: Uint8Array, value: Uint8Array, batch: MutationBatch): Refused | null {

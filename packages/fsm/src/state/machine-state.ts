@@ -14,7 +14,13 @@ import { Leases } from "./leases.js";
 import { Calendar } from "../time/calendar.js";
 import { Origins } from "../time/origins.js";
 import { Authors } from "../past/authors.js";
-import { CALENDAR_FORMAT, LOG_FORMAT, PERMISSIONS_FORMAT, STAMPS_FORMAT } from "../command/log-format.js";
+import {
+  CALENDAR_FORMAT,
+  LOG_FORMAT,
+  PERMISSIONS_FORMAT,
+  STAMPS_FORMAT,
+  STEPS_FORMAT,
+} from "../command/log-format.js";
 import type { Owners } from "../sharing/owners.js";
 import { Sharing } from "../sharing/sharing.js";
 import { Sessions } from "./sessions.js";
@@ -127,6 +133,7 @@ export class MachineState {
     const begins = (format: number): boolean => logFormat < format && this.settings.logFormat >= format;
     if (begins(CALENDAR_FORMAT)) this.calendar.becomeReplicated();
     if (begins(PERMISSIONS_FORMAT)) this.users.joinAllKeys();
+    if (begins(STEPS_FORMAT)) this.sharing.prefixes.beginNotes();
   }
 
   /** Whether each change stores its time and its author, which together are called its stamp (F16). */

@@ -18,6 +18,11 @@ export const MUTANTS: readonly Mutant[] = [
     "notes[limit] = reader.varint()",
     "notes[limit] = 0 * reader.varint()",
   ]),
+  ofQuotas("F1", "the errors of log format 12 block a backlog", [
+    "Math.max(0, quota[limit] - (",
+    "0 * Math.max(0, quota[limit] - (",
+  ]),
+  ofQuotas("F19", "deleted data stays among the notes", ["Math.min(quota[limit], ", "Math.min(Infinity, "]),
   ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
     "format >= STEPS_FORMAT",
     "format >= STEPS_FORMAT - 1",

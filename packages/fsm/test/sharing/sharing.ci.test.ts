@@ -278,13 +278,25 @@ describe("a shared cluster", () => {
         expect(await loop()).to.equal(9);
       });
 
-    it("lets the errors of an older log format pay for one step (F1)", async () => {
+    async function upgrade(...stored: Parameters<typeof txn>[1]): Promise<void> {
       await raise(12);
-      await storeBacklog();
+      await log.apply(txn([], stored));
       await setQuota();
-      await log.restart();
       await raise(LOG_FORMAT);
-      expect(await loop()).to.equal(1);
+      await log.restart();
+    }
+
+    it("leaves steps one quota of room if it failed both before and after the switch to log format 13 (F1)", async () => {
+      await upgrade(job(10, ERROR), job(20, ERROR), job(30));
+      await log.apply(job(30, ERROR));
+      expect(await loop()).to.equal(5);
+    });
+
+    it("takes the data beyond a quota at that switch for notes only until it is deleted (F1)", async () => {
+      await upgrade(put("a/old", "v".repeat(5_000)));
+      await log.apply(del("a/old"));
+      await log.apply(txn([], [job(10), job(20), job(30)]));
+      expect(await loop()).to.equal(9);
     });
   });
 });

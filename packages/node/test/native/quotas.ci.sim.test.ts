@@ -125,7 +125,7 @@ describe("teams that share a cluster", () => {
     ["bytes", 2_000],
   ] as const)
     for (const failures of [0, 1])
-      it(`cannot outgrow twice ${max} ${limit} with a loop that writes a key after ${failures} failures, once all members are upgraded (F1, F19)`, () =>
+      it(`cannot add more than ${max} ${limit} with a loop that writes a key after ${failures} failures, once all members are upgraded (F1, F19)`, () =>
         simulate({ partsOf: { n2: { logFormat: 11 } } }, async (cluster) => {
           const client = await cluster.connect();
           const queue = client.namespace("reports/").queue<number>("sync");
@@ -156,7 +156,9 @@ describe("teams that share a cluster", () => {
           refusals = 0;
           work();
           await until("the job has been refused three times", () => refusals >= 3);
-          expect([await pages(), (await queue.counts()).dead]).to.deep.equal([written, 0]);
+          // A page has 76 bytes.
+          expect((await pages()) - written).to.be.within(20, limit === "keys" ? max : max / 76);
+          expect((await queue.counts()).dead).to.equal(0);
         }));
 
   it("revert a full prefix if the result fits, in whatever order its keys are (F19)", () =>

@@ -280,7 +280,7 @@ export class Model {
       case "backupNote":
         return { kind: "upkeep", deleted: 0 };
       case "quotaChange":
-        return this.#sharing.change(command.change, this.settings.logFormat);
+        return this.#sharing.change(command.change);
       case "authChange":
         throw new Error("users have a model of their own, in auth/plain-model.ts");
       case "alarm": {
@@ -354,6 +354,8 @@ export class Model {
       case "hashPart":
         return { kind: "hashCheck" };
       case "settingsChange":
+        if (this.settings.logFormat < 13 && (command.settings.logFormat ?? 0) >= 13)
+          this.#sharing.beginNotes(this.keys);
         this.settings = { ...this.settings, ...command.settings };
         return { kind: "settingsChange", settings: this.settings };
     }

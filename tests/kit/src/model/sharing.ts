@@ -25,18 +25,27 @@ export function ownerOf({ client, user }: Sender): string | null {
 /** The quotas and the reserve. Nothing is counted as it changes: every figure is added up when it is needed. */
 export class ModelSharing {
   readonly #quotas = { user: new Map<string, Limits>(), prefix: new Map<string, Limits>() };
-  /** The notes of older log formats that count as data. The figure is null until the first entry of format 13. */
-  readonly #oldNotes = new Map<string, Use | null>();
+  /** The notes of older log formats that count as data. A negative figure is data that counts as notes. */
+  readonly #oldNotes = new Map<string, Use>();
 
-  change({ limits, name, scope }: Change, logFormat: number): CommandResult {
+  change({ limits, name, scope }: Change): CommandResult {
     const quotas = this.#quotas[scope];
     const before = quotas.get(nameOf(name));
     const after = Object.entries({ ...before, ...limits }).filter(([, figure]) => figure !== null);
-    if (scope === "prefix" && before === undefined)
-      this.#oldNotes.set(nameOf(name), logFormat < 13 ? null : { keys: 0, bytes: 0 });
+    if (scope === "prefix" && before === undefined) this.#oldNotes.delete(nameOf(name));
     if (after.length === 0) quotas.delete(nameOf(name));
     else quotas.set(nameOf(name), Object.fromEntries(after) as Limits);
     return { kind: "quotaChange", existed: before !== undefined, isCounted: true };
+  }
+
+  /** At the switch to log format 13, all that fits into a quota counts as data, and the rest as notes. */
+  beginNotes(keys: ModelKeys): void {
+    for (const [prefix, limits] of this.#quotas.prefix) {
+      const [used, notes] = [useOf(prefix, keys), notesOf(prefix, keys)];
+      const old = (limit: keyof Use): number =>
+        Math.min(used[limit], limits[limit] ?? Infinity) - (used[limit] - notes[limit]);
+      this.#oldNotes.set(prefix, { keys: old("keys"), bytes: old("bytes") });
+    }
   }
 
   userDeleted(name: string): void {
@@ -72,12 +81,13 @@ export class ModelSharing {
       const enqueues = dueAfter.some(({ key }) => before.get(key) === null);
       const [used, wanted] = [useOf(prefix, before), useOf(prefix, after)];
       const [notesBefore, notesAfter] = [notesOf(prefix, before), notesOf(prefix, after)];
-      const old = { ...(this.#oldNotes.get(prefix) ?? notesBefore) };
+      const old = { keys: 0, bytes: 0, ...this.#oldNotes.get(prefix) };
       for (const limit of ["keys", "bytes"] as const) {
         const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
         const dataBefore = used[limit] - notesBefore[limit] + old[limit];
         old[limit] = Math.min(old[limit], notesAfter[limit]);
         const dataAfter = wanted[limit] - notesAfter[limit] + old[limit];
+        old[limit] -= Math.min(0, dataAfter);
         if (isStep ? dataAfter <= 2 * quota : wanted[limit] <= quota) continue;
         if (
           enqueues
