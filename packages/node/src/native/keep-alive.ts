@@ -19,6 +19,8 @@ export class KeepAlive {
   #heardAtMs = performance.now();
   /** The socket's `bytesRead` at the end of the last complete message, plus the bytes of later pings and pongs. */
   #accountedBytes = 0;
+  /** The socket's `bytesRead` at the last liveness check. */
+  #checkedBytes = 0;
   #unsolicitedFrames = 0;
   #pongsExpected = 0;
   /** The payload of the client's latest ping, or null once it has been answered. */
@@ -88,7 +90,9 @@ export class KeepAlive {
       return { kind, why: `${kind} for ${Math.round(silentMs)} ms` };
     }
     // The client's pings wait behind its large frame, so it would take this node for dead and send the frame again.
-    if (this.partialBytes > 0) this.#webSocket.pong();
+    // If the frame has stopped arriving, the client should do just that.
+    if (this.partialBytes > 0 && this.#socket.bytesRead > this.#checkedBytes) this.#webSocket.pong();
+    this.#checkedBytes = this.#socket.bytesRead;
     if (silentMs * 2 < silenceMs) return null;
     // If the client is still receiving earlier data, it is alive and needs no ping. On a slow link, a ping would only
     // queue behind that data.

@@ -40,6 +40,16 @@ describe("KeepAlive", () => {
     expect(sent).to.deep.equal(["pong"]);
   });
 
+  it("lets a client whose frame has stopped arriving take the node for dead (C28)", () => {
+    const { keepAlive, sent, socket } = client();
+    const pongs = [1_000, 1_000, 1_000, 1_001].map((bytesRead) => {
+      socket.bytesRead = bytesRead;
+      keepAlive.silence(10, false, 100);
+      return sent.length;
+    });
+    expect(pongs).to.deep.equal([1, 1, 1, 2]);
+  });
+
   it("does not count a ping as part of an incomplete message, and answers it once", () => {
     const { keepAlive, sent, socket } = client();
     // The ping takes 8 of these bytes: 6 for its header and mask, and 2 of data.
