@@ -101,7 +101,7 @@ export class Channel {
     this.logins = logins;
     this.dispatcher = dispatcher;
     this.watches = watches;
-    this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits, this.#hedge);
+    this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
   }
 
   close(): Promise<void> {

@@ -80,7 +80,7 @@ describe("the marginPercent of a lease", () => {
       const sentAt = clock.nowMs - (ttlMs * spentPercent) / 100;
       // Timers fire in order however late they are, so this does not depend on the machine's speed.
       const first = await new Promise((resolve) => {
-        const keeper = { renew: () => resolve("tried again"), forget: () => {}, hedge: { refusal: null } };
+        const keeper = { renew: () => resolve("tried again"), forget: () => {}, dispatcher: { hedge: null } };
         void new Lease(standIn(keeper), { lease: 1, ttlMs, sentAt, marginPercent }, () => resolve("lost"));
       });
       expect(first).to.equal("tried again");

@@ -5,7 +5,13 @@ import { performance } from "@raftkv/protocol/timers";
 export const QUIET_MS = 5_000;
 export const WARN_EVERY_MS = 60_000;
 
-type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an election" | "a registration";
+type Loop =
+  | "a consumer"
+  | "a follower of a stream"
+  | "a watch"
+  | "a lock or an election"
+  | "a registration"
+  | "a request";
 
 /** The time of the last warning for each owner and kind of loop. 100 failing watches thus cause only one warning. */
 const warnedAtMs = new WeakMap<object, Partial<Record<Loop, number>>>();
@@ -15,9 +21,10 @@ export class OutageWarning {
   readonly #owner: object;
   readonly #loop: Loop;
   /** The time at which the current run of failures started, or null while the loop makes progress. */
-  #sinceMs: number | null = null;
+  #sinceMs: number | null;
 
-  constructor(owner: object, loop: Loop) {
+  constructor(owner: object, loop: Loop, sinceMs: number | null = null) {
+    this.#sinceMs = sinceMs;
     this.#owner = owner;
     this.#loop = loop;
   }

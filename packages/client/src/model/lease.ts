@@ -39,7 +39,7 @@ export const ATTACH_OPTIONS = new OptionNames<AttachOptions>(ATTACH_NAMES, {
 
 /** What a lease needs from the client that renews it. */
 interface Keeper {
-  readonly hedge: { readonly refusal: RaftKvError | null };
+  readonly dispatcher: { readonly hedge: { readonly refusal: RaftKvError | null } | null };
   renew(lease: Lease): void;
   keepUp(): void;
   revoke(lease: number, options: RequestOptions): Promise<void>;
@@ -213,8 +213,9 @@ export class Lease {
     // again since, so the reply to a later renewal gets the same chance.
     if (!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs))
       return void setImmediate(() => this.#checkForLoss(this.#expiresAtMs === expiresAtMs));
-    const quota = this.#failure?.code === "QUOTA_EXCEEDED" ? this.#failure : this.#keeper.hedge.refusal;
-    const why = quota === null ? "" : `; a connection for its renewal was refused: ${quota.message}`;
+    const quota =
+      this.#failure?.code === "QUOTA_EXCEEDED" ? this.#failure : this.#keeper.dispatcher.hedge?.refusal;
+    const why = quota ? `; a connection for its renewal was refused: ${quota.message}` : "";
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms${why}`;
     this.lose(
       new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, {

@@ -16,6 +16,8 @@ export interface Extras {
   readonly missed?: number | undefined;
   /** The first frames of the last error's stack. */
   readonly stack?: string | undefined;
+  /** How often a quota has refused the job's step. */
+  readonly refusals?: number | undefined;
   /** What the handler of a finished job has returned. */
   readonly result?: unknown;
 }
@@ -25,7 +27,7 @@ export const PRIORITIES: readonly Priority[] = ["high", "normal", "low"];
 
 /** Leaves out every field of the wrong type, since another program may have written the header. */
 export function extrasOf(stored: object): Extras {
-  const { keepMs, missed, overlap, priority, result, schedule, scheduledAtMs, stack, trace } =
+  const { keepMs, missed, overlap, priority, refusals, result, schedule, scheduledAtMs, stack, trace } =
     stored as Extras;
   const count = (value: number | undefined) => (Number.isSafeInteger(value) ? value : undefined);
   return {
@@ -37,6 +39,7 @@ export function extrasOf(stored: object): Extras {
     scheduledAtMs: count(scheduledAtMs),
     missed: count(missed),
     stack: typeof stack === "string" ? stack : undefined,
+    refusals: count(refusals),
     result,
   };
 }

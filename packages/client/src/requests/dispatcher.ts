@@ -3,6 +3,7 @@ import type { ByNumber, ErrorReply, Reply } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { Logins } from "./logins.js";
 import { noteMetLimit } from "../base/met-limits.js";
+import { OutageWarning } from "../base/outage-warning.js";
 import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
@@ -63,6 +64,7 @@ class Delay extends Timed {
  */
 export class Dispatcher implements SessionTransport {
   readonly resumptions = new Resumptions();
+  readonly hedge: RenewalHedge | null;
   readonly #finder: Finder;
   readonly #settings: Settings;
   readonly #sessions: SessionKeeper;
@@ -70,7 +72,6 @@ export class Dispatcher implements SessionTransport {
   readonly #delays = new Timeouts<Delay>((delay) => this.#queue.add(delay.request));
   readonly #queue: SendQueue;
   readonly #logins: Pick<Logins, "logIn"> | null;
-  readonly #hedge: RenewalHedge | null;
   #closed = false;
 
   constructor(
@@ -79,7 +80,7 @@ export class Dispatcher implements SessionTransport {
     logins: Pick<Logins, "logIn"> | null = null,
     hedge: RenewalHedge | null = null,
   ) {
-    this.#hedge = hedge;
+    this.hedge = hedge;
     this.#logins = logins;
     this.#finder = finder;
     this.#settings = settings;
@@ -106,7 +107,7 @@ export class Dispatcher implements SessionTransport {
     return new Promise((resolve, reject) => {
       const request = new PendingRequest(call, timeoutMs, resolve, reject);
       if (signal !== null) this.#failOnAbort(request, signal);
-      if (isRenewal(request)) this.#hedge?.watch(request);
+      if (isRenewal(request)) this.hedge?.watch(request);
       chain?.add(request);
       this.#deadlines.add(request, timeoutMs);
       this.#queue.add(request);
@@ -351,6 +352,9 @@ export class Dispatcher implements SessionTransport {
   #expire(request: PendingRequest): void {
     const { call, connection, dueAt, signal, timeoutMs } = request;
     if (connection !== null && timeoutMs < PATIENCE_MS && (isPatient(signal) || call.op === Op.watch)) {
+      // A retry may be on its way at the first deadline by chance. A watch has a warning of its own.
+      if (timeoutMs > this.#settings.timeoutMs && call.op !== Op.watch)
+        new OutageWarning(this, "a request", dueAt - timeoutMs).failed(expired(request, null, this.#finder));
       this.#deadlines.add(request, this.#settings.timeoutMs);
       request.timeoutMs += Math.ceil(request.dueAt - dueAt);
       return;

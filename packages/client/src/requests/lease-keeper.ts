@@ -11,7 +11,6 @@ import { toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/option
 import type { RequestOptions } from "../options/options.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./outcome.js";
-import type { RenewalHedge } from "./renewal-hedge.js";
 
 /**
  * The maximum number of leases in one keep-alive. It is below the cluster's default limit on operations per request.
@@ -25,8 +24,7 @@ const MANY_LEASES = 8;
 
 /** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
 export class LeaseKeeper {
-  readonly hedge: Pick<RenewalHedge, "refusal">;
-  readonly #dispatcher: Dispatcher;
+  readonly dispatcher: Dispatcher;
   readonly #timeoutMs: number;
   readonly #limits: () => Limits | null;
   readonly #leases = new Set<Lease>();
@@ -36,9 +34,8 @@ export class LeaseKeeper {
   #closed = false;
 
   /** @param limits returns the cluster's limits, or null until a node has reported them. */
-  constructor(dispatcher: Dispatcher, timeoutMs: number, limits: () => Limits | null, hedge: RenewalHedge) {
-    this.hedge = hedge;
-    this.#dispatcher = dispatcher;
+  constructor(dispatcher: Dispatcher, timeoutMs: number, limits: () => Limits | null) {
+    this.dispatcher = dispatcher;
     this.#timeoutMs = timeoutMs;
     this.#limits = limits;
   }
@@ -51,7 +48,7 @@ export class LeaseKeeper {
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
     const sentAt = performance.now();
     const signal = toSignal(options.signal);
-    const reply = await this.#dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, signal);
+    const reply = await this.dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, signal);
     if (signal?.aborted === true) throw unknownOutcome("the call was aborted", signal.reason);
     const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
     const tookMs = performance.now() - sentAt;
@@ -69,7 +66,7 @@ export class LeaseKeeper {
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
     const sentAt = performance.now();
     const call = leaseKeepAliveCall([lease]);
-    const reply = (await this.#dispatcher.submit(
+    const reply = (await this.dispatcher.submit(
       call,
       timeoutMs,
       toSignal(options.signal),
@@ -81,12 +78,12 @@ export class LeaseKeeper {
 
   async revoke(lease: number, options: RequestOptions): Promise<void> {
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
-    await this.#dispatcher.submit(leaseRevokeCall(lease), timeoutMs, toSignal(options.signal));
+    await this.dispatcher.submit(leaseRevokeCall(lease), timeoutMs, toSignal(options.signal));
   }
 
   forget(lease: Lease): void {
     this.#leases.delete(lease);
-    if (this.#leases.size === 0) this.#dispatcher.resumptions.keepUp = null;
+    if (this.#leases.size === 0) this.dispatcher.resumptions.keepUp = null;
   }
 
   /** Called by a lease's timer. The first lease that becomes due waits `COLLECT_MS` for others to join it. */
@@ -119,7 +116,7 @@ export class LeaseKeeper {
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
     const lease = new Lease(this, granted, onLost ? inCallersContext(onLost) : null);
     this.#leases.add(lease);
-    this.#dispatcher.resumptions.keepUp ??= () => this.keepUp();
+    this.dispatcher.resumptions.keepUp ??= () => this.keepUp();
     return lease;
   }
 
@@ -147,7 +144,7 @@ export class LeaseKeeper {
     const leasesPerRequest = Math.min(LEASES_IN_REQUEST_MAX, this.#limits()?.operationsInTxn ?? Infinity);
     for (let from = 0; from < dueLeases.length; from += leasesPerRequest)
       this.#sendKeepAlive(dueLeases.slice(from, from + leasesPerRequest));
-    this.#dispatcher.flush();
+    this.dispatcher.flush();
   }
 
   /** A lease's `hopedMs` is the time that it has left if its latest unanswered renewal has reached the cluster. */
@@ -158,7 +155,7 @@ export class LeaseKeeper {
     const leftMs = leases.map((lease) => Math.max(lease.remainingMs, lease[RENEWALS].hopedMs));
     const timeoutMs = Math.min(this.#timeoutMs, Math.max(1, Math.ceil(Math.max(...leftMs))));
     for (const lease of leases) lease[RENEWALS].sent(sentAt, timeoutMs);
-    this.#dispatcher.submit(call, timeoutMs, null).then(
+    this.dispatcher.submit(call, timeoutMs, null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),
       (error: RaftKvError) => leases.forEach((lease) => lease.notRenewed(error)),
     );

@@ -11,8 +11,12 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutantsIn("queue/worker/job-run.ts", "queue/quota")(
     "F19",
     "a job that waits for room keeps its place in the line",
-    ["this.#job.postpone(delayMs)))", "(delayMs > 0 ? this.#job.giveBack() : this.#job.postpone(0))))"],
+    ["this.#job.waitForRoom()", "this.#job.giveBack()"],
   ),
+  mutantsIn("queue/worker/held-job.ts", "queue/quota")("F19", "a refused job never slows down", [
+    "refusals: refusals + 1",
+    "refusals",
+  ]),
   ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
     "if (line.hasUnreadDue(nowMs)) break;",
     "",

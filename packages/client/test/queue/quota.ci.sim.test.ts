@@ -111,7 +111,7 @@ describe("a job whose step a quota refuses (F19)", () => {
   );
 
   it(
-    "waits with a warning, runs every few seconds, keeps its attempt, and goes on once the quota is raised",
+    "waits with a warning, runs ever more rarely, keeps its attempt, and goes on once the quota is raised",
     onOneNode(async ({ client, cluster, jobs }) => {
       const warnings = warningsOf(cluster);
       await client.quotas.set({ prefix: "full/" }, { keys: 0 });
@@ -122,16 +122,29 @@ describe("a job whose step a quota refuses (F19)", () => {
         tx.put(String(data), "");
       });
       await pause(10_000);
-      expect(attempts.length).to.be.within(20, 50);
+      expect(attempts.length).to.be.within(20, 30);
       expect(warnings).to.have.length(1);
       expect(warnings[0]).to.match(/the job \S+ waits, because the prefix "full\/" has a quota of 0 keys/);
       await jobs.add("free", ONCE);
       await until("another job has passed them", () => client.get("free"));
       await client.quotas.remove({ prefix: "full/" });
-      await pause(6_500);
+      await pause(16_500);
       await reaches(jobs);
       await worker.close();
       expect([await client.count({ prefix: "full/" }), [...new Set(attempts)]]).to.deep.equal([10, [1]]);
+    }),
+  );
+
+  it(
+    "doubles its delay up to a minute",
+    onOneNode(async ({ client, jobs }) => {
+      await client.quotas.set({ prefix: "full/" }, { keys: 0 });
+      await jobs.add("", ONCE);
+      let refusals = 0;
+      jobs.work((_job, tx) => tx.put("full/key", ""), { onError: () => (refusals += 1) });
+      await pause(245_000);
+      // The delays are at most 4, 8, 16, 32 and then 60 seconds, and at least half of that.
+      expect(refusals).to.be.within(8, 12);
     }),
   );
 

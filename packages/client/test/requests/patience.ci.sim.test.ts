@@ -3,6 +3,7 @@ import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { warningsOf } from "../support/simulated.js";
 
 const LARGE = "x".repeat(50_000);
 const COUNT = 20;
@@ -104,6 +105,18 @@ describe("on a link that is too thin for the timeout (C28)", () => {
       await until("both jobs have run", () => runs === 2, { limitMs: 15_000, everyMs: 100 });
       await worker.close();
       expect([errors, (await queue.counts()).waiting]).to.deep.equal([[], 0]);
+    }));
+
+  it("a request that stays unanswered causes one warning", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const [client, warnings] = [await cluster.connect(IMPATIENT), warningsOf(cluster)];
+      await client.stream("log").append([{ body: LARGE.repeat(COUNT) }]);
+      cluster.thinOut(THIN_BYTES_PER_MS);
+      for await (const _ of client.stream("log").read({ follow: true })) break;
+      expect(warnings).to.have.length(1);
+      expect(warnings[0]).to.match(
+        /a request has failed for \d s, and keeps trying: TIMEOUT: \S+ did not answer/,
+      );
     }));
 
   it("a single request still times out, even with the signal of a long-lived call", () =>

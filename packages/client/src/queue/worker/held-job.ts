@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
+import { backoffMs } from "../../base/backoff.js";
 import { asBuffer } from "../../base/key-value-forms.js";
 import { compare, del, get, put } from "../../model/operations.js";
 import type { JobOperation, Operation } from "../../model/operations.js";
@@ -15,6 +16,8 @@ import { nameInLine } from "../lines.js";
 import type { RunContext } from "./config.js";
 
 const BACKOFF_MS_MAX = 3_600_000;
+/** The longest delays of a job whose step a quota refuses. They grow, so that it leaves the workers to other jobs. */
+const ROOM_MS = { first: 4_000, last: 60_000 };
 
 /** The result of ending an attempt: committed, the job's entry was gone, or a key that the handler read had changed. */
 export type Ending = "committed" | "gone" | "conflict";
@@ -114,6 +117,12 @@ export class HeldJob {
     return this.#reschedule({ ...this.stored, crashes: 0 }, delayMs);
   }
 
+  waitForRoom(): Promise<Ending> {
+    const refusals = this.stored.extras?.refusals ?? 0;
+    const extras = { ...this.stored.extras, refusals: refusals + 1 };
+    return this.#reschedule({ ...this.stored, crashes: 0, extras }, backoffMs(refusals, ROOM_MS));
+  }
+
   /** Returns the job to its place without counting the attempt. No claim lists the entry's new version. */
   giveBack(): Promise<Ending> {
     return this.#end([put(this.#key, this.entry.value)]);
@@ -203,7 +212,7 @@ export class HeldJob {
     // out. The remains of a damaged entry are dropped, because they must not overwrite an intact payload.
     const payloadKey = this.#epoch.context.layout.payload + this.id;
     const payloadWrites = job.data.length === 0 || job.isDamaged === true ? [] : [put(payloadKey, job.data)];
-    const extras = { ...job.extras, stack: undefined, trace: undefined };
+    const extras = { ...job.extras, refusals: undefined, stack: undefined, trace: undefined };
     return store({})
       .catch(ifTooLarge(() => store({ data: NO_DATA, extras }, ...payloadWrites)))
       .catch(ifTooLarge(() => store({ data: NO_DATA, extras, error: null }, ...payloadWrites)));

@@ -23,8 +23,6 @@ import { willPass } from "../../base/passing.js";
 const CONFLICTS_MS = 60_000;
 /** A handler that has not returned this long after its job was removed is reported. */
 const STUCK_MS = 10_000;
-/** A job whose step a quota refuses waits for 2 to 6 seconds. The spread lets jobs that free room run in between. */
-const ROOM_MS = { least: 2_000, spread: 4_000 };
 
 /**
  * One attempt at a job, from its claim until the job is done, dead or put back. The handler runs in an `stm`
@@ -257,8 +255,7 @@ export class JobRun implements Controls {
   async #waitForRoom(cause: RaftKvError): Promise<true> {
     const message = `the job ${this.#job.id} waits, because ${cause.message}`;
     this.#epoch.report(new RaftKvError(cause.code, message, { cause, limit: cause.limit }), null);
-    const delayMs = ROOM_MS.least + Math.floor(Math.random() * ROOM_MS.spread);
-    if (await this.#settle(() => this.#job.postpone(delayMs))) this.#outcome = "postponed";
+    if (await this.#settle(() => this.#job.waitForRoom())) this.#outcome = "postponed";
     return true;
   }
 
