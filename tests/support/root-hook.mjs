@@ -25,8 +25,10 @@ let openAtStart = [];
 const noteStray = (reason, promise) => strays.set(promise, reason);
 process.on("unhandledRejection", noteStray);
 // A worker of mocha removes all listeners after each file, and the next file may reject a promise while it loads.
+// A simulation puts a listener of its own in place of this one, and restores it afterwards.
 process.on("removeListener", (name, listener) => {
-  if (listener === noteStray) queueMicrotask(() => process.on(name, noteStray));
+  if (listener !== noteStray) return;
+  queueMicrotask(() => process.listenerCount(name) === 0 && process.on(name, noteStray));
 });
 process.on("exit", () => {
   if (strays.size === 0) return;
