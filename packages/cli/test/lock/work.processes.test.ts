@@ -53,7 +53,7 @@ describe("the work of a command (C24)", () => {
     const kill = process.kill.bind(process);
     process.kill = (target, signal) => {
       kill(target, signal);
-      while (signal === "SIGKILL" && isRunning(Math.abs(target)));
+      if (signal === "SIGKILL") while (isRunning(Math.abs(target)));
       return true;
     };
     try {

@@ -61,7 +61,7 @@ export class RenewalHedge {
     this.#second.dispatcher.submit(call, timeoutMs, null).then(
       (result) => {
         this.refusal = null;
-        resolve(result);
+        return resolve(result);
       },
       // A failure does not end the renewal, because its first copy may still be answered.
       (error: RaftKvError) => {

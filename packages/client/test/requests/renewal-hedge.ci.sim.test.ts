@@ -193,7 +193,7 @@ describe("the second connection of a late renewal (C5)", () => {
         const end = network.impair(slow);
         await pause(7_000);
         end();
-        for (const socket of [...network.sockets]) if (socket.owner === cluster.driver) socket.destroy();
+        for (const socket of network.sockets) if (socket.owner === cluster.driver) socket.destroy();
         await pause(1_000);
         await holder.put("key", "");
       }
