@@ -11,10 +11,12 @@ import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-sig
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
 import { BACKGROUND_INPUT, inputOf, processRow, programOf } from "./process-table.js";
+import type { ProcessRow } from "./process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
 import { HURRY, Work } from "./work.js";
+import type { WorkPlan } from "./work.js";
 
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
@@ -61,9 +63,11 @@ export interface ChildOptions {
   readonly onSignal?: (signal: NodeJS.Signals) => void;
 }
 
-function processesText(pids: readonly number[]): string {
-  const named = pids.slice(0, PROCESSES_NAMED_MAX).map((pid) => `${pid} (${visible(programOf(pid) ?? "?")})`);
-  const more = pids.length > PROCESSES_NAMED_MAX ? ` and ${pids.length - PROCESSES_NAMED_MAX} more` : "";
+function processesText(rows: readonly ProcessRow[]): string {
+  const named = rows
+    .slice(0, PROCESSES_NAMED_MAX)
+    .map(({ name, pid }) => `${pid} (${visible(programOf(pid) ?? (name.trim() || "?"))})`);
+  const more = rows.length > PROCESSES_NAMED_MAX ? ` and ${rows.length - PROCESSES_NAMED_MAX} more` : "";
   return named.length === 0 ? "hidden" : named.join(", ") + more;
 }
 
@@ -176,6 +180,13 @@ export class Child {
     const command = [...(IGNORES_HANGUP ? [nohupPath()] : []), this.program, ...this.#args];
     const own = { [RUN_ID_VARIABLE]: runId, ...(IGNORES_HANGUP ? { _: "nohup" } : {}) };
     const env = { ...this.#context.env, ...this.#options.env, ...own };
+    const plan = {
+      mark: `${RUN_ID_VARIABLE}=${runId}`,
+      sharedSession: detached ? null : (processRow(process.pid)?.session ?? 0),
+      isCommandOnly: this.#options.isCommandOnly === true,
+      isService: this.#options.isService === true,
+    };
+    this.#instructGuard(plan);
     const [program = "", ...args] = [...this.#pidSetter(env), ...command];
     const passed = [0, 1, 2, ...(this.#context.descriptors ?? [])];
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
@@ -187,15 +198,12 @@ export class Child {
       !passed.includes(2 + Number(this.#context.env["LISTEN_FDS"] ?? 0))
     )
       this.#say(`warning: the descriptors that LISTEN_FDS names cannot be passed on to ${this.program}`);
-    const sharedSession = detached ? null : (processRow(process.pid)?.session ?? 0);
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
-    const { graceMs, isCommandOnly = false, isService = false } = this.#options;
-    const [mark, started] = [`${RUN_ID_VARIABLE}=${runId}`, processRow(child.pid)?.started ?? null];
-    const identity = { pid: child.pid, started, mark, sharedSession, isCommandOnly, isService };
+    const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
     const work = new Work(identity, (line) => this.#say(line));
     this.#work = work;
-    if (isService) this.#service = new Service(work, graceMs);
+    if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
     this.#instructGuard();
     this.#process = child;
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
@@ -203,8 +211,8 @@ export class Child {
     await this.#probed;
     if (signal === null) this.#service?.noteMainExited();
     // A start script exits with 0, unasked, and leaves its server running.
-    const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < graceMs;
-    const hasServiceEnded = isService && (code !== 0 || wasAsked);
+    const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < this.#options.graceMs;
+    const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
     if (this.#options.isLeavingLeftovers !== true || this.#hasHadSigterm || this.#mayBeEnding)
       await this.#waitForLeftovers(work);
@@ -291,10 +299,8 @@ export class Child {
       if (hasSentSigterm) this.#say(`${warning} SIGTERM to its children`);
       if (hasSentSigterm || this.#work?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
       this.#sentSigkill = true;
-      this.#work?.freeze();
-      const processes = processesText(this.#work?.pids ?? []);
       this.#work?.signal("SIGKILL");
-      this.#say(`${warning} SIGKILL to ${processes}`);
+      this.#say(`${warning} SIGKILL to ${processesText(this.#work?.processes ?? [])}`);
     }, this.#options.graceMs);
   }
 
@@ -309,7 +315,7 @@ export class Child {
       if (performance.now() >= nextNoticeMs && !work.marks.isAsking && reportedPids !== work.pids.join()) {
         const wasSignalled = this.#sentSigterm || this.#mayBeEnding;
         const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
-        const list = processesText(work.pids) + hint;
+        const list = processesText(work.processes) + hint;
         this.#say(`${this.program} has ended; waiting for the processes that it started: ${list}`);
         reportedPids = work.pids.join();
         nextNoticeMs = performance.now() + NEXT_NOTICE_MS;
@@ -318,13 +324,9 @@ export class Child {
     }
   }
 
-  #instructGuard(): void {
-    if (this.#work === null) return;
-    const [{ graceMs }, { held, identity: work }, untilMs] = [
-      this.#options,
-      this.#work,
-      this.#guardDeadlineMs,
-    ];
+  #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
+    if (work === undefined) return;
+    const [{ graceMs }, held, untilMs] = [this.#options, this.#work?.held ?? [], this.#guardDeadlineMs];
     this.#guard?.send({ work, held, untilMs, graceMs, sentSigterm: this.#sentSigterm });
   }
 

@@ -8,8 +8,11 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
 import { GUARD_VARIABLE, MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
+import { Marks } from "./marks.js";
+import { processRow, processTable } from "./process-table.js";
 import { Service } from "./service.js";
 import { GUARD_NAME, HURRY, Work } from "./work.js";
+import type { WorkIdentity, WorkPlan } from "./work.js";
 
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
@@ -54,6 +57,18 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
+/** Finds the command if raftkv has died before it could send the pid. It is the oldest process that has the mark. */
+async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
+  const since = Number(processRow(process.pid)?.started);
+  const candidates = processTable()
+    .filter((row) => row.session === (plan.sharedSession ?? row.pid) && Number(row.started) >= since)
+    .toSorted((left, right) => Number(left.started) - Number(right.started));
+  const marks = new Marks(plan.mark);
+  await marks.ask(candidates);
+  const command = candidates.find((row) => marks.isOn(row));
+  return command === undefined ? null : { ...plan, pid: command.pid, started: command.started };
+}
+
 async function killAfterGrace(
   work: Work,
   service: Service | null,
@@ -76,7 +91,8 @@ async function guard(): Promise<void> {
   let work: Work | null = null;
   let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
-    const identity = order.work;
+    const identity = "pid" in order.work ? order.work : await findByMark(order.work);
+    if (identity === null) return;
     work ??= new Work(identity, say);
     work.held = order.held;
     if (work.isOver()) return;

@@ -3,11 +3,15 @@ import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { processRow } from "./process-table.js";
 import type { ProcessId } from "./process-table.js";
-import type { WorkIdentity } from "./work.js";
+import type { WorkIdentity, WorkPlan } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
 export interface GuardOrder {
-  readonly work: WorkIdentity;
+  /**
+   * The command to guard. The first order is sent before the command starts, so that the command is never unguarded.
+   * That order carries a `WorkPlan`, which has no pid.
+   */
+  readonly work: WorkPlan | WorkIdentity;
   /** See `Work.held`. */
   readonly held: readonly ProcessId[];
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */

@@ -23,8 +23,8 @@ export const GUARD_NAME = "guard:";
  */
 export const HURRY = "SIGURG";
 
-/** Describes how to find the command's processes. It is sent to the guard as JSON. */
-export interface WorkIdentity extends ProcessId {
+/** Describes how to find the command's processes before its pid is known. It is sent to the guard as JSON. */
+export interface WorkPlan {
   /** A unique `NAME=value` pair in the environment of the command and its descendants. */
   readonly mark: string;
   /** The caller's session id if the command stays in that session, or null if it gets its own session and group. */
@@ -34,6 +34,8 @@ export interface WorkIdentity extends ProcessId {
   /** If true, signals go where service.ts sends them. */
   readonly isService?: boolean;
 }
+
+export type WorkIdentity = WorkPlan & ProcessId;
 
 export class Work {
   readonly identity: WorkIdentity;
@@ -62,8 +64,12 @@ export class Work {
     this.#found = tableOfOne(identity).filter((row) => idOf(row) === idOf(identity));
   }
 
+  get processes(): ProcessRow[] {
+    return [...this.#found.filter(isAlive), ...this.#innerGuards];
+  }
+
   get pids(): number[] {
-    return [...this.#found.filter(isAlive), ...this.#innerGuards].map(({ pid }) => pid);
+    return this.processes.map(({ pid }) => pid);
   }
 
   list(): readonly ProcessRow[] {
@@ -76,12 +82,6 @@ export class Work {
     const rows = this.list();
     this.held = [...this.held, ...this.#found.filter((row) => isLeader(row) && !this.#keeps(row.session))];
     return rows;
-  }
-
-  /** Holds before a SIGKILL, which `su` does not outlive. The command's group is paused first, since a scan may block. */
-  freeze(): void {
-    this.#sendToGroup("SIGSTOP");
-    this.hold();
   }
 
   /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
@@ -117,10 +117,12 @@ export class Work {
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
     if (this.#isOver) return;
     const { pid } = this.identity;
-    if (signal === "SIGKILL") this.freeze();
     // Even a row may block, so the command's group comes first. In a shared session only the scan can tell the work.
-    const hasGroup = this.#sendToGroup(signal);
-    if (signal !== "SIGKILL") this.hold();
+    // `su` would not outlive SIGKILL until the scan, so the group is only paused until then.
+    const hasGroup = this.#hasOwnSession && hasSession(this.identity, tableOfOne(this.identity));
+    if (hasGroup) this.send(-pid, signal === "SIGKILL" ? "SIGSTOP" : signal);
+    this.hold();
+    if (hasGroup && signal === "SIGKILL") this.send(-pid, signal);
     if (!hasGroup && this.isHidden) this.send(pid, signal);
     const sendTo = (rows: readonly ProcessRow[]): void => {
       for (const row of rows) if (row.group !== (hasGroup ? pid : skipGroup)) this.send(row.pid, signal);
@@ -144,12 +146,6 @@ export class Work {
       this.#unsignallablePids.add(pid);
       this.#say(`warning: process ${pid} could not be signalled: ${message}`);
     }
-  }
-
-  #sendToGroup(signal: NodeJS.Signals): boolean {
-    const hasGroup = this.#hasOwnSession && hasSession(this.identity, tableOfOne(this.identity));
-    if (hasGroup) this.send(-this.identity.pid, signal);
-    return hasGroup;
   }
 
   #keeps(session: number): boolean {

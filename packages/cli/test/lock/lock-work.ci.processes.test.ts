@@ -1,6 +1,7 @@
 // `raftkv lock` runs a command while it holds a lock. The "work" is that command's job. The "guard" is a helper process
 // that stops the work if raftkv itself is killed or stalls. tests/compatibility runs many more scripts.
 import { spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { constants, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
@@ -12,6 +13,7 @@ import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { processRow, tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
+import { Guard } from "../../dist/child/guard.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 
@@ -326,6 +328,22 @@ describe("raftkv lock and what its command starts", () => {
     await run.printed(/raftkv lock has exited/);
     const [, flags = ""] = /flags:\s*(\d+)/.exec(readFileSync(`/proc/${work}/fdinfo/2`, "utf8")) ?? [];
     expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
+  });
+
+  it("the guard finds the command by its environment, in case raftkv could not send the pid", async function () {
+    skipUnless(this, process.platform === "linux", "there is no /proc");
+    const guard = new Guard(false, () => undefined);
+    closeWithTest(guard);
+    const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
+    const [other, run] = [
+      start(["sh", "-c", WORK], {}),
+      start(["env", mark, "sh", "-c", `${WORK}; true`], {}),
+    ];
+    const [bystander, work] = [await other.pid("work"), await run.pid("work")];
+    const order = { held: [], untilMs: 0, graceMs: PATIENCE_MS, sentSigterm: false };
+    guard.send({ ...order, work: { mark, sharedSession: null } });
+    await run.until("the work ends", () => !isRunning(work));
+    expect(isRunning(bystander)).to.equal(true);
   });
 
   it("tableFromPs, the fallback without /proc, reports a process's parent and group", function () {

@@ -30,12 +30,16 @@ export class OutageWarning {
   }
 
   failed({ code, message }: RaftKvError): void {
+    this.warn((seconds) => `has failed for ${seconds} s, and keeps trying: ${code}: ${message}`);
+  }
+
+  warn(predicate: (seconds: number) => string): void {
     const nowMs = performance.now();
     const forMs = nowMs - (this.#sinceMs ??= nowMs);
     const warned = warnedAtMs.get(this.#owner) ?? {};
     if (forMs < QUIET_MS || nowMs - (warned[this.#loop] ?? -Infinity) < WARN_EVERY_MS) return;
     warnedAtMs.set(this.#owner, { ...warned, [this.#loop]: nowMs });
-    const text = `${this.#loop} has failed for ${Math.round(forMs / 1000)} s, and keeps trying: ${code}: ${message}`;
+    const text = `${this.#loop} ${predicate(Math.round(forMs / 1000))}`;
     process.emitWarning(text, { code: "RAFTKV_STILL_TRYING" });
   }
 

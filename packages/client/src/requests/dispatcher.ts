@@ -354,7 +354,9 @@ export class Dispatcher implements SessionTransport {
     if (connection !== null && timeoutMs < PATIENCE_MS && (isPatient(signal) || call.op === Op.watch)) {
       // A retry may be on its way at the first deadline by chance. A watch has a warning of its own.
       if (timeoutMs > this.#settings.timeoutMs && call.op !== Op.watch)
-        new OutageWarning(this, "a request", dueAt - timeoutMs).failed(expired(request, null, this.#finder));
+        new OutageWarning(this, "a request", dueAt - timeoutMs).warn(
+          (seconds) => `has waited ${seconds} s for ${connection.address}, and keeps waiting`,
+        );
       this.#deadlines.add(request, this.#settings.timeoutMs);
       request.timeoutMs += Math.ceil(request.dueAt - dueAt);
       return;

@@ -349,7 +349,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
     "C5",
     "a loss names a quota that has had room since",
-    ["this.refusal = null;\n        resolve(result);", "resolve(result);"],
+    ["this.refusal = null;\n        return resolve(result);", "return resolve(result);"],
   ),
   mutantsIn("requests/dispatcher.ts", "requests/patience")(
     "C28",

@@ -407,8 +407,9 @@ describe("a work queue (C15)", () => {
             runs.push(`job ${Number(data)}, attempt ${attempt}`);
             if (runs.length > 1) return;
             // The end of the first job and the claim of the second are sent together, so this cut loses both replies.
+            // It outlasts the connection, on which the worker would wait for them.
             const mend = cluster.cut("n1", "driver");
-            void pause(1_500).then(mend);
+            void pause(5_000).then(mend);
           },
           { ttlSeconds: 600, onError: (error) => codes.add((error as RaftKvError).code) },
         );

@@ -114,9 +114,7 @@ describe("on a link that is too thin for the timeout (C28)", () => {
       cluster.thinOut(THIN_BYTES_PER_MS);
       for await (const _ of client.stream("log").read({ follow: true })) break;
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.match(
-        /a request has failed for \d s, and keeps trying: TIMEOUT: \S+ did not answer/,
-      );
+      expect(warnings[0]).to.match(/a request has waited \d s for \S+:\d+, and keeps waiting/);
     }));
 
   it("a single request still times out, even with the signal of a long-lived call", () =>

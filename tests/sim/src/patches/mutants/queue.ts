@@ -62,7 +62,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       "C15",
       "a renewal waits for later turns of the event loop",
       "client/src/requests/lease-keeper.ts",
-      ["this.#dispatcher.flush();", ""],
+      ["this.dispatcher.flush();", ""],
     ),
     mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/model/lease.ts", [
       "!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs)",
