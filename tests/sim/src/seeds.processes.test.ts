@@ -17,7 +17,7 @@ function run(program: string, ...args: readonly (string | number)[]): Promise<Ru
   return new Promise((resolve) => {
     execFile(
       process.execPath,
-      [path, ...args.map(String)],
+      [...process.execArgv, path, ...args.map(String)],
       { maxBuffer: Infinity },
       (error, stdout, stderr) =>
         resolve({ code: error === null ? 0 : (error.code ?? error.signal), output: stdout + stderr }),

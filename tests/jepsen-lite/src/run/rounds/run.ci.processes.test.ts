@@ -29,7 +29,8 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", () =
   after(() => rmSync(dir, { recursive: true, force: true }));
 
   async function reports(rounds: number, mode: Mode, control: Control | null): Promise<RoundReport[]> {
-    const seed = drawnSeed();
+    // A round of seed 1 takes four times the processor time of one of seed 3.
+    const seed = drawnSeed() + 2;
     const all: RoundReport[] = [];
     await run({
       rounds,
