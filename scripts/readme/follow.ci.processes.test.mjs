@@ -21,7 +21,7 @@ describe("the commands of the manual work as printed", () => {
     return expectToPass(this, "readme", "first-screen");
   });
 
-  it("in a project that has installed the tarball, with types", function () {
+  it("in a project that has installed the tarball, with types @long", function () {
     return expectToPass(this, "packages", "npm");
   });
 
