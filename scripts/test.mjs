@@ -37,7 +37,8 @@ export function mochaArguments(args) {
   const missing = args.filter(
     (argument, index) => isPath(argument, index, args) && !IS_PATTERN.test(argument) && !existsSync(argument),
   );
-  if (missing.length > 0) throw new Error(`there is no file ${missing.join(", ")}`);
+  if (missing.length > 0)
+    throw new Error(`there is no file ${missing.join(", ")}, seen from the clone's root`);
   const bare = args.filter(
     (argument, index) =>
       !argument.startsWith("-") && !isPath(argument, index, args) && !TAKES_VALUE.test(args[index - 1] ?? ""),

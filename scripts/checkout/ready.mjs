@@ -1,3 +1,4 @@
+import { delimiter, resolve } from "node:path";
 import { build } from "../build.mjs";
 import { run } from "../child.mjs";
 import { install } from "../install.mjs";
@@ -24,6 +25,9 @@ export async function start(args) {
       if (recent.includes(CLUSTER_IS_UP)) release("start");
       process.stderr.write(chunk);
     };
+    // Under npm the command suggests `npx`, which is needlessly slow for a user who has followed the README.
+    const isOnPath = (process.env.PATH ?? "").split(delimiter).includes(resolve("bin"));
+    if (isOnPath && args.includes("--detach")) delete process.env.npm_config_user_agent;
     return await run(process.execPath, ["packages/cli/bin/raftkv.cjs", "cluster", "start", ...args], {
       onStderr,
     });

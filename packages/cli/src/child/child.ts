@@ -312,7 +312,11 @@ export class Child {
       if (this.#mayBeEnding && this.#service === null) this.#killAfterGrace();
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
       if (this.#sentSigkill) work.signal("SIGKILL");
-      if (performance.now() >= nextNoticeMs && !work.marks.isAsking && reportedPids !== work.pids.join()) {
+      const isDue = performance.now() >= nextNoticeMs && !work.marks.isAsking;
+      if (isDue && reportedPids !== work.pids.join()) {
+        // The last scan may date from the signal.
+        work.list();
+        if (work.isOver() || work.marks.isAsking) continue;
         const wasSignalled = this.#sentSigterm || this.#mayBeEnding;
         const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
         const list = processesText(work.processes) + hint;

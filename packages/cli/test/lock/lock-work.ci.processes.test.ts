@@ -97,6 +97,20 @@ describe("raftkv lock and what its command starts", () => {
     expect([await run.ended(), await isHeld()]).to.deep.equal([7, false]);
   });
 
+  it("names only the processes that have outlived a signal", async () => {
+    const run = lock(
+      `(trap '' TERM; sh -c 'echo work=$PPID'; ${UNTIL_GO}) & echo main=$$; wait`,
+      "--grace",
+      "1h",
+    );
+    const [work, main] = [await run.pid("work"), await run.pid("main")];
+    run.child.kill("SIGTERM");
+    await run.printed(new RegExp(`waiting for the processes that it started:.* ${work} .*\\n`));
+    expect(run.output).not.to.include(` ${main} (`);
+    go(run);
+    expect(await run.ended()).to.equal(143);
+  });
+
   it("kills what ignores SIGHUP when the grace is over", async () => {
     const run = lock(`${STUBBORN}; true`, "--grace", "100ms");
     const work = await run.pid("work");
