@@ -111,7 +111,7 @@ describe("An entry that deletes many keys", () => {
     }
   });
 
-  it("C5: yields even if its transaction has already written in the range @long", async () => {
+  it("C5: yields even if its transaction has already written in the range", async () => {
     await putAll(KEYS, 0);
     const counting = await applyObserved(txn([], [put("a", "v"), get("a", "z", { countOnly: true })]));
     expect(counting.keysPerTurnMax).to.be.within(1, KEYS / 2);

@@ -277,7 +277,7 @@ describe("the rate limit of a queue (C20)", () => {
     }),
   );
 
-  it("keeps a job whose permit ends during a slow claim, instead of passing it between the workers @long", () =>
+  it("keeps a job whose permit ends during a slow claim, instead of passing it between the workers", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       await addJobs(client, 50);

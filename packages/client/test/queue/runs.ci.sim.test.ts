@@ -132,7 +132,7 @@ describe("a job's handler (C21)", () => {
 
 describe("a rate limit with a very long window (C20)", () => {
   it(
-    "is used up exactly while workers compete, close, crash and get a higher limit @long",
+    "is used up exactly while workers compete, close, crash and get a higher limit",
     onOneNode(async ({ cluster, jobs }) => {
       let runs = 0;
       const perMs = 100 * MONTH_MS;

@@ -47,7 +47,7 @@ describe("etcd's API over long links", () => {
       for (let left = 5; left > 0; left -= 1) expect(Math.floor(await put(1e6))).to.equal(1);
     }));
 
-  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5) @long", () =>
+  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5) @ci", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const [first, second, third] = [
         await farClient(cluster),
@@ -66,7 +66,7 @@ describe("etcd's API over long links", () => {
       expect(await second.twoLongPuts()).to.deep.equal(STAYED_NARROW);
     }));
 
-  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5) @long", () =>
+  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5) @ci", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put, twoLongPuts } = await farClient(cluster);
       expect(await twoLongPuts()).to.deep.equal(WIDENED);

@@ -167,7 +167,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await expectRestored(cluster, "value", seenRevision);
     }));
 
-  it("discards an unfinished restore, and begins empty without the backup @long", () =>
+  it("discards an unfinished restore, and begins empty without the backup", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       await writeAndLoseAll(cluster, "value");
       await crashBeforeRestoreEnds(cluster);
@@ -188,7 +188,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await expectRestored(cluster, "value", seenRevision);
     }));
 
-  it("restores nothing if a gap lies before the backup's end @long", () =>
+  it("restores nothing if a gap lies before the backup's end", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeAndLoseAll(cluster, "value");
@@ -289,7 +289,7 @@ describe("an empty node with --auto-restore (B11)", () => {
       expect(linesLike(cluster, RESTORE_BEGINS)).to.equal(0);
     }));
 
-  it("restores nothing if two of three disks are lost, whether or not the third member runs @long", () =>
+  it("restores nothing if two of three disks are lost, whether or not the third member runs", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       await backUpOneKey(cluster);
       cluster.kill("n3");
@@ -300,7 +300,7 @@ describe("an empty node with --auto-restore (B11)", () => {
     }));
 
   // With `hasGrown`, n1 has founded the cluster alone, so its list names no other member. n3 stays up and dials it.
-  it("restores nothing while a member that is not in its list keeps dialling it @long", () =>
+  it("restores nothing while a member that is not in its list keeps dialling it", () =>
     simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
       await backUpOneKey(cluster);
       cluster.kill("n2");

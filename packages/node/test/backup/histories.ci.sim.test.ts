@@ -49,7 +49,7 @@ async function putHistory(cluster: SimulatedCluster, value: string, { times = 1 
 
 describe("machines that were rolled back (B3)", () => {
   for (const last of ["log", "snapshot"])
-    it(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last} @long`, () =>
+    it(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last}`, () =>
       simulate({ settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } }, async (cluster) => {
         const { bucket } = cluster.backup;
         await backedUp(cluster);
@@ -170,7 +170,7 @@ describe("log objects (B2)", () => {
       );
     }));
 
-  it("from two clones of a cluster make a restore fail with BACKUP_DIVERGED @long", () =>
+  it("from two clones of a cluster make a restore fail with BACKUP_DIVERGED", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { objects } = cluster.backup.bucket;
       await putHistory(cluster, "common");
@@ -222,7 +222,7 @@ describe("replaying a backup (B8)", () => {
       expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_DIVERGED" });
     }));
 
-  it("dates a deletion after downtime by the next agreed time, although the clocks disagreed at first @long", () =>
+  it("dates a deletion after downtime by the next agreed time, although the clocks disagreed at first", () =>
     simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
       await putHistory(cluster, "value");
       await backedUp(cluster);

@@ -65,7 +65,7 @@ async function expectGapAfterOutage(cluster: SimulatedCluster, onOutage = (): vo
 
 describe("a cluster whose backup location is unavailable", () => {
   for (const kind of ["hangs", "fails"] as const)
-    it(`alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6) @long`, () =>
+    it(`alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6)${kind === "hangs" ? "" : " @long"}`, () =>
       simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
         const client = await cluster.connect({ timeoutMs: 20_000 });
         await writeFor(cluster, client, 30_000);
@@ -123,12 +123,12 @@ describe("a cluster whose backup location is unavailable", () => {
       await backedUp(cluster);
     }));
 
-  it("compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4) @long", () => {
+  it("compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4)", () => {
     const settings = { ...SHORT_PERIODS, ...SHORT_LOG, logKeepSnapshotBytes: 0 };
     return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster));
   });
 
-  it("compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4) @long", () => {
+  it("compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4)", () => {
     const settings = { ...SHORT_PERIODS, ...SHORT_LOG, spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 };
     return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster, () => nearlyFillDisks(cluster)));
   });

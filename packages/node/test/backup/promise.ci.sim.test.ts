@@ -237,7 +237,7 @@ describe("audits and verifications of a backup (B13)", () => {
       await untilFindings(cluster, "n1", ["loss"]);
     }));
 
-  it("keep reporting more damaged objects than the record can list, until they are repaired @long", () =>
+  it("keep reporting more damaged objects than the record can list, until they are repaired", () =>
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster, 10_000);
       const names = cluster.backup.bucket.names("/log/").slice(4, 44);
@@ -251,7 +251,7 @@ describe("audits and verifications of a backup (B13)", () => {
       await untilFindings(cluster, "n1", []);
     }));
 
-  it("back off from new snapshots if the location truncates every one @long", () =>
+  it("back off from new snapshots if the location truncates every one", () =>
     simulate(ALONE, async (cluster) => {
       const { backup } = cluster;
       await fillBackup(cluster);
@@ -296,7 +296,7 @@ describe("audits and verifications of a backup (B13)", () => {
 });
 
 describe("the retention (B14)", () => {
-  it("is the longest of any member, and falls once all ask for less @long", () =>
+  it("is the longest of any member, and falls once all ask for less", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const first = await fillBackup(cluster);
       await restart(cluster, ["n1", "n2"], { backupKeepMs: 1_000 });

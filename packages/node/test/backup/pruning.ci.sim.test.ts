@@ -46,7 +46,7 @@ describe("pruning a backup (B7)", () => {
       await expectSound(cluster);
     }));
 
-  it("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead @long", () =>
+  it("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -65,7 +65,7 @@ describe("pruning a backup (B7)", () => {
       await expectSound(cluster);
     }));
 
-  it("keeps the snapshot before a damaged one, until an intact one is old enough @long", () =>
+  it("keeps the snapshot before a damaged one, until an intact one is old enough", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first, second } = await untilSecondSnapshot(cluster);

@@ -119,7 +119,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await cluster.start(roomy);
     }));
 
-  it("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry @long", () =>
+  it("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry", () =>
     onSmallDisks(async (cluster, { name, term }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 3 });
@@ -137,7 +137,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await until("the key expires", async () => (await cluster.leader()).keys === 0);
     }));
 
-  it("lets no lease expire while not even a renewal fits, and advises no compaction then @long", () =>
+  it("lets no lease expire while not even a renewal fits, and advises no compaction then", () =>
     onSmallDisks(async (cluster, { name }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 10 });
@@ -239,7 +239,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
     { keys: 1, how: "beside" },
     { keys: 50, how: "only in place of" },
   ])
-    it(`recovers after a compaction, if the snapshot fits ${how} its store @long`, () =>
+    it(`recovers after a compaction, if the snapshot fits ${how} its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, { keys });
         await client.compact(revision);
@@ -278,7 +278,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
         await expectEqual(cluster, revision);
       }));
 
-  it("keeps its store while another member is down, since it is the only spare copy @long", () =>
+  it("keeps its store while another member is down, since it is the only spare copy", () =>
     simulate({ settings }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
       const [, other = ""] = cluster.others(name);

@@ -116,7 +116,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
         }));
 
   for (const trouble of ["is killed", "cannot write its log"])
-    it(`gets its snapshot at full speed once the other follower ${trouble} @long`, () =>
+    it(`gets its snapshot at full speed once the other follower ${trouble}${trouble === "cannot write its log" ? "" : " @long"}`, () =>
       underLoad({}, async (cluster, load) => {
         const [leader, away, other] = load.names;
         cluster.kill(away);
@@ -140,7 +140,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
         if (trouble !== "is killed") mend();
       }));
 
-  it("votes after one snapshot if it has lost its disk @long", () =>
+  it("votes after one snapshot if it has lost its disk", () =>
     underLoad({ settings: { auto: true, replaceAfterMs: 1_000 } }, async (cluster, load) => {
       const [, away] = load.names;
       await written(load, 1_200 * KIB);
@@ -152,7 +152,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       expect(load.longestMs, "the longest put").to.be.below(OVERHEAD_MS);
     }));
 
-  it("is held to the operator's numbers, even if they equal the defaults, and a finding names them @long", () =>
+  it("is held to the operator's numbers, even if they equal the defaults, and a finding names them", () =>
     underLoad(
       { settings: { snapshotBytesPerSecond: "64KiB", logKeepBytes: "128KiB" } },
       async (cluster, load) => {

@@ -45,7 +45,7 @@ describe("an idle cluster (R34)", () => {
       expect(await cluster.settled()).to.include({ name, term });
     }));
 
-  it("keeps the usual heartbeats if any member sets heartbeatMs, even to the default @long", () =>
+  it("keeps the usual heartbeats if any member sets heartbeatMs, even to the default", () =>
     simulate({}, async (cluster) => {
       const [follower = ""] = cluster.others((await cluster.settled()).name);
       await cluster.stop(follower);
@@ -64,7 +64,7 @@ describe("an idle cluster (R34)", () => {
     }));
 
   // A lane in use is pinged once a second and closed after three missed pings, which takes less than 4,100 ms.
-  it("replaces a silent leader as fast as a busy cluster, and closes all lanes to it in time @long", () =>
+  it("replaces a silent leader as fast as a busy cluster, and closes all lanes to it in time", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;
       for (let round = 0; round < 5; round += 1) {

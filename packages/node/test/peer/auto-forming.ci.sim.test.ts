@@ -101,7 +101,7 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(await probe(cluster, name, "/health")).to.match(/^200 /);
     }));
 
-  it("forms none with --cluster-id when all are wiped, until that setting is removed @long", () =>
+  it("forms none with --cluster-id when all are wiped, until that setting is removed", () =>
     simulate(OPTIONS, async (cluster, { clusterId }) => {
       const setClusterIdOn = (...names: string[]): void => {
         for (const name of cluster.names)

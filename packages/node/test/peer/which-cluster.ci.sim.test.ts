@@ -28,7 +28,7 @@ async function foreignTo(cluster: SimulatedCluster, name: string): Promise<strin
 
 describe("an empty node of a cluster that has grown (R33)", () => {
   for (const downMs of [0, 30_000]) {
-    it(`is replaced after ${downMs} ms, although it lists only itself @long`, () =>
+    it(`is replaced after ${downMs} ms, although it lists only itself${downMs === 0 ? "" : " @long"}`, () =>
       simulate(GROWN, async (cluster, { clusterId }) => {
         await (await cluster.connect()).put("k", "v");
         cluster.wipe("n1");
@@ -40,7 +40,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       }));
   }
 
-  it("forms no cluster with --init after a call, until it restarts while the caller is down @long", () =>
+  it("forms no cluster with --init after a call, until it restarts while the caller is down", () =>
     simulate({ nodes: 4, hasGrown: true }, async (cluster, { clusterId }) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -62,7 +62,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
     }));
 
   // Only n1 is up when n4 calls. n4 then loses its data too, but n5 is merely down and may still have its own.
-  it("blocks the other founders too, while any member of its caller's cluster may have data @long", () =>
+  it("blocks the other founders too, while any member of its caller's cluster may have data", () =>
     simulate({ nodes: 5, hasGrown: true }, async (cluster) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);

@@ -198,7 +198,7 @@ describe("raftkv recover (R37)", () => {
       expect(contentsOf(cluster, "n2")).to.deep.equal(before);
     }));
 
-  it("finishes when it is run again, wherever it was killed, and keeps the old data in one place @long", () =>
+  it("finishes when it is run again, wherever it was killed, and keeps the old data in one place", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const acknowledged = await leaveBehind(cluster, "n2");
       const machine = cluster.machine("n2");

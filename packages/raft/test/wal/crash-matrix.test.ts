@@ -134,7 +134,7 @@ function say(text: string): void {
 }
 
 describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () => {
-  it("a last batch torn at any byte is dropped, but a file that ends inside it is corrupt (W4) @long", async () => {
+  it("a last batch torn at any byte is dropped, but a file that ends inside it is corrupt (W4) @ci", async () => {
     const disk = await diskBeforeLastSync(FEW_ENTRIES);
     const path = disk.pending()[0]?.path ?? "";
     const { from, to } = lastBatch(disk, path);
@@ -156,7 +156,7 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
     say(`2 cuts at each of the ${to - from} bytes of the last batch, none lost anything`);
   });
 
-  it("the last batch is dropped entirely if any subset of its sectors is missing @long", async () => {
+  it("the last batch is dropped entirely if any subset of its sectors is missing @ci", async () => {
     const disk = await diskBeforeLastSync();
     const sectors = disk.pending();
     expect(sectors.length).to.be.within(8, 12);

@@ -78,7 +78,7 @@ describe("Store's in-memory key index and value cache", () => {
   });
 
   for (const isCompacted of [false, true]) {
-    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction @long`, async () => {
+    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction @${isCompacted ? "long" : "ci"}`, async () => {
       const store = await open({ headerBytesMax: 2 ** 20 });
       const empty = await indexBytes(store);
       for (let round = 0; round < 3; round++) {

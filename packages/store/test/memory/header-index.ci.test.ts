@@ -267,7 +267,7 @@ describe("HeaderIndex and HeaderCache", () => {
     expect(kept.length).to.be.above(11_500);
   });
 
-  it("the index grows as keys are added, and keeps nearly all of them while below its limit @long", () => {
+  it("the index grows as keys are added, and keeps nearly all of them while below its limit", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const initialBytes = index.bytes;
     expect(initialBytes).to.be.at.most(2 ** 20);
@@ -304,7 +304,7 @@ describe("HeaderIndex and HeaderCache", () => {
     expect(index.bytes).to.equal(bytes);
   });
 
-  it("the index stays bounded when the same keys are overwritten with headers of varying size @long", () => {
+  it("the index stays bounded when the same keys are overwritten with headers of varying size", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const numbers = Array.from({ length: 20 }, () => 2 ** 30);
     const rootCount = (round: number, i: number): number => 2 * ((round * 7 + i) % 10);

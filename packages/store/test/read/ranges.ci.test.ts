@@ -123,7 +123,7 @@ describe("Store's range reads, leases and change listener", () => {
     });
   });
 
-  it("S8: a put during a range is not in its result, but later reads see it @long", async () => {
+  it("S8: a put during a range is not in its result, but later reads see it", async () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => bytes(`k${1_000 + i}`));
     // Values of this size are stored apart from their keys, so the range fetches them in a later turn.
     const oldValue = Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, "old");

@@ -146,7 +146,7 @@ describe("SortedTables, merges and files", () => {
     await tables.close();
   });
 
-  it("C5: small tables are merged during a large merge, and writers do not wait for its end @long", async () => {
+  it("C5: small tables are merged during a large merge, and writers do not wait for its end", async () => {
     const largeMerge = new SlowFirstMerge();
     const { location, tables, model } = await setUp(largeMerge.fileSystem);
     for (let i = 0; i < 8; i++)

@@ -134,7 +134,7 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await idOf(cluster, name)).to.not.equal(first);
     }));
 
-  it("replaces one member at a time @long", () =>
+  it("replaces one member at a time", () =>
     simulate({ ...OPTIONS, nodes: 5 }, async (cluster, leader) => {
       const [one = "", other = ""] = cluster.others(leader.name);
       const old = await idOf(cluster, other);
@@ -149,7 +149,7 @@ describe("replacing a member with --auto (R30)", () => {
       await allVote(cluster);
     }));
 
-  it("replaces a witness only with a witness, and never lets witnesses become half of the voters @long", () =>
+  it("replaces a witness only with a witness, and never lets witnesses become half of the voters", () =>
     simulate({ ...OPTIONS, witnesses: 1 }, async (cluster, leader) => {
       const settings = cluster.settings.get("n3") ?? {};
       cluster.configure("n3", {

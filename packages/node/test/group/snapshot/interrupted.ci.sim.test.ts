@@ -22,7 +22,7 @@ describe("an interrupted snapshot transfer", () => {
     expect(await interrupted(3, dropConnections, loseStore)).to.equal("went on");
   });
 
-  it("R35: is not followed by a second one if the next leader has compacted its log meanwhile @long", async () => {
+  it("R35: is not followed by a second one if the next leader has compacted its log meanwhile", async () => {
     const outcome = await interrupted(1, async (scene) => {
       await pause(600);
       for (let times = 0; times < 6; times += 1) await putMany(scene.cluster, 50);
