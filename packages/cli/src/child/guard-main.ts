@@ -57,7 +57,7 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
-/** Finds the command if raftkv has died before it could send the pid. It is the oldest process that has the mark. */
+/** Finds the command if raftkv has died or stalled before it could send the pid. It is the oldest process that has the mark. */
 async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
   const since = Number(processRow(process.pid)?.started);
   const candidates = processTable()
@@ -92,7 +92,12 @@ async function guard(): Promise<void> {
   let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
     const identity = "pid" in order.work ? order.work : await findByMark(order.work);
-    if (identity === null) return;
+    if (identity === null && holder.isGone) return;
+    // A stalled raftkv may still start the command.
+    if (identity === null) {
+      await pause(POLL_STOPPED_MS);
+      continue;
+    }
     work ??= new Work(identity, say);
     work.held = order.held;
     if (work.isOver()) return;

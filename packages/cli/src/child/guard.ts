@@ -8,7 +8,7 @@ import type { WorkIdentity, WorkPlan } from "./work.js";
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
 export interface GuardOrder {
   /**
-   * The command to guard. The first order is sent before the command starts, so that the command is never unguarded.
+   * The command to guard. The first order is sent before the command starts, so that the guard can search for it.
    * That order carries a `WorkPlan`, which has no pid.
    */
   readonly work: WorkPlan | WorkIdentity;

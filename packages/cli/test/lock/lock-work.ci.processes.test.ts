@@ -10,6 +10,7 @@ import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
+import { patchedEnv } from "@raftkv/kit/harness/patches";
 import { PATIENTLY } from "../support/captured.js";
 import { processRow, tableFromPs } from "../../dist/child/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
@@ -99,7 +100,7 @@ describe("raftkv lock and what its command starts", () => {
 
   it("names only the processes that have outlived a signal", async () => {
     const run = lock(
-      `(trap '' TERM; sh -c 'echo work=$PPID'; ${UNTIL_GO}) & echo main=$$; wait`,
+      `(trap '' TERM; sh -c 'echo work=$PPID'; ${UNTIL_GO}) & trap 'sleep 0.3; exit 143' TERM; echo main=$$; wait`,
       "--grace",
       "1h",
     );
@@ -358,6 +359,22 @@ describe("raftkv lock and what its command starts", () => {
     guard.send({ ...order, work: { mark, sharedSession: null } });
     await run.until("the work ends", () => !isRunning(work));
     expect(isRunning(bystander)).to.equal(true);
+  });
+
+  it("kill -9 in the instant of the command's start: the guard stops the work (C24)", async function () {
+    skipUnless(this, process.platform === "linux", "there is no /proc");
+    const patch = {
+      url: new URL("../../dist/child/child.js", import.meta.url).href,
+      original: "const identity = {",
+      replacement:
+        'console.log("work=" + child.pid); process.kill(process.pid, "SIGKILL"); const identity = {',
+    };
+    const env = { ...patchedEnv([patch], join(nodes.dir, "patches.json")), RAFTKV_TEST_UNBUNDLED: "1" };
+    const variables = Object.entries(env).map((pair) => pair.join("="));
+    const run = start(["env", ...variables, ...wrapper("lock", name), "sleep", "300"], {});
+    const work = await run.pid("work");
+    await run.until("the work ends", () => !isRunning(work));
+    expect(await run.ended()).to.equal("SIGKILL");
   });
 
   it("tableFromPs, the fallback without /proc, reports a process's parent and group", function () {
