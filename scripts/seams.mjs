@@ -69,7 +69,7 @@ const PURE_GLOBALS = new Set(
   WeakMap WeakSet Error AggregateError RangeError SyntaxError TypeError URIError ArrayBuffer DataView Int8Array Uint8Array
   Int16Array Uint16Array Int32Array Uint32Array Float32Array Float64Array BigInt64Array BigUint64Array Buffer TextDecoder
   TextEncoder URL URLSearchParams AbortController decodeURIComponent encodeURIComponent structuredClone
-  queueMicrotask parseInt parseFloat Proxy`.split(/\s+/),
+  EventTarget queueMicrotask parseInt parseFloat Proxy`.split(/\s+/),
 );
 /** Only some members of these globals are safe, so the code must name the member. The bundler replaces `Math.random`. */
 const HAS_MEMBER = {

@@ -37,7 +37,7 @@ describe("the simulator", () => {
     expect(other?.trace).to.not.equal(first?.trace);
   });
 
-  it("passes 20 more seeds in threads, with at least 2,000 steps each @long", async () => {
+  it("passes 20 more seeds in threads, with at least 2,000 steps each", async () => {
     const summary = new Summary();
     const onOutcome = (outcome: Parameters<Summary["add"]>[0]): boolean => {
       summary.add(outcome);
