@@ -18,6 +18,7 @@ import { rangeOfKey } from "../bytes/key-range.js";
 import { STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
+import { PrefixTree } from "./prefix-tree.js";
 import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
 import type { Figures } from "./quota-limits.js";
 import { ReleasedEffect } from "./released-quota-rules.js";
@@ -86,19 +87,13 @@ interface PrefixQuota extends Figures {
   uncounted: Uint8Array | null;
 }
 
-/** A node of the tree of prefixes, which has a level for each byte. A lookup thus costs the same for any number. */
-interface Branch {
-  quota: PrefixQuota | null;
-  readonly next: Map<number, Branch>;
-}
-
 /** A key that is about to be written, and its value, or null if it is deleted. */
 export type PlannedWrite = readonly [key: Uint8Array, value: Uint8Array | null];
 type Effects = Map<PrefixQuota, Effect | ReleasedEffect>;
 
 export class PrefixQuotas {
   readonly #byName = new Map<string, PrefixQuota>();
-  #root: Branch = { quota: null, next: new Map() };
+  #tree = new PrefixTree<PrefixQuota>();
   /** An entry may write over several turns, and a checkpoint in between must not see its changes in the figures. */
   readonly #unsettled = new Map<PrefixQuota, Effect>();
   readonly #logFormat: () => number;
@@ -122,14 +117,11 @@ export class PrefixQuotas {
   }
 
   covers({ keySource, keyFrom, keyTo }: PlacedPut): boolean {
-    let branch: Branch | undefined = this.#root;
-    for (let at = keyFrom; branch?.quota === null && at < keyTo; at++)
-      branch = branch.next.get(keySource[at] ?? 0);
-    return branch !== undefined && branch.quota !== null;
+    return this.#tree.covers(keySource, keyFrom, keyTo);
   }
 
   changing(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
-    for (const quota of this.#quotasOf(key)) {
+    for (const quota of this.#tree.along(key)) {
       if (quota.uncounted !== null && compareBytes(key, quota.uncounted) >= 0) continue;
       const effect = this.#unsettled.get(quota) ?? new Effect();
       this.#unsettled.set(quota, effect);
@@ -236,7 +228,7 @@ export class PrefixQuotas {
 
   #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
     const format = this.#logFormat();
-    for (const quota of this.#quotasOf(key)) {
+    for (const quota of this.#tree.along(key)) {
       const effect =
         effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new ReleasedEffect(format));
       effects.set(quota, effect);
@@ -244,29 +236,14 @@ export class PrefixQuotas {
     }
   }
 
-  #quotasOf(key: Uint8Array): PrefixQuota[] {
-    const quotas: PrefixQuota[] = [];
-    let branch: Branch | undefined = this.#root;
-    for (let at = 0; branch !== undefined; branch = branch.next.get(key[at++] ?? -1))
-      if (branch.quota !== null) quotas.push(branch.quota);
-    return quotas;
-  }
-
   #add(quota: PrefixQuota): void {
     this.#byName.set(quota.name, quota);
-    let branch = this.#root;
-    for (const character of quota.name) {
-      const byte = character.charCodeAt(0);
-      const next = branch.next.get(byte) ?? { quota: null, next: new Map<number, Branch>() };
-      branch.next.set(byte, next);
-      branch = next;
-    }
-    branch.quota = quota;
+    this.#tree.set(quota.name, quota);
   }
 
   #remove(name: string): void {
     if (!this.#byName.delete(name)) return;
-    this.#root = { quota: null, next: new Map() };
+    this.#tree = new PrefixTree();
     for (const quota of this.#byName.values()) this.#add(quota);
   }
 }
