@@ -91,8 +91,10 @@ async function guard(): Promise<void> {
   let work: Work | null = null;
   let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
+    // A raftkv that dies during the search may have started the command after the search began.
+    const wasGone = holder.isGone;
     const identity = "pid" in order.work ? order.work : await findByMark(order.work);
-    if (identity === null && holder.isGone) return;
+    if (identity === null && wasGone) return;
     // A stalled raftkv may still start the command.
     if (identity === null) {
       await pause(POLL_STOPPED_MS);
