@@ -69,7 +69,7 @@ const PURE_GLOBALS = new Set(
   WeakMap WeakSet Error AggregateError RangeError SyntaxError TypeError URIError ArrayBuffer DataView Int8Array Uint8Array
   Int16Array Uint16Array Int32Array Uint32Array Float32Array Float64Array BigInt64Array BigUint64Array Buffer TextDecoder
   TextEncoder URL URLSearchParams AbortController decodeURIComponent encodeURIComponent structuredClone
-  EventTarget queueMicrotask parseInt parseFloat Proxy`.split(/\s+/),
+  queueMicrotask parseInt parseFloat Proxy`.split(/\s+/),
 );
 /** Only some members of these globals are safe, so the code must name the member. The bundler replaces `Math.random`. */
 const HAS_MEMBER = {
@@ -130,6 +130,7 @@ function importFindings(node) {
 function globalFindings({ name }, parent, isProduct) {
   if (!Object.hasOwn(HAS_MEMBER, name))
     return PURE_GLOBALS.has(name) || name in GLOBALS ? [] : [{ name, says: `uses ${name}, ${NO_STAND_IN}` }];
+  if (name === "AbortSignal" && parent.operator === "instanceof") return [];
   if (parent.type !== "MemberExpression" || parent.computed)
     return [{ name, says: `uses ${name} as a whole, which hides the member: write ${name}.NAME` }];
   const member = `${name}.${parent.property.name}`;

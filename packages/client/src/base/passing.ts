@@ -44,7 +44,7 @@ const patientTwins = new WeakMap<AbortSignal, AbortSignal>();
  */
 export function patiently(signal: AbortSignal): AbortSignal {
   // `AbortSignal.any` cannot follow a polyfill's signal.
-  if (!(signal instanceof EventTarget)) return signal;
+  if (!(signal instanceof AbortSignal)) return signal;
   const twin = patientTwins.get(signal) ?? AbortSignal.any([signal]);
   patientTwins.set(signal, twin).set(twin, twin);
   lastingSignals.add(twin);

@@ -117,6 +117,19 @@ describe("on a link that is too thin for the timeout (C28)", () => {
       expect(warnings[0]).to.match(/a request has waited \d s for \S+:\d+, and keeps waiting/);
     }));
 
+  it("a polyfill's signal still ends a long-lived call", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const client = await cluster.connect();
+      const polyfill = Object.assign(new EventTarget(), { aborted: false });
+      const leaders = client.election("chair").observe({ signal: polyfill as unknown as AbortSignal });
+      let hasEnded = false;
+      void Promise.allSettled([leaders.next()]).then(() => (hasEnded = true));
+      await pause(100);
+      expect(hasEnded).to.equal(false);
+      Object.assign(polyfill, { aborted: true }).dispatchEvent(new Event("abort"));
+      await until("the call ends", () => hasEnded);
+    }));
+
   it("a single request still times out, even with the signal of a long-lived call", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect(IMPATIENT);
