@@ -7,7 +7,7 @@ import {
   temporaryPath,
 } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
-import { databasePath, generationsIn } from "./disk/generations.js";
+import { databasePath, generationsIn, unverifiedPath } from "./disk/generations.js";
 import { levelFailure } from "./disk/level-failure.js";
 import type { StoreDisk, ResolvedOptions } from "./options.js";
 import { storeParts } from "./store-parts.js";
@@ -23,6 +23,7 @@ export interface OpenedStore {
   /** The directories of replaced databases, which `OldGenerations` removes. */
   readonly old: readonly string[];
   readonly undoneChanges: number;
+  readonly isVerified: boolean;
 }
 
 /**
@@ -81,7 +82,8 @@ export async function openAtCheckpoint(
       const { gte, lt } = changesAfter(checkpoint.revision);
       await database.mergeChanges(gte, lt);
     }
-    return { parts, checkpoint, generation, old, undoneChanges };
+    const isVerified = (await fileSystem.readFile(unverifiedPath(location))) === null;
+    return { parts, checkpoint, generation, old, undoneChanges, isVerified };
   } catch (error) {
     await database.close();
     throw levelFailure(location, error);

@@ -1,8 +1,11 @@
 import type { AttachedGroup } from "./attached-group.js";
+import { encodeCheckpoint } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { Checkpointer } from "./checkpoint/checkpointer.js";
 import type { WhenDurable } from "./checkpoint/checkpointer.js";
 import { Collector } from "./collection/collector.js";
+import { CHECKPOINT_NAME } from "./copy/copy-chunk.js";
+import { CopyReader } from "./copy/copy-reader.js";
 import {
   GroupAttachedError,
   StoreClosedError,
@@ -11,6 +14,9 @@ import {
   invariant,
 } from "./bytes/errors.js";
 import { levelFailure } from "./disk/level-failure.js";
+import { unverifiedPath } from "./disk/generations.js";
+import { fileInMemory } from "./disk/pinned-files.js";
+import { verifyRunningLevel } from "./leveldb/level-files.js";
 import { prefixRange } from "./bytes/key-range.js";
 import type { Change } from "./record/key-value.js";
 import type { LoadedRange } from "./read/loaded-range.js";
@@ -59,6 +65,8 @@ export class Store extends ReadableStore {
    * then notice the gap in the revisions and read the missing changes with `changes`.
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
+  /** @internal False for a copy of another member's files, or once the files are in doubt, until `verifyFiles` (S22). */
+  isVerified: boolean;
   #group: AttachedGroup | null = null;
   #batchOpen = false;
   #failure: StoreFailedError | StoreCorruptError | null = null;
@@ -78,6 +86,7 @@ export class Store extends ReadableStore {
     this.#options = options;
     this.#directState = new Map(checkpoint?.state);
     this.#undoneChanges = opened.undoneChanges;
+    this.isVerified = opened.isVerified;
     const { fileSystem } = disk;
     this.#fileSystem = fileSystem;
     const sample = (): Omit<Checkpoint, "generation" | "state"> => ({
@@ -315,6 +324,47 @@ export class Store extends ReadableStore {
       this.#snapshotOpening = null;
       resumeWrites();
     }
+  }
+
+  /**
+   * @internal Takes a checkpoint, and opens a snapshot that copies the files (S22). The reader must be closed, because
+   * it keeps disk space from being freed.
+   */
+  async openCopy(whenDurable: WhenDurable): Promise<CopyReader> {
+    await this.checkpoint(whenDurable);
+    // The files can be rolled back only to the recorded checkpoint, so no other is recorded until they are pinned.
+    return this.#checkpointer.queue(async () => {
+      this.assertServing();
+      const position = this.checkpointed;
+      invariant(position !== null, "a checkpoint was taken");
+      const checkpoint = fileInMemory(CHECKPOINT_NAME, await encodeCheckpoint(position));
+      const pinned = await this.parts.database.pinFiles?.();
+      invariant(pinned !== undefined, "a database that is copied has files");
+      const onClosed = this.parts.pins.snapshotOpened();
+      return new CopyReader({
+        position,
+        files: [...pinned.files, checkpoint],
+        release: () => pinned.release().finally(onClosed),
+        onError: () => (this.isVerified = false),
+      });
+    });
+  }
+
+  /**
+   * @internal Verifies every file and record while writes go on, and awaits `rest` after each step (S22).
+   * @throws {StoreCorruptError} the store is damaged, and has failed (S14).
+   */
+  async verifyFiles(rest: () => Promise<void>): Promise<void> {
+    const { location } = this.parts.database;
+    const restWhileServing = (): Promise<void> => rest().then(() => this.assertServing());
+    // LevelDB's checksums come first, because they alone cover its indexes and filters.
+    await verifyRunningLevel(location, restWhileServing).catch((error: unknown) => {
+      this.assertServing();
+      throw this.noticed(error);
+    });
+    await (await this.openSnapshot()).verify(restWhileServing);
+    await this.#fileSystem.remove(unverifiedPath(location));
+    this.isVerified = true;
   }
 
   /**

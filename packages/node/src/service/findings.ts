@@ -94,6 +94,12 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
     !(status.diskFull || status.hungDisks?.length || status.snapshotShortage?.isWaiting)
   )
     yield* lagFindings(status, missing);
+  if (status.unverified)
+    yield {
+      ...headline(name, "warn", "verifying", "is verifying its store"),
+      reason: "it serves and votes, but is not yet known to hold an intact copy of the data",
+      advice: "Wait for that before you replace or remove another member.",
+    };
 }
 
 function* certificateFindings({ certificateEnd, name }: NodeStatus, nowMs: number): Generator<Finding> {

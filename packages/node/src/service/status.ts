@@ -90,6 +90,8 @@ export interface NodeStatus {
   readonly failure: { readonly code: string; readonly message: string } | null;
   /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null (S12). */
   readonly healing: string | null;
+  /** True until the node has verified the files that it has copied from another member (S22). */
+  readonly unverified?: boolean;
   readonly fsmSyncMode: "sync" | "nosync";
   readonly uptimeSeconds: number;
   readonly diskFreeBytes: number;
@@ -198,6 +200,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,
     failure: failure === null ? null : { code: codeOf(failure), message: failure.message },
     healing,
+    unverified: serving?.store?.isVerified === false,
     fsmSyncMode: options.fsmSyncMode,
     uptimeSeconds: Math.floor(process.uptime()),
     diskFreeBytes: source.space().freeBytes,

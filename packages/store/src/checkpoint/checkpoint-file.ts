@@ -17,7 +17,7 @@ export const CHECKPOINT_FORMAT = 6;
  * In this format, changes may have stamps (their time and author). A store switches to it just before its first stamp,
  * by rewriting only the checkpoint (S16).
  */
-const STAMPED_FORMAT = 7;
+export const STAMPED_FORMAT = 7;
 /** A snapshot begins with a checkpoint file of format 1, whatever the format of the store. */
 export const SNAPSHOT_HEAD_FORMAT = 1;
 const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;

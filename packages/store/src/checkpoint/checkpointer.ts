@@ -57,14 +57,17 @@ export class Checkpointer {
 
   /** Queues a checkpoint that covers at least all entries applied before the call. */
   make(whenDurable: WhenDurable): Promise<Checkpoint> {
-    const task = this.#lastTask.then(() => this.#make(whenDurable));
-    this.#lastTask = task.catch(() => undefined);
-    return task;
+    return this.queue(() => this.#make(whenDurable));
   }
 
   /** Rewrites the checkpoint in the format that allows stamps, so that older versions refuse the store (S16). */
   allowStamps(): Promise<void> {
-    const task = this.#lastTask.then(() => this.#allowStamps());
+    return this.queue(() => this.#allowStamps());
+  }
+
+  /** Runs `work` after the queued checkpoints. Only `work` can change `recorded` until it has ended. */
+  queue<Result>(work: () => Promise<Result>): Promise<Result> {
+    const task = this.#lastTask.then(work);
     this.#lastTask = task.catch(() => undefined);
     return task;
   }

@@ -6,6 +6,7 @@ import { nodeFileSystem } from "./file-system.js";
 import { GatedLevel } from "./gated-level.js";
 import type { LevelUpkeep } from "./level-upkeep.js";
 import { levelFailure } from "./level-failure.js";
+import type { PinnedFiles } from "./pinned-files.js";
 import { BARRIER_KEY, MARK } from "../record/record-keys.js";
 import { ReusedBatches, isReusable } from "./reused-batches.js";
 import type { NativeBatch } from "./reused-batches.js";
@@ -52,6 +53,8 @@ export interface Database extends Records {
    * until the call resolves (S18).
    */
   scanChanges?(options: IteratorOptions): Promise<DatabaseIterator>;
+  /** Pins the durable files, as a power loss would leave them (S22). */
+  pinFiles?(): Promise<PinnedFiles>;
   /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
   storedChanges(options: IteratorOptions): DatabaseIterator;
   /** An upper bound on the revisions of the durable `L` records, or null if no bound is known. */

@@ -12,6 +12,11 @@ export function databasePath(directory: string, generation: number): string {
   return join(directory, `store-${generation}`);
 }
 
+/** While this empty file exists, the database is a copy of another member's files that is not verified yet (S22). */
+export function unverifiedPath(location: string): string {
+  return join(location, "unverified");
+}
+
 /** Lists the numbers of the `store-<generation>` directories. Each holds one generation of the database. */
 export async function generationsIn(directory: string, fileSystem: FileSystem): Promise<number[]> {
   const generations: number[] = [];
@@ -23,15 +28,10 @@ export async function generationsIn(directory: string, fileSystem: FileSystem): 
 }
 
 /**
- * Creates an empty database next to the live one, and removes the leftovers of earlier attempts. A power loss can bring
- * removed files back, so the new generation never reuses the number of a directory that was just removed.
+ * Returns the number for a database next to the live one, and removes the leftovers of earlier attempts. A power loss
+ * can bring removed files back, so the number of a directory that was just removed is never reused.
  */
-export async function createNextGeneration(
-  directory: string,
-  options: DatabaseOptions,
-  disk: StoreDisk,
-): Promise<{ readonly database: Database; readonly generation: number }> {
-  const { fileSystem } = disk;
+export async function nextGeneration(directory: string, fileSystem: FileSystem): Promise<number> {
   await fileSystem.makeDirectory(directory);
   const found = await generationsIn(directory, fileSystem);
   const namedBy = async (path: string): Promise<number> => {
@@ -44,7 +44,16 @@ export async function createNextGeneration(
   for (const other of found) {
     if (other > live && other !== incoming) await fileSystem.remove(databasePath(directory, other));
   }
-  const generation = Math.max(live, incoming, ...found) + 1;
+  return Math.max(live, incoming, ...found) + 1;
+}
+
+/** Creates an empty database next to the live one. */
+export async function createNextGeneration(
+  directory: string,
+  options: DatabaseOptions,
+  disk: StoreDisk,
+): Promise<{ readonly database: Database; readonly generation: number }> {
+  const generation = await nextGeneration(directory, disk.fileSystem);
   const database = await disk.openDatabase(databasePath(directory, generation), {
     // A copy serves no requests while it is being filled, so it need not pause unless its caller wants that.
     betweenTurns: nextTurn,

@@ -11,11 +11,13 @@ import type {
   Records,
 } from "./database.js";
 import { invariant } from "../bytes/errors.js";
+import { pinLevelFiles } from "../leveldb/level-pin.js";
 import { LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
 import type { GatedLevel } from "./gated-level.js";
 import { LevelUpkeep } from "./level-upkeep.js";
+import type { PinnedFiles } from "./pinned-files.js";
 import { UnmappedReads } from "./unmapped-reads.js";
 
 /**
@@ -76,6 +78,17 @@ export class SplitDatabase implements Database {
 
   async scanChanges(options: IteratorOptions): Promise<DatabaseIterator> {
     return expanded(await this.#changes.scan(options), this.location, options);
+  }
+
+  async pinFiles(): Promise<PinnedFiles> {
+    // The latest versions are pinned first, because the rollback needs every change that was made before them (S3).
+    const latest = this.#latest.pinFiles();
+    const level = await pinLevelFiles(this.#level).catch(async (error: unknown) => {
+      await latest.release();
+      throw error;
+    });
+    const release = async (): Promise<void> => void (await Promise.all([level.release(), latest.release()]));
+    return { files: [...level.files, ...latest.files], release };
   }
 
   latest(options: LatestOptions): LatestRecords {

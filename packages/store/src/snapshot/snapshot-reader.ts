@@ -89,9 +89,12 @@ export class SnapshotReader {
   }
 
   /** Produces every chunk without keeping it, which verifies all records, and then closes the reader. */
-  async verify(): Promise<void> {
+  async verify(rest?: () => Promise<void>): Promise<void> {
     try {
-      for (let number = 0; (await this.chunk(number)) !== null; number++) this.release(number + 1);
+      for (let number = 0; (await this.chunk(number)) !== null; number++) {
+        this.release(number + 1);
+        await rest?.();
+      }
     } finally {
       await this.close();
     }

@@ -41,12 +41,16 @@ export async function writeManifest(
   location: string,
   manifest: Manifest,
 ): Promise<void> {
-  const body = Buffer.from(`${JSON.stringify(manifest)}\n`, "latin1");
-  const head = `raftkv-tables ${MANIFEST_FORMAT} crc32=${hex(crc32(body))} bytes=${body.length}\n`;
   const temporary = `${manifestPath(location)}.tmp`;
-  await fileSystem.writeFile(temporary, Buffer.concat([Buffer.from(head, "latin1"), body]));
+  await fileSystem.writeFile(temporary, encodeManifest(manifest));
   await fileSystem.rename(temporary, manifestPath(location));
   await fileSystem.syncDirectory(location);
+}
+
+export function encodeManifest(manifest: Manifest): Buffer {
+  const body = Buffer.from(`${JSON.stringify(manifest)}\n`, "latin1");
+  const head = `raftkv-tables ${MANIFEST_FORMAT} crc32=${hex(crc32(body))} bytes=${body.length}\n`;
+  return Buffer.concat([Buffer.from(head, "latin1"), body]);
 }
 
 function manifestPath(location: string): string {

@@ -7,6 +7,8 @@ import type {
 } from "../disk/database.js";
 import { StoreClosedError, StoreCorruptError, StoreOpenError, asError } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
+import { fileInMemory } from "../disk/pinned-files.js";
+import type { PinnedFiles } from "../disk/pinned-files.js";
 import { nextTurn, briefPause } from "../bytes/turns.js";
 import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
@@ -14,7 +16,8 @@ import { GapCutter } from "./gaps/gap-cutter.js";
 import { GapSweep } from "./gaps/gap-sweep.js";
 import { Gaps } from "./gaps/gaps.js";
 import { find, findMany } from "./look-up.js";
-import { isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
+import { encodeManifest, isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
+import type { Manifest } from "./manifest.js";
 import { isMergeOfAllDue, planMerge } from "./merge-plan.js";
 import type { MergePlan } from "./merge-plan.js";
 import { mergeTables } from "./merge-tables.js";
@@ -150,7 +153,7 @@ export class SortedTables implements Records {
         tables.unshift(await Table.open(fileSystem, tablePath(location, table.number), table));
       const opened = { tables, next: manifest?.next ?? 1, revision: manifest?.revision ?? null };
       const instance = new SortedTables(location, fileSystem, options, opened);
-      if (manifest === null) await instance.#writeManifest(tables);
+      if (manifest === null) await writeManifest(fileSystem, location, instance.#manifestOf(tables));
       instance.#mergeWhatIsDue();
       return instance;
     } catch (error) {
@@ -193,6 +196,18 @@ export class SortedTables implements Records {
         this.#mergeWhatIsDue();
       return releaseView(view);
     });
+  }
+
+  /** Pins the tables and their manifest (S22). */
+  pinFiles(): PinnedFiles {
+    const view = this.#retainedView();
+    const tables = view.tables.map((table) => ({
+      name: `tables/${table.number}.table`,
+      bytes: table.size.bytes,
+      read: table.read.bind(table),
+    }));
+    const manifest = fileInMemory("tables/manifest", encodeManifest(this.#manifestOf(view.tables)));
+    return { files: [...tables, manifest], release: () => releaseView(view) };
   }
 
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
@@ -391,7 +406,7 @@ export class SortedTables implements Records {
     const table = await Table.open(this.#fileSystem, tablePath(this.location, newTable.number), newTable);
     try {
       const tables = listWith(table);
-      await this.#writeManifest(tables);
+      await writeManifest(this.#fileSystem, this.location, this.#manifestOf(tables));
       this.#tables = tables;
       this.#gaps = cutter?.remainderOf(this.#gaps) ?? this.#gaps;
     } catch (error) {
@@ -405,12 +420,12 @@ export class SortedTables implements Records {
     return this.#nextTableNumber - 1;
   }
 
-  async #writeManifest(tables: readonly Table[]): Promise<void> {
-    await writeManifest(this.#fileSystem, this.location, {
+  #manifestOf(tables: readonly Table[]): Manifest {
+    return {
       next: this.#nextTableNumber,
       revision: this.#revision,
       tables: tables.map(({ number, size }) => ({ number, ...size })).reverse(),
-    });
+    };
   }
 
   #view(): TablesView {

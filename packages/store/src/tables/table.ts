@@ -114,6 +114,11 @@ export class Table {
     return this.#blockStarts[block] ?? 0;
   }
 
+  /** Fills `target` with the file's bytes at `position`, without verifying them. */
+  read(target: Buffer, position: number): Promise<void> {
+    return this.#file.read(target, position);
+  }
+
   /** Reads the blocks [from, to) without verifying them. */
   async readBlocks(from: number, to: number): Promise<Buffer> {
     const start = this.blockStart(from);

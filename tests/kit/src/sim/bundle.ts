@@ -17,6 +17,10 @@ const REPLACED: Readonly<Record<string, string>> = {
   // A machine runs one process at a time, so every lock on a file is granted.
   "packages/raft/src/wal/file-lock.ts":
     "export const tryLock = () => true, requireSupportedPlatform = () => {};",
+  // The simulated LevelDB has no tables, so its flushed records travel in place of its manifest.
+  "packages/store/src/leveldb/level-pin.ts": `import { fileInMemory } from "../disk/pinned-files.js";
+    export const pinLevelFiles = async ({ location }) =>
+      ({ files: [fileInMemory("MANIFEST-000001", await __simulator.levelFile(location))], release: async () => {} });`,
   // The simulated location takes the place of a directory or S3.
   "packages/node/src/backup/location/open-location.ts": `import { BackupError } from "../errors.js";
     export const openLocation = (url) => __simulator.bucket().open(url, (code, text) => new BackupError(code, text));`,

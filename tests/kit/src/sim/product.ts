@@ -17,6 +17,7 @@ import type {
 } from "@raftkv/node/internal/light";
 import { ROOT } from "./bundle.js";
 import type { Bundle } from "./bundle.js";
+import { levelFile } from "./modules/level.js";
 import { collectDefaultMetrics, random, workerThreads } from "./modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
 import type { Bucket } from "./system/bucket.js";
@@ -88,6 +89,7 @@ export function loadProduct<Guest>(
     random,
     local: <T>(create: () => T): T => currentProcess().local(create),
     bucket: (): Bucket => currentProcess().world.bucket,
+    levelFile,
     lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
     mark: (name: string): void => runningWorld()?.mark(name),
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),

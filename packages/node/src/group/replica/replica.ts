@@ -11,6 +11,7 @@ import {
 } from "@raftkv/store";
 import type { HashPoint } from "@raftkv/fsm";
 import type { LogBegin, SnapshotReader, StoreOptions, WhenDurable } from "@raftkv/store";
+import type { CopyReader } from "@raftkv/store/internal";
 import { invariant, logIndex } from "raft-ts";
 import type { LogIndex } from "raft-ts";
 
@@ -125,6 +126,13 @@ export class Replica {
   async openSnapshot(withStamps = true): Promise<SnapshotReader> {
     await this.#runningExchange;
     return this.#intactStore().openSnapshot({ withStamps });
+  }
+
+  /** Opens a copy of the store's files, or returns null if they are not verified (S22). */
+  async openCopy(whenDurable: WhenDurable): Promise<CopyReader | null> {
+    await this.#runningExchange;
+    const store = this.#intactStore();
+    return store.isVerified ? store.openCopy(whenDurable) : null;
   }
 
   /** Marks the store as failed, when code outside the store has detected the damage. */

@@ -8,7 +8,7 @@ import type { LogIndex, ServerId, Term } from "raft-ts";
 
 /** A transfer that replaces a damaged store carries this term in place of a real one. Older versions ignore it (R26). */
 export const HEALING_TERM = toTerm(0);
-/** A `fetch` with this id asks the sender to open a stream. */
+/** A `fetch` with this id asks the sender to open a stream. Its `next` is the store format of acceptable files, or 0. */
 export const NO_STREAM = 0;
 
 /** A `fetch`, `begin`, `chunk`, `ack` or `done` of the stream whose id is `transfer`. */
@@ -26,7 +26,9 @@ type Notice =
   /** The member that was asked has no such snapshot, or has stopped sending it. */
   | { readonly kind: "declined" }
   /** The receiver has installed an earlier leader's snapshot, and no longer needs this leader's (R23). */
-  | { readonly kind: "installedOther" };
+  | { readonly kind: "installedOther" }
+  /** A member has found damage in files that it had copied, so all others verify theirs (S22). */
+  | { readonly kind: "copyDamaged"; readonly generation: number };
 
 export type TransferMessage = StreamMessage | ({ readonly term: Term } & Notice);
 export type SendMessage = (to: ServerId, message: TransferMessage) => void;
@@ -41,6 +43,8 @@ export function toWire(message: TransferMessage): StreamMessage {
       return { ...head, kind: "ack", next: message.afterIndex };
     case "size":
       return { ...head, kind: "chunk", number: message.bytes, bytes: Buffer.alloc(0) };
+    case "copyDamaged":
+      return { ...head, kind: "chunk", number: message.generation, bytes: Buffer.alloc(1) };
     case "healRequest":
       return { ...head, kind: "fetch", next: message.leastIndex };
     case "declined":
@@ -57,6 +61,7 @@ export function fromWire(message: StreamMessage): TransferMessage {
       if (message.next === 0) return { term, kind: "quiet" };
       return { term, kind: "keepLog", afterIndex: logIndex(message.next) };
     case "chunk":
+      if (message.bytes.length > 0) return { term, kind: "copyDamaged", generation: message.number };
       return { term, kind: "size", bytes: message.number };
     case "fetch":
       if (term !== HEALING_TERM) return message;

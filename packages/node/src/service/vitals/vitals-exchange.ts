@@ -87,12 +87,12 @@ export class VitalsExchange {
     return answer?.state === "answered" ? answer.vitals : null;
   }
 
-  /** Returns the applied index of each member that answers, and has an intact store. */
+  /** Returns the applied index of each member that answers, and has a store that is intact and verified. */
   async intactStores(): Promise<number[]> {
     return (await this.gather(0)).flatMap((answer) => {
       if (answer.state !== "answered") return [];
-      const { appliedIndex, failure, healing, witness } = answer.vitals.status;
-      return witness || healing || failure ? [] : [appliedIndex];
+      const { appliedIndex, failure, healing, unverified, witness } = answer.vitals.status;
+      return witness || healing || failure || unverified ? [] : [appliedIndex];
     });
   }
 

@@ -37,8 +37,12 @@ describe("GroupSnapshots (R23, S10)", () => {
       idleMs: IDLE_MS,
       bytesPerSecond: 2 ** 30,
       logger: SILENT,
+      openCopy: async () => null,
+      mayHeal: true,
+      isBehind: () => false,
       replica: {
         directory: directory.path,
+        generation: 1,
         storeOptions: {},
         store: null,
         appliedIndex: BASE.index,

@@ -1,9 +1,10 @@
 // Stands in for `level`. It keeps LevelDB's promises of order, atomicity and durability, but has none of its files.
 import { constants } from "node:fs";
 import type { Disk } from "../system/disk.js";
+import { File } from "../system/inodes.js";
 import { LevelRecords, bytesOf } from "../system/level-records.js";
 import type { LevelRecord } from "../system/level-records.js";
-import { promised } from "./descriptors.js";
+import { contentsOf, promised } from "./descriptors.js";
 
 /** The store checks that these files exist. An empty manifest names no tables. */
 const FILES = { CURRENT: "MANIFEST-000001\n", "MANIFEST-000001": "" };
@@ -17,6 +18,11 @@ interface IteratorOptions {
 
 const textOf = (key: Buffer): string => key.toString("latin1");
 const copyOf = (value: Buffer | undefined): Buffer | undefined => value && Buffer.from(value);
+
+/** Returns one file that stands for the tables of the LevelDB at `location`. */
+export function levelFile(location: string): Promise<Buffer> {
+  return promised(({ machine: { disk } }) => (disk.directory(location).attachment as LevelRecords).encode());
+}
 
 export class Level {
   readonly location: string;
@@ -32,7 +38,7 @@ export class Level {
   async open(): Promise<void> {
     const records = await promised(({ machine: { disk } }) => {
       if (this.#options.createIfMissing) this.#create(disk);
-      const { attachment } = disk.directory(this.location);
+      const attachment = disk.directory(this.location).attachment ?? this.#takeCopy(disk);
       if (!(attachment instanceof LevelRecords)) throw new Error(`${this.location} holds no LevelDB`);
       // LevelDB writes its log files into a table when it opens.
       attachment.flush();
@@ -118,6 +124,16 @@ export class Level {
   get #records(): LevelRecords {
     if (this.#opened !== null && this.status === "open") return this.#opened;
     throw Object.assign(new Error("Database is not open"), { code: "LEVEL_DATABASE_NOT_OPEN" });
+  }
+
+  /** Takes the records out of the file that `levelFile` has made at another member. */
+  #takeCopy(disk: Disk): LevelRecords | null {
+    const file = disk.find(`${this.location}/MANIFEST-000001`);
+    if (!(file instanceof File) || file.size === 0) return null;
+    const records = LevelRecords.decode(contentsOf(file) as Buffer);
+    file.truncate(0);
+    file.sync(file.version);
+    return (disk.directory(this.location).attachment = records);
   }
 
   #create(disk: Disk): void {

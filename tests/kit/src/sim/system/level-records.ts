@@ -62,6 +62,20 @@ export class LevelRecords implements Attachment {
     this.#logs = [];
   }
 
+  /** Returns the flushed records as the bytes of a file. */
+  encode(): Buffer {
+    return Buffer.from(JSON.stringify(this.#flushed.map(([key, value]) => [key, value.toString("base64")])));
+  }
+
+  static decode(file: Buffer): LevelRecords {
+    const level = new LevelRecords();
+    const records = JSON.parse(file.toString()) as [string, string][];
+    level.records = records.map(([key, value]) => [key, Buffer.from(value, "base64")]);
+    level.#flushed = level.records.slice();
+    level.size = bytesOf(level.records);
+    return level;
+  }
+
   losePower(random: Random): void {
     this.records = this.#flushed.slice();
     this.size = bytesOf(this.records);
