@@ -49,6 +49,8 @@ export const HARMLESS = {
   "fsm/src/stream/append.ts": ["scratch"],
   "protocol/src/wire/frame-writer.ts": ["slab", "slabFreeAt", "target", "start", "at"],
   // These files load pure code or a constant.
+  "raft/src/crc.ts": ["createRequire", "addon", "__filename"],
+  "store/src/bytes/crc.ts": ["createRequire", "addon", "__filename"],
   "node/src/base/version.ts": ["createRequire"],
   "node/src/settings/config-file.ts": ["createRequire"],
   "node/src/log-lines/line-format.ts": ["createRequire"],

@@ -1,4 +1,4 @@
-import { crc32 } from "node:zlib";
+import { crc32 } from "./crc.js";
 import { invariant } from "./core/invariant.js";
 import { groupId, logIndex, term } from "./core/types.js";
 import type { EntryKind, GroupId, LogIndex, Term } from "./core/types.js";

@@ -1,4 +1,4 @@
-import { crc32 } from "node:zlib";
+import { crc32 } from "../bytes/crc.js";
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";

@@ -23,7 +23,7 @@ export class CopyReader {
   /** The total size of the files. */
   readonly fileBytes: number;
   readonly #options: CopyReaderOptions;
-  readonly #unmade: Iterator<Promise<Buffer>, void, void>;
+  readonly #unmade: Generator<Promise<Buffer>, void, void>;
   readonly #unreleased = new Map<number, Promise<Buffer>>();
   #chunksMade = 0;
   #closing: Promise<void> | null = null;
@@ -38,7 +38,7 @@ export class CopyReader {
   /** Returns the chunk with this number, or null after the last chunk. */
   async chunk(number: number): Promise<Buffer | null> {
     invariant(number >= this.#chunksMade || this.#unreleased.has(number), "a released chunk is not needed");
-    while (this.#closing === null && this.#chunksMade < number + READS_AHEAD) {
+    while (this.#chunksMade < number + READS_AHEAD) {
       const { value: chunk } = this.#unmade.next();
       if (chunk === undefined) break;
       chunk.catch(this.#options.onError);
@@ -53,6 +53,7 @@ export class CopyReader {
   }
 
   close(): Promise<void> {
+    this.#unmade.return();
     return (this.#closing ??= Promise.allSettled(this.#unreleased.values()).then(this.#options.release));
   }
 }
@@ -61,10 +62,20 @@ export class CopyReader {
 function* chunksOf(files: readonly PinnedFile[]): Generator<Promise<Buffer>, void, void> {
   let number = 0;
   for (const file of files) {
-    for (let from = 0; from < file.bytes; from += PIECE_BYTES) {
-      const to = Math.min(file.bytes, from + PIECE_BYTES);
-      const place = { number: number++, name: file.name, endsFile: to === file.bytes };
-      yield encodeCopyChunk(place, to - from, (piece) => file.read(piece, from));
+    const opened = file.open();
+    let reads: Promise<unknown> = opened.catch(() => undefined);
+    try {
+      for (let from = 0; from < file.bytes; from += PIECE_BYTES) {
+        const to = Math.min(file.bytes, from + PIECE_BYTES);
+        const place = { number: number++, name: file.name, endsFile: to === file.bytes };
+        const chunk = encodeCopyChunk(place, to - from, async (piece) => (await opened).read(piece, from));
+        // The result is dropped, so that a released chunk is freed before its file has ended.
+        reads = Promise.allSettled([reads, chunk]).then(() => undefined);
+        yield chunk;
+      }
+    } finally {
+      // The chunks report a failure to open or to read.
+      reads.then(async () => (await opened).close()).catch(() => undefined);
     }
   }
 }

@@ -1,9 +1,13 @@
+import type { ReadableFile } from "./file-system.js";
+
+export type OpenFile = Pick<ReadableFile, "read" | "close">;
+
 /** An immutable file of the store. Its `name` is relative to the database's directory. */
 export interface PinnedFile {
   readonly name: string;
   readonly bytes: number;
-  /** Fills `target` with the bytes at `position`. */
-  read(target: Buffer, position: number): Promise<void>;
+  /** A file is opened only for reading it, because a store may have more files than a process has descriptors. */
+  open(): Promise<OpenFile>;
 }
 
 /**
@@ -16,7 +20,10 @@ export interface PinnedFiles {
 }
 
 export function fileInMemory(name: string, contents: Buffer): PinnedFile {
-  const read = async (target: Buffer, position: number): Promise<void> =>
-    void contents.copy(target, 0, position);
-  return { name, bytes: contents.length, read };
+  return heldFile(name, contents.length, async (target, at) => void contents.copy(target, 0, at));
+}
+
+/** Describes a file that its owner keeps open. */
+export function heldFile(name: string, bytes: number, read: OpenFile["read"]): PinnedFile {
+  return { name, bytes, open: () => Promise.resolve({ read, close: () => Promise.resolve() }) };
 }

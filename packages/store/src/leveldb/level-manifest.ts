@@ -1,3 +1,4 @@
+import { addonFor } from "../bytes/crc.js";
 import { readUint32 } from "../bytes/uint32.js";
 import { VarintReader } from "../bytes/varint.js";
 
@@ -33,6 +34,11 @@ for (let i = 256; i < CRC_TABLES.length; i++) {
 
 /** Returns the checksum that LevelDB stores for these bytes: CRC-32C, rotated and offset (util/crc32c.h). */
 export function levelChecksum(bytes: Buffer): number {
+  const crc = addonFor(bytes)?.crc32c(bytes) ?? crc32c(bytes);
+  return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
+}
+
+function crc32c(bytes: Buffer): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let crc = -1;
   let at = 0;
@@ -45,8 +51,7 @@ export function levelChecksum(bytes: Buffer): number {
       (CRC_TABLES[crc >>> 24] ?? 0);
   }
   for (; at < bytes.length; at++) crc = (crc >>> 8) ^ (CRC_TABLES[(crc ^ view.getUint8(at)) & 0xff] ?? 0);
-  crc = ~crc;
-  return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
+  return ~crc;
 }
 
 /** A table file of LevelDB, with its smallest and its largest key. */

@@ -41,15 +41,6 @@ export async function pinLevelFiles(level: LevelDatabase): Promise<PinnedFiles> 
   }
 }
 
-/** The file is opened for each read, because a store may have more tables than a process has descriptors. */
 function fileOnDisk(location: string, name: string, bytes: number): PinnedFile {
-  const read = async (target: Buffer, position: number): Promise<void> => {
-    const file = await nodeFileSystem.openFile(join(location, name));
-    try {
-      await file.read(target, position);
-    } finally {
-      await file.close();
-    }
-  };
-  return { name, bytes, read };
+  return { name, bytes, open: () => nodeFileSystem.openFile(join(location, name)) };
 }

@@ -1,4 +1,4 @@
-import { crc32 } from "node:zlib";
+import { crc32 } from "../bytes/crc.js";
 import { StoreError } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 import { copyBytes, withRoom } from "../tables/entries.js";

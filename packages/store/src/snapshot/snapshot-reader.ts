@@ -44,7 +44,7 @@ export class SnapshotReader {
   #chunksReleased = 0;
   #records = 0;
   #ended = false;
-  /** Resolves when the latest call of `chunk` has ended. The calls run one at a time. */
+  /** Resolves when the latest read has ended. The reads run one at a time. */
   #lastRequest: Promise<unknown> = Promise.resolve();
   #closed = false;
   #failure: Error | null = null;
@@ -70,8 +70,12 @@ export class SnapshotReader {
    * @throws LevelDB's errors, including when the store has been closed.
    */
   chunk(number: number): Promise<Buffer | null> {
+    return this.#inTurn(() => this.#chunk(number));
+  }
+
+  #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
     const request = this.#lastRequest
-      .then(() => this.#chunk(number))
+      .then(read)
       .catch((error: unknown) => {
         throw this.#onError(error);
       });
@@ -88,13 +92,10 @@ export class SnapshotReader {
     }
   }
 
-  /** Produces every chunk without keeping it, which verifies all records, and then closes the reader. */
+  /** Reads all records, which verifies them, in place of making chunks. It then closes the reader. */
   async verify(rest?: () => Promise<void>): Promise<void> {
     try {
-      for (let number = 0; (await this.chunk(number)) !== null; number++) {
-        this.release(number + 1);
-        await rest?.();
-      }
+      while ((await this.#inTurn(() => this.#source.next())) !== null) await rest?.();
     } finally {
       await this.close();
     }

@@ -1,4 +1,4 @@
-import { crc32 } from "node:zlib";
+import { crc32 } from "../bytes/crc.js";
 import { nextTurn } from "../bytes/turns.js";
 
 /** Processing this many bytes blocks the event loop for half a millisecond (C5). */

@@ -7,7 +7,7 @@ import type {
 } from "../disk/database.js";
 import { StoreClosedError, StoreCorruptError, StoreOpenError, asError } from "../bytes/errors.js";
 import type { FileSystem } from "../disk/file-system.js";
-import { fileInMemory } from "../disk/pinned-files.js";
+import { fileInMemory, heldFile } from "../disk/pinned-files.js";
 import type { PinnedFiles } from "../disk/pinned-files.js";
 import { nextTurn, briefPause } from "../bytes/turns.js";
 import { EntryList, ListedEntries } from "./entries.js";
@@ -201,11 +201,7 @@ export class SortedTables implements Records {
   /** Pins the tables and their manifest (S22). */
   pinFiles(): PinnedFiles {
     const view = this.#retainedView();
-    const tables = view.tables.map((table) => ({
-      name: `tables/${table.number}.table`,
-      bytes: table.size.bytes,
-      read: table.read.bind(table),
-    }));
+    const tables = view.tables.map((table) => heldFile(`tables/${table.number}.table`, table.size.bytes, table.read.bind(table)));
     const manifest = fileInMemory("tables/manifest", encodeManifest(this.#manifestOf(view.tables)));
     return { files: [...tables, manifest], release: () => releaseView(view) };
   }

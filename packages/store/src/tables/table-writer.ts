@@ -1,4 +1,4 @@
-import { crc32 } from "node:zlib";
+import { crc32 } from "../bytes/crc.js";
 import type { FileSystem, WritableFile } from "../disk/file-system.js";
 import { briefPause } from "../bytes/turns.js";
 import { BloomFilter } from "./bloom-filter.js";
