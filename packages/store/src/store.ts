@@ -16,7 +16,6 @@ import {
 import { levelFailure } from "./disk/level-failure.js";
 import { unverifiedPath } from "./disk/generations.js";
 import { fileInMemory } from "./disk/pinned-files.js";
-import { verifyRunningLevel } from "./leveldb/level-files.js";
 import { prefixRange } from "./bytes/key-range.js";
 import type { Change } from "./record/key-value.js";
 import type { LoadedRange } from "./read/loaded-range.js";
@@ -355,15 +354,15 @@ export class Store extends ReadableStore {
    * @throws {StoreCorruptError} the store is damaged, and has failed (S14).
    */
   async verifyFiles(rest: () => Promise<void>): Promise<void> {
-    const { location } = this.parts.database;
+    const { database } = this.parts;
     const restWhileServing = (): Promise<void> => rest().then(() => this.assertServing());
-    // LevelDB's checksums come first, because they alone cover its indexes and filters.
-    await verifyRunningLevel(location, restWhileServing).catch((error: unknown) => {
+    // The files come before the records, because some damage makes LevelDB abort the process.
+    await database.verifyFiles?.(restWhileServing).catch((error: unknown) => {
       this.assertServing();
       throw this.noticed(error);
     });
     await (await this.openSnapshot()).verify(restWhileServing);
-    await this.#fileSystem.remove(unverifiedPath(location));
+    await this.#fileSystem.remove(unverifiedPath(database.location));
     this.isVerified = true;
   }
 

@@ -1,0 +1,147 @@
+import { until } from "@raftkv/kit";
+import { DATA_DIR, File, LevelRecords, pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { expectEqual, outrunStopped, putMany } from "../../support/simulated.js";
+
+const SETTINGS = { checkpointEntries: 50, checkpointIntervalMs: 100, logKeepEntries: 10 };
+const GROUP = `${DATA_DIR}/groups/1`;
+
+const pathsOf = (cluster: SimulatedCluster, name: string): string[] => cluster.machine(name).disk.paths(GROUP);
+const isMarked = (cluster: SimulatedCluster, name: string): boolean =>
+  pathsOf(cluster, name).some((path) => path.endsWith("/unverified"));
+
+/** Collects the log lines that match, each as its node's name. */
+function whoSays(cluster: SimulatedCluster, pattern: RegExp): string[] {
+  const names: string[] = [];
+  const { world } = cluster;
+  const { onLine } = world;
+  world.onLine = (line) => {
+    if (pattern.test(line.text)) names.push(line.source);
+    onLine(line);
+  };
+  return names;
+}
+
+async function leaveBehind(cluster: SimulatedCluster, name: string): Promise<void> {
+  await putMany(cluster, 100, 1_200);
+  await cluster.stop(name);
+  await outrunStopped(cluster);
+}
+
+/** Waits until all members hold the same data, in one verified store each and no other file. */
+async function expectWhole(cluster: SimulatedCluster): Promise<void> {
+  await expectEqual(cluster, await putMany(cluster, 1));
+  for (const name of cluster.names) {
+    const others = (): string[] => cluster.files(name, "groups/1").filter((file) => !/^(checkpoint|running)$/.test(file));
+    await until(`${name} has one verified store`, () => others().length === 1 && !isMarked(cluster, name));
+  }
+}
+
+const DAMAGES: Readonly<Record<string, (cluster: SimulatedCluster, name: string) => void>> = {
+  "a record of the history": (cluster, name) => {
+    const { disk } = cluster.machine(name);
+    const store = cluster.files(name, "groups/1").find((file) => file.startsWith("store-"));
+    const { records } = disk.directory(`${GROUP}/${store}`).attachment as LevelRecords;
+    const value = records.find(([, bytes]) => bytes.length > 1_000)?.[1] as Buffer;
+    value.writeUInt8(value.readUInt8(500) ^ 1, 500);
+  },
+  "a sorted table's footer": (cluster, name) => {
+    for (const path of pathsOf(cluster, name).filter((one) => one.endsWith(".table"))) {
+      const file = cluster.machine(name).disk.get(path) as File;
+      file.flip(file.size - 1, 0);
+    }
+  },
+};
+
+describe("a snapshot that copies files (S22)", () => {
+  for (const [what, damage] of Object.entries(DAMAGES))
+    it(`lets both members heal if ${what} was damaged at the sender, who no longer leads`, () =>
+      simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
+        const [receiver = "", other = ""] = cluster.others(sender);
+        await leaveBehind(cluster, receiver);
+        const healed = whoSays(cluster, /the store is whole again/);
+        const receiving = whoSays(cluster, /receiving a snapshot of/);
+        // A last checkpoint could otherwise merge the damaged tables away.
+        await pause(300);
+        damage(cluster, sender);
+        cluster.machine(receiver).disk.syncMs = 100;
+        cluster.launch(receiver);
+        await until("the files are on their way", () => receiving.length > 0, { everyMs: 1 });
+        // The receiver would first ask the leader for records, which would reveal the damage too.
+        await (await cluster.connect()).members.transferLeadership({ to: other });
+        await until("both have healed", () => healed.includes(sender) && healed.includes(receiver));
+        expect(healed).to.not.include(other);
+        await expectWhole(cluster);
+      }));
+
+  it("is verified after a restart, and is reported and not sent on until then", () =>
+    simulate({ settings: SETTINGS }, async (cluster, { name: first }) => {
+      const [second = "", third = ""] = cluster.others(first);
+      await leaveBehind(cluster, second);
+      const senders = whoSays(cluster, /sending a snapshot .*, as files/);
+      const verified = whoSays(cluster, /verified the store's files/);
+      await cluster.start(second);
+      await expectWhole(cluster);
+      expect([senders, verified]).to.deep.equal([[first], [second]]);
+
+      // A verification that fails for another reason than damage is repeated after a minute. Here the mark cannot go.
+      await cluster.stop(second);
+      const { disk } = cluster.machine(second);
+      const store = `${GROUP}/${cluster.files(second, "groups/1").find((file) => file.startsWith("store-"))}`;
+      disk.link(new File(), `${store}/unverified`);
+      const remove = disk.remove.bind(disk);
+      disk.remove = (path) => (path.endsWith("/unverified") ? expect.fail("EIO") : remove(path));
+      await cluster.start(second);
+      expect(await cluster.status(second)).to.include({ unverified: true, voting: true });
+      await (await cluster.connect()).members.transferLeadership({ to: second });
+      await leaveBehind(cluster, third);
+      await cluster.start(third);
+      expect(await cluster.metric(third, "raftkv_snapshots_received_total")).to.equal(1);
+      expect(senders).to.deep.equal([first]);
+      disk.remove = remove;
+      await cluster.stop(second);
+      await cluster.start(second);
+      await expectWhole(cluster);
+      expect(verified).to.deep.equal([second, second]);
+    }));
+
+  it("is not taken by a member that would not heal", () =>
+    simulate({ settings: { ...SETTINGS, maxHealings: 0 } }, async (cluster, { name: sender }) => {
+      const [receiver = ""] = cluster.others(sender);
+      await leaveBehind(cluster, receiver);
+      const senders = whoSays(cluster, /sending a snapshot of index \d+ to \w+$/);
+      await cluster.start(receiver);
+      expect(senders).to.deep.equal([sender]);
+    }));
+
+  for (const side of ["receiver", "sender"] as const)
+    for (const stride of [13, 1])
+      it(`leaves the old store or the new one if the ${side} loses power at any sync${stride === 1 ? " @long" : ""}`, async () => {
+        for (let [step, hasStruck] = [stride >> 1, true]; hasStruck; step += stride) {
+          hasStruck = false;
+          await simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
+            const [receiver = ""] = cluster.others(sender);
+            await leaveBehind(cluster, receiver);
+            const victim = cluster.machine(side === "sender" ? sender : receiver);
+            const receiving = whoSays(cluster, /receiving a snapshot of/);
+            const verified = whoSays(cluster, /verified the store's files/);
+            const damaged = whoSays(cluster, /has stopped serving/);
+            let syncs = 0;
+            cluster.machine(receiver).disk.onSync = () => {
+              if (receiving.length === 0 || verified.length > 0 || syncs++ !== step) return;
+              cluster.world.at(cluster.world.nowMs, () => {
+                victim.losePower();
+                hasStruck = true;
+              });
+            };
+            cluster.launch(receiver);
+            await until("the power is cut, or the copy verified", () => hasStruck || verified.length > 0);
+            if (hasStruck) await cluster.start(victim.name);
+            await expectWhole(cluster);
+            expect(damaged).to.deep.equal([]);
+          });
+          expect(hasStruck || step > 10, "a transfer has more than ten syncs").to.equal(true);
+        }
+      });
+});

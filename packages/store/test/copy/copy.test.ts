@@ -1,0 +1,188 @@
+import { existsSync } from "node:fs";
+import { readFile, readdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { byTier, codeOf, until } from "@raftkv/kit";
+import { installSnapshot, levelTableBlocks } from "@raftkv/store";
+import type { Store } from "@raftkv/store";
+import { CopyWriter } from "@raftkv/store/internal";
+import type { CopyReader } from "@raftkv/store/internal";
+import { expect } from "chai";
+import { encodeCopyChunk } from "../../dist/copy/copy-chunk.js";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectContents } from "../support/expect-contents.js";
+import { whenCollected } from "../support/expect-records.js";
+import { withFlippedBit } from "../support/flipped-bit.js";
+import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog, stamped } from "../support/log.js";
+import { Random, withSeeds } from "../support/random.js";
+import { locationOf } from "../support/raw-records.js";
+
+const noRest = (): Promise<void> => Promise.resolve();
+
+async function chunksOf(reader: CopyReader, between = noRest): Promise<Buffer[]> {
+  const chunks: Buffer[] = [];
+  for (let chunk = await reader.chunk(0); chunk !== null; chunk = await reader.chunk(chunks.length)) {
+    reader.release(chunks.push(chunk));
+    await between();
+  }
+  await reader.close();
+  return chunks;
+}
+
+/** Returns a new directory in which the copy is installed. */
+async function installed(chunks: readonly Buffer[]): Promise<string> {
+  const directory = await makeDirectory();
+  const writer = await CopyWriter.create(directory);
+  for (const chunk of chunks) await writer.add(chunk);
+  await writer.finish();
+  await installSnapshot(directory);
+  return directory;
+}
+
+describe("A copy of the store's files (S22)", () => {
+  afterEach(removeDirectories);
+
+  async function filled(): Promise<{ source: Store; location: string }> {
+    const directory = await makeDirectory();
+    const source = await openWithGroup(directory);
+    const puts = Array.from({ length: 50 }, (_, at) => ({
+      kind: "put" as const,
+      key: Buffer.from(`k${at}`),
+      value: Buffer.alloc(100, at),
+      lease: 0,
+    }));
+    await applyTo(source, puts, puts.length);
+    await source.checkpoint(durableNow);
+    return { source, location: await locationOf(directory) };
+  }
+
+  it("opens at its checkpoint, although the sender writes, merges and collects all the while", () =>
+    withSeeds(byTier(2, 60), async (random) => {
+      const operations = stamped(randomLog(random, 600), random.below(600));
+      const model = modelOf(operations);
+      // Tiny buffers make flushes of changes that are beyond the checkpoint, and merges that delete pinned files.
+      const source = await openWithGroup(await makeDirectory(), { memtableBytesMax: 4_096 });
+      for (let to = 25; to <= 300; to += 25) {
+        await applyInSplits(source, operations, to, random);
+        if (random.chance(0.7)) await source.checkpoint(durableNow);
+      }
+      const reader = await source.openCopy(async () => {
+        // A store that begins to have stamps waits for this checkpoint.
+        if (source.isStamped) await applyInSplits(source, operations, 340, random);
+      });
+      const chunks = await chunksOf(reader, async () => {
+        await applyInSplits(source, operations, Math.min(600, source.applied.index + 20), random);
+        await source.checkpoint(durableNow);
+      });
+      await source.close();
+
+      const copy = await openWithGroup(await installed(chunks));
+      expect([reader.position.index, copy.applied.index]).to.deep.equal([300, 300]);
+      await expectContents(copy, model, random);
+      await applyInSplits(copy, operations, 600, random);
+      await copy.checkpoint(durableNow);
+      await whenCollected(copy);
+      await expectContents(copy, model, random);
+      await copy.verifyFiles(noRest);
+      await copy.close();
+    }));
+
+  it("keeps its tables through a merge, and frees them when it is closed", async () => {
+    const directory = await makeDirectory();
+    const source = await openWithGroup(directory);
+    // The marks of a lease sort before all history, so every table overlaps the others, and LevelDB merges them.
+    const value = Buffer.alloc(100);
+    const puts = Array.from({ length: 30 }, (_, at) => ({ kind: "put" as const, key: Buffer.of(at), value, lease: 1 }));
+    const flushUpTo = async (last: number): Promise<void> => {
+      for (let index = source.applied.index + 1; index <= last; index += 1) {
+        await applyTo(source, puts, index);
+        await source.checkpoint(durableNow);
+      }
+    };
+    await flushUpTo(3);
+    const location = await locationOf(directory);
+    const pinned = (await readdir(location)).filter((name) => name.endsWith(".ldb"));
+    const reader = await source.openCopy(durableNow);
+    await flushUpTo(15);
+    const chunks = await chunksOf(reader);
+    await flushUpTo(30);
+    await until("a pinned table is gone", () => pinned.some((name) => !existsSync(join(location, name))));
+    await source.close();
+    const copy = await openWithGroup(await installed(chunks));
+    await expectContents(copy, modelOf(puts), new Random(1));
+    await copy.close();
+  });
+
+  it("counts as unverified until it has been read whole, also after a restart", async () => {
+    const { source } = await filled();
+    const directory = await installed(await chunksOf(await source.openCopy(durableNow)));
+    await source.close();
+    const verdicts = [];
+    for (const rest of [() => Promise.reject(new Error("killed")), noRest, noRest]) {
+      const copy = await openWithGroup(directory);
+      verdicts.push(copy.isVerified);
+      await copy.verifyFiles(rest).catch(() => undefined);
+      await copy.close();
+    }
+    expect(verdicts).to.deep.equal([false, false, true]);
+  });
+
+  it("is refused if a bit flips on the way, in any file or header, or a chunk is left out", async () => {
+    const { source } = await filled();
+    const chunks = await chunksOf(await source.openCopy(durableNow));
+    await source.close();
+    const directory = await makeDirectory();
+    const writer = await CopyWriter.create(directory);
+    for (const [number, chunk] of chunks.entries()) {
+      const bytes = [...Array(30).keys(), chunk.length >> 1, chunk.length - 1];
+      const wrong = bytes.map((at) => withFlippedBit(chunk, 8 * at));
+      for (const other of [...wrong, ...chunks.slice(number + 1)])
+        expect(await codeOf(writer.add(other))).to.equal("SNAPSHOT_DAMAGED");
+      await writer.add(chunk);
+    }
+    await writer.abort();
+    expect(await readdir(directory)).to.deep.equal([]);
+  });
+
+  it("can name no file outside the new store, and not the one whose path LevelDB follows", async () => {
+    const writer = await CopyWriter.create(await makeDirectory());
+    for (const name of ["../checkpoint", "/tmp/1.ldb", "tables/../../1.ldb", "1.ldb\n", "CURRENT", "unverified", ""]) {
+      const chunk = await encodeCopyChunk({ number: 0, name, endsFile: true }, 0, noRest);
+      expect(await codeOf(writer.add(chunk)), name).to.equal("SNAPSHOT_DAMAGED");
+    }
+    await writer.abort();
+  });
+
+  for (const place of ["data", "filter", "metaindex", "index", "footer", "table's block", "table's footer"]) {
+    it(`is found damaged, like its sender, after a bit has flipped there: ${place}`, async () => {
+      const { location, source } = await filled();
+      const names = await readdir(location, { recursive: true });
+      const isSorted = place.startsWith("table");
+      const path = join(location, names.find((name) => name.endsWith(isSorted ? ".table" : ".ldb")) ?? "");
+      const bytes = await readFile(path);
+      const blocks = isSorted ? [] : levelTableBlocks(bytes, path);
+      const at = place.endsWith("footer") ? bytes.length - 1 : (blocks.find(({ kind }) => kind === place)?.to ?? 50) - 1;
+      await writeFile(path, withFlippedBit(bytes, 8 * at), { flag: "r+" });
+      const directory = await installed(await chunksOf(await source.openCopy(durableNow)));
+      const verifyCopy = async (): Promise<void> => {
+        const copy = await openWithGroup(directory);
+        await copy.verifyFiles(noRest).finally(() => copy.close());
+      };
+      expect(await codeOf(verifyCopy())).to.equal("STORE_CORRUPT");
+      expect(await codeOf(source.verifyFiles(noRest))).to.equal("STORE_CORRUPT");
+      await source.close();
+    });
+  }
+
+  it("is not opened if LevelDB's manifest is damaged, and is in doubt once a file cannot be read", async () => {
+    const { location, source } = await filled();
+    const names = await readdir(location);
+    const pathOf = (pattern: RegExp): string => join(location, names.find((name) => pattern.test(name)) ?? "");
+    await writeFile(pathOf(/\.ldb$/), "short");
+    const reader = await source.openCopy(durableNow);
+    expect(await reader.chunk(0).catch(() => source.isVerified)).to.equal(false);
+    await reader.close();
+    await writeFile(pathOf(/^MANIFEST/), withFlippedBit(await readFile(pathOf(/^MANIFEST/)), 800), { flag: "r+" });
+    expect(await source.openCopy(durableNow).catch(String)).to.include("the manifest");
+    await source.close();
+  });
+});
