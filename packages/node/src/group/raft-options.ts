@@ -1,6 +1,6 @@
 // Derives the Raft core's options and timings from the node's settings, and decides how long an idle server may sleep.
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
-import type { RaftOptions, RaftRestart, RaftStatus, ServerId } from "raft-ts";
+import type { Configuration, RaftOptions, RaftStatus, ServerId } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import type { NodeOptions } from "../settings/options.js";
@@ -29,14 +29,15 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
 }
 
 /**
- * Returns how many ticks of its first election timeout a server skips, so that a new cluster elects a leader quickly.
+ * Returns how many ticks of its first election timeout a server skips, so that a cluster that starts elects quickly.
  *
- * A server in term 0 has never seen a leader, so it skips the fixed part of the timeout and waits only for the random
+ * A server that starts knows of no leader, so it skips the fixed part of the timeout and waits only for the random
  * part. If a leader does exist, the early pre-vote fails harmlessly (R4). The skip is capped at the default timeout, so
  * that a server configured with a longer timeout still campaigns later than the others.
  */
-export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { hardState }: RaftRestart): number {
-  if (hardState.currentTerm > 0) return 0;
+export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { lease }: Configuration): number {
+  // With leader leases, a restarted server may still owe its leader a whole timeout (R19).
+  if (lease) return 0;
   return Math.min(raft.electionTimeoutTicks - 1, Math.floor(KNOBS.electionTimeoutMs.default / tickMs));
 }
 

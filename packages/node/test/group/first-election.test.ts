@@ -1,21 +1,21 @@
 import { expect } from "chai";
-import type { RaftOptions, RaftRestart } from "raft-ts";
+import type { Configuration, RaftOptions } from "raft-ts";
 import { skippedTicks } from "../../dist/group/raft-options.js";
 import type { NodeOptions } from "../../dist/settings/options.js";
 
 describe("skippedTicks", () => {
-  const skipped = (currentTerm: number, electionTimeoutTicks: number): number =>
+  const skipped = (electionTimeoutTicks: number, lease: object | null = null): number =>
     skippedTicks(
       { tickMs: 10 } as NodeOptions,
       { electionTimeoutTicks } as RaftOptions,
-      { hardState: { currentTerm } } as RaftRestart,
+      { lease } as Configuration,
     );
 
-  it("skips all but one tick of the election timeout in term 0, and at most the default 50 ticks", () => {
-    expect([9, 50, 300].map((ticks) => skipped(0, ticks))).to.deep.equal([8, 49, 50]);
+  it("skips all but one tick of the election timeout, and at most the default 50 ticks", () => {
+    expect([9, 50, 300].map((ticks) => skipped(ticks))).to.deep.equal([8, 49, 50]);
   });
 
-  it("skips nothing in a later term, when a leader may still be serving", () => {
-    expect(skipped(1, 50)).to.equal(0);
+  it("R19: skips nothing with leader leases", () => {
+    expect(skipped(50, { electionTimeoutMicros: 500_000, marginPercent: 10 })).to.equal(0);
   });
 });

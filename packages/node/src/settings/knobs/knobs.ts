@@ -215,7 +215,7 @@ export const KNOBS = {
     unit: "bytes",
     zero: "auto",
     description:
-      "total bandwidth for sending snapshots; with auto or no setting, a member's is unlimited if it is overdue or no client is active",
+      "total bandwidth for sending snapshots; with auto or no setting, a member's is unlimited if it copies files, is overdue or no client is active",
   },
   snapshotIdleMs: {
     default: 10_000,
