@@ -23,8 +23,8 @@ const RUNS = {
   returning: {
     name: "returning",
     script: "returning/main.js",
-    minutes: 12,
-    args: "--only small,large,flood",
+    minutes: 20,
+    args: "--only small,stored,large,flood",
   },
   sizes: {
     name: "compare",

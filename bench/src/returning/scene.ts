@@ -14,6 +14,8 @@ export interface Scene {
   readonly title: string;
   readonly load: Pick<Job, "clients" | "keys" | "ratePerSecond" | "valueBytes"> & Partial<Job>;
   readonly historySeconds: number;
+  /** This many other keys of 256 bytes are stored before the load begins. */
+  readonly storedKeys?: number;
   /** The seconds at which a follower dies and returns, a second member dies, and the run ends. */
   readonly at: Readonly<Record<"kill" | "start" | "secondKill" | "end", number>>;
   readonly second: "leader" | "follower";
@@ -25,6 +27,14 @@ export const SCENES = {
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
     at: { kill: 5, start: 35, secondKill: 55, end: 70 },
+    second: "follower",
+  },
+  stored: {
+    title: "the same, with a million keys stored",
+    load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
+    historySeconds: 3_600,
+    storedKeys: 1_000_000,
+    at: { kill: 5, start: 35, secondKill: 85, end: 100 },
     second: "follower",
   },
   large: {
@@ -58,9 +68,10 @@ export interface Figures {
 
 export async function playScene(
   running: RunningSide,
-  { at, load, second }: Scene,
+  { at, load, second, storedKeys = 0 }: Scene,
   { onSecond, signal }: { readonly onSecond: (second: number) => void; readonly signal: AbortSignal },
 ): Promise<Figures> {
+  if (storedKeys > 0) await fill(running, { firstKey: load.keys, keys: storedKeys }, signal);
   const leader = await running.leader();
   const [away = "", other = ""] = [...running.pids().keys()].filter((name) => name !== leader);
   const [survivor, doomed] = second === "leader" ? [other, leader] : [leader, other];
@@ -105,6 +116,28 @@ export async function playScene(
       totals,
     };
   });
+}
+
+async function fill(
+  running: RunningSide,
+  keys: Pick<Job, "firstKey" | "keys">,
+  signal: AbortSignal,
+): Promise<void> {
+  const job = {
+    ...JOB_DEFAULTS,
+    ...keys,
+    mode: "fill",
+    clients: 256,
+    connections: 4,
+    valueBytes: 256,
+  } as const;
+  const hooks = { onMeasuring() {}, onRecovered() {}, onProgress() {} };
+  const { errors } = await withLoaders(
+    running.loaderOf([await running.leader()]),
+    { count: 1, signal },
+    (loaders) => loaders.run(job, hooks),
+  );
+  if (Object.keys(errors).length > 0) throw new SideError(`the fill has failed: ${JSON.stringify(errors)}`);
 }
 
 interface Return {

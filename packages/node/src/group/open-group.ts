@@ -56,7 +56,11 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
     const restart = await (replica === null ? recoverWitness(host) : recoverReplica(host, replica));
     const coreOptions = raftOptions(options, record, log.epoch);
     const raft = new Raft<LogProposal>(coreOptions, restart);
-    for (let ticksLeft = skippedTicks(options, coreOptions, raft.configuration); ticksLeft > 0; ticksLeft -= 1)
+    for (
+      let ticksLeft = skippedTicks(options, coreOptions, raft.configuration);
+      ticksLeft > 0;
+      ticksLeft -= 1
+    )
       raft.step({ kind: "tick" });
     const group = new Group(host, {
       raft,

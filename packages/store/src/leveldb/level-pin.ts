@@ -33,7 +33,9 @@ export async function pinLevelFiles(level: LevelDatabase): Promise<PinnedFiles> 
     await pin();
     // LevelDB lists a table a moment before an iterator would pin it, so the newest tables are read first.
     const tables = [...manifest.tables.values()].sort((a, b) => b.number - a.number);
-    const files = tables.map(({ bytes, number }) => fileOnDisk(level.location, levelTableName(number), bytes));
+    const files = tables.map(({ bytes, number }) =>
+      fileOnDisk(level.location, levelTableName(number), bytes),
+    );
     return { files: [...files, fileOnDisk(level.location, basename(path), manifest.readBytes)], release };
   } catch (error) {
     await release();

@@ -74,11 +74,9 @@ export class SnapshotReader {
   }
 
   #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
-    const request = this.#lastRequest
-      .then(read)
-      .catch((error: unknown) => {
-        throw this.#onError(error);
-      });
+    const request = this.#lastRequest.then(read).catch((error: unknown) => {
+      throw this.#onError(error);
+    });
     this.#lastRequest = request.catch((error: unknown) => {
       this.#failure ??= asError(error);
     });

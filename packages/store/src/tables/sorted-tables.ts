@@ -201,7 +201,9 @@ export class SortedTables implements Records {
   /** Pins the tables and their manifest (S22). */
   pinFiles(): PinnedFiles {
     const view = this.#retainedView();
-    const tables = view.tables.map((table) => heldFile(`tables/${table.number}.table`, table.size.bytes, table.read.bind(table)));
+    const tables = view.tables.map((table) =>
+      heldFile(`tables/${table.number}.table`, table.size.bytes, table.read.bind(table)),
+    );
     const manifest = fileInMemory("tables/manifest", encodeManifest(this.#manifestOf(view.tables)));
     return { files: [...tables, manifest], release: () => releaseView(view) };
   }

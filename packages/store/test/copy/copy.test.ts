@@ -12,7 +12,15 @@ import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectContents } from "../support/expect-contents.js";
 import { whenCollected } from "../support/expect-records.js";
 import { withFlippedBit } from "../support/flipped-bit.js";
-import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog, stamped } from "../support/log.js";
+import {
+  applyInSplits,
+  applyTo,
+  durableNow,
+  modelOf,
+  openWithGroup,
+  randomLog,
+  stamped,
+} from "../support/log.js";
 import { Random, withSeeds } from "../support/random.js";
 import { locationOf } from "../support/raw-records.js";
 
@@ -91,7 +99,12 @@ describe("A copy of the store's files (S22)", () => {
     const source = await openWithGroup(directory);
     // The marks of a lease sort before all history, so every table overlaps the others, and LevelDB merges them.
     const value = Buffer.alloc(100);
-    const puts = Array.from({ length: 30 }, (_, at) => ({ kind: "put" as const, key: Buffer.of(at), value, lease: 1 }));
+    const puts = Array.from({ length: 30 }, (_, at) => ({
+      kind: "put" as const,
+      key: Buffer.of(at),
+      value,
+      lease: 1,
+    }));
     const flushUpTo = async (last: number): Promise<void> => {
       for (let index = source.applied.index + 1; index <= last; index += 1) {
         await applyTo(source, puts, index);
@@ -145,7 +158,15 @@ describe("A copy of the store's files (S22)", () => {
 
   it("can name no file outside the new store, and not the one whose path LevelDB follows", async () => {
     const writer = await CopyWriter.create(await makeDirectory());
-    for (const name of ["../checkpoint", "/tmp/1.ldb", "tables/../../1.ldb", "1.ldb\n", "CURRENT", "unverified", ""]) {
+    for (const name of [
+      "../checkpoint",
+      "/tmp/1.ldb",
+      "tables/../../1.ldb",
+      "1.ldb\n",
+      "CURRENT",
+      "unverified",
+      "",
+    ]) {
       const chunk = await encodeCopyChunk({ number: 0, name, endsFile: true }, 0, noRest);
       expect(await codeOf(writer.add(chunk)), name).to.equal("SNAPSHOT_DAMAGED");
     }
@@ -160,7 +181,9 @@ describe("A copy of the store's files (S22)", () => {
       const path = join(location, names.find((name) => name.endsWith(isSorted ? ".table" : ".ldb")) ?? "");
       const bytes = await readFile(path);
       const blocks = isSorted ? [] : levelTableBlocks(bytes, path);
-      const at = place.endsWith("footer") ? bytes.length - 1 : (blocks.find(({ kind }) => kind === place)?.to ?? 50) - 1;
+      const at = place.endsWith("footer")
+        ? bytes.length - 1
+        : (blocks.find(({ kind }) => kind === place)?.to ?? 50) - 1;
       await writeFile(path, withFlippedBit(bytes, 8 * at), { flag: "r+" });
       const directory = await installed(await chunksOf(await source.openCopy(durableNow)));
       const verifyCopy = async (): Promise<void> => {
@@ -176,12 +199,15 @@ describe("A copy of the store's files (S22)", () => {
   it("is not opened if LevelDB's manifest is damaged, and is in doubt once a file cannot be read", async () => {
     const { location, source } = await filled();
     const names = await readdir(location);
-    const pathOf = (pattern: RegExp): string => join(location, names.find((name) => pattern.test(name)) ?? "");
+    const pathOf = (pattern: RegExp): string =>
+      join(location, names.find((name) => pattern.test(name)) ?? "");
     await writeFile(pathOf(/\.ldb$/), "short");
     const reader = await source.openCopy(durableNow);
     expect(await reader.chunk(0).catch(() => source.isVerified)).to.equal(false);
     await reader.close();
-    await writeFile(pathOf(/^MANIFEST/), withFlippedBit(await readFile(pathOf(/^MANIFEST/)), 800), { flag: "r+" });
+    await writeFile(pathOf(/^MANIFEST/), withFlippedBit(await readFile(pathOf(/^MANIFEST/)), 800), {
+      flag: "r+",
+    });
     expect(await source.openCopy(durableNow).catch(String)).to.include("the manifest");
     await source.close();
   });

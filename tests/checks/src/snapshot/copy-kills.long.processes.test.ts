@@ -18,7 +18,9 @@ describe("real nodes that are killed while one copies the other's files (S22)", 
       const client = await nodes.connect();
       const groupOf = (name: string): string => join(nodes.dataDir(name), "groups", "1");
       const putSome = (bytes: number): Promise<unknown> =>
-        Promise.all(Array.from({ length: 50 }, (_, at) => client.put(`k${bytes}/${at}`, Buffer.alloc(bytes))));
+        Promise.all(
+          Array.from({ length: 50 }, (_, at) => client.put(`k${bytes}/${at}`, Buffer.alloc(bytes))),
+        );
       await putSome(24_000);
       for (const step of STEPS) {
         const { lastIndex, name: sender } = await nodes.settled();
@@ -26,7 +28,9 @@ describe("real nodes that are killed while one copies the other's files (S22)", 
         await nodes.kill(receiver);
         await until("only a snapshot can bring it back", async () => {
           await putSome(1);
-          const firsts = [sender, other].map((name) => metricOf(nodes.endpoint(name), "raftkv_raft_first_index"));
+          const firsts = [sender, other].map((name) =>
+            metricOf(nodes.endpoint(name), "raftkv_raft_first_index"),
+          );
           return Math.min(...(await Promise.all(firsts))) > lastIndex + 1;
         });
         const pids = { receiver: nodes.spawn(receiver), sender: (await nodes.status(sender)).pid };

@@ -7,7 +7,8 @@ import { expectEqual, outrunStopped, putMany } from "../../support/simulated.js"
 const SETTINGS = { checkpointEntries: 50, checkpointIntervalMs: 100, logKeepEntries: 10 };
 const GROUP = `${DATA_DIR}/groups/1`;
 
-const pathsOf = (cluster: SimulatedCluster, name: string): string[] => cluster.machine(name).disk.paths(GROUP);
+const pathsOf = (cluster: SimulatedCluster, name: string): string[] =>
+  cluster.machine(name).disk.paths(GROUP);
 const isMarked = (cluster: SimulatedCluster, name: string): boolean =>
   pathsOf(cluster, name).some((path) => path.endsWith("/unverified"));
 
@@ -33,7 +34,8 @@ async function leaveBehind(cluster: SimulatedCluster, name: string): Promise<voi
 async function expectWhole(cluster: SimulatedCluster): Promise<void> {
   await expectEqual(cluster, await putMany(cluster, 1));
   for (const name of cluster.names) {
-    const others = (): string[] => cluster.files(name, "groups/1").filter((file) => !/^(checkpoint|running)$/.test(file));
+    const others = (): string[] =>
+      cluster.files(name, "groups/1").filter((file) => !/^(checkpoint|running)$/.test(file));
     await until(`${name} has one verified store`, () => others().length === 1 && !isMarked(cluster, name));
   }
 }
