@@ -16,7 +16,7 @@ export type { JobInfo, JobState } from "./queue/job-info.js";
 export { isNameInLine } from "./queue/lines.js";
 export { listSchedules } from "./queue/schedules.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";
-export { toOperation, txn } from "./model/txn.js";
+export { toOperation, txn, withAll } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
 export { patiently, willPass } from "./base/passing.js";
 export { connectOnly } from "./connect.js";

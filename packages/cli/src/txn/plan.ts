@@ -1,5 +1,6 @@
 import type * as clientPackage from "@raftkv/client";
 import type { Client, Operation, Range, Txn } from "@raftkv/client";
+import type { withAll } from "@raftkv/client/internal";
 import { usageError } from "../base/errors.js";
 import type { CliError } from "../base/errors.js";
 
@@ -71,7 +72,7 @@ export function badTxn(where: string, what: string): CliError {
   return usageError(`the transaction on standard input, ${where}: ${what}`, "BAD_INPUT");
 }
 
-type ClientPackage = typeof clientPackage;
+type ClientPackage = typeof clientPackage & { readonly withAll: typeof withAll };
 
 function compareOf({ compare }: ClientPackage, plan: ComparePlan) {
   const method = RELATIONS[plan.relation];
@@ -112,13 +113,14 @@ function operationOf(library: ClientPackage, plan: OperationPlan): Operation<Uin
 }
 
 function fillTxn(library: ClientPackage, txn: Txn<Uint8Array>, plan: TxnPlan): Txn<Uint8Array> {
-  return txn
-    .if(...plan.compares.map((compare) => compareOf(library, compare)))
-    .then(...plan.then.map((operation) => operationOf(library, operation)))
-    .else(...plan.else.map((operation) => operationOf(library, operation)));
+  const compares = plan.compares.map((compare) => compareOf(library, compare));
+  const branch = (plans: TxnPlan["then"]) => plans.map((operation) => operationOf(library, operation));
+  return library.withAll(txn, compares, branch(plan.then), branch(plan.else));
 }
 
 export async function txnOf(client: Client, plan: TxnPlan): Promise<{ readonly txn: Txn<Uint8Array> }> {
+  const { withAll } = await import("@raftkv/client/internal");
+  const library = { ...(await import("@raftkv/client")), withAll };
   // A Txn has a `then` method, so `await` would mistake it for a promise. Wrapping it in an object prevents that.
-  return { txn: fillTxn(await import("@raftkv/client"), client.txn<Uint8Array>(), plan) };
+  return { txn: fillTxn(library, client.txn<Uint8Array>(), plan) };
 }

@@ -17,6 +17,9 @@ export interface TxnResult<K extends Bytes = Bytes> {
   readonly results: readonly OperationResult<K>[];
 }
 
+/** `withAll` passes at most this many arguments in one call. */
+const SLICE = 16_384;
+
 type Commit = (transaction: Transaction, options: RequestOptions) => Promise<unknown>;
 
 /** An immutable transaction builder, whose methods return a new builder. `K` is the type of its keys. */
@@ -86,6 +89,20 @@ export class Txn<K extends Bytes = Bytes> {
 /** Starts a nested transaction, to be passed to `then` or `else`. */
 export function txn<K extends Bytes = Bytes>(): Txn<K> {
   return new Txn<K>(null);
+}
+
+/** Adds lists of any length, which would overflow the stack as the arguments of one call. */
+export function withAll<K extends Bytes>(
+  start: Txn<K>,
+  compares: readonly Compare[],
+  then: readonly (Operation<K> | Txn<K>)[],
+  otherwise: readonly (Operation<K> | Txn<K>)[] = [],
+): Txn<K> {
+  let all = start;
+  for (let at = 0; at < compares.length; at += SLICE) all = all.if(...compares.slice(at, at + SLICE));
+  for (let at = 0; at < then.length; at += SLICE) all = all.then(...then.slice(at, at + SLICE));
+  for (let at = 0; at < otherwise.length; at += SLICE) all = all.else(...otherwise.slice(at, at + SLICE));
+  return all;
 }
 
 /** Rejects `await txn` without `commit()`. `await` passes two callbacks to `then`, and would otherwise hang. */

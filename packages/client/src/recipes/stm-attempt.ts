@@ -7,6 +7,7 @@ import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
+import { withAll } from "../model/txn.js";
 import { KeyValue } from "../model/key-value.js";
 import type { Lease } from "../model/lease.js";
 import { append, compare, del, get, increment, put, toLeaseId } from "../model/operations.js";
@@ -212,8 +213,7 @@ export class Attempt implements Stm {
   async commit(options: RequestOptions): Promise<boolean> {
     const { compares, operations } = this.changes();
     if (operations.length === 0) return true;
-    const txn = this.#client.txn().if(...compares);
-    return (await txn.then(...operations).commit(options)).succeeded;
+    return (await withAll(this.#client.txn(), compares, operations).commit(options)).succeeded;
   }
 
   #readConditions(): Compare[] {
@@ -276,7 +276,7 @@ export class Attempt implements Stm {
 
   /** Returns the current revision if every key that was read is unchanged, and throws `compacted` otherwise. */
   async #advanceSnapshot(compacted: RaftKvError): Promise<{ readonly revision: number }> {
-    const check = this.#client.txn().if(...this.#readConditions());
+    const check = withAll(this.#client.txn(), this.#readConditions(), []);
     const result = await check.commit(this.#options()).catch(() => null);
     if (result?.succeeded !== true) throw compacted;
     return result;

@@ -34,6 +34,13 @@ describe("client.stm", () => {
     expect([...cluster.state.keys.keys()]).to.have.members(["b", "sum"]);
   });
 
+  it("names the limit for more writes than a function takes arguments @long", async () => {
+    const writing = client.stm((tx) => {
+      for (let key = 0; key < 150_000; key++) tx.delete(String(key));
+    });
+    expect((await failure(writing, "TOO_LARGE")).message).to.contain("150000 operations");
+  });
+
   it("reads its own last write of each key, whether the key is a string or bytes", async () => {
     const { id: lease } = await client.lease({ ttlSeconds: 60 });
     await client.stm(async (tx) => {

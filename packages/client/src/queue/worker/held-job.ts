@@ -5,7 +5,7 @@ import { asBuffer } from "../../base/key-value-forms.js";
 import { compare, del, get, put } from "../../model/operations.js";
 import type { JobOperation, Operation } from "../../model/operations.js";
 import { encodeJson } from "../../model/schema.js";
-import { toOperation, txn } from "../../model/txn.js";
+import { toOperation, txn, withAll } from "../../model/txn.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";
 import { pause, willPass } from "../../base/passing.js";
 import { found } from "../context.js";
@@ -256,9 +256,7 @@ export class HeldJob {
     reads: readonly Compare[] = [],
     keys?: ReadonlyMap<string, boolean>,
   ): Promise<Ending> {
-    const end = txn()
-      .if(this.#isUnchanged(), ...reads)
-      .then(...writes);
+    const end = withAll(txn(), [this.#isUnchanged(), ...reads], writes);
     // If a compare fails, reading the entry shows whether it was the entry or one of `reads` that changed.
     const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
     const result = await this.#epoch.batcher.commit({ operation, keys });

@@ -6,12 +6,12 @@ const at = (file: string): string => `client/src/queue/worker/${file}.ts`;
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutant("C15", "a job ends without the compare on its claim", at("batcher"), [".if(this.#isAlive)", ""]),
   mutant("C15", "a job ends without the compare on its entry", at("held-job"), [
-    ".if(this.#isUnchanged(), ...reads)",
-    ".if(...reads)",
+    "[this.#isUnchanged(), ...reads]",
+    "reads",
   ]),
   mutant("C15", "a job ends although the handler's reads have changed", at("held-job"), [
-    ".if(this.#isUnchanged(), ...reads)",
-    ".if(this.#isUnchanged())",
+    "[this.#isUnchanged(), ...reads]",
+    "[this.#isUnchanged()]",
   ]),
   mutant("C15", "the loser of a claim runs the job too", at("claimed-jobs"), ["key !== claim.key", "false"]),
   mutant("C15", "a claim is deleted while it holds a job", at("claimed-jobs"), [
