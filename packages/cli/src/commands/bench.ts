@@ -50,6 +50,7 @@ async function planOf(argv: BenchArguments): Promise<Plan> {
   if (callers > CALLERS_MAX) throw usageError(`--callers is ${callers}, but must be at most ${CALLERS_MAX}`);
   if (callers * valueBytes > IN_FLIGHT_BYTES_MAX)
     throw usageError(`--callers times --value-size must be at most ${shownSize(IN_FLIGHT_BYTES_MAX)}`);
+  // An undelete recognizes the keys by this form (`BENCH_KEY` in the client).
   const prefix = `${textArgument("--prefix", argv.prefix)}bench-${randomBytes(6).toString("hex")}/`;
   return {
     callers,

@@ -38,6 +38,15 @@ describe("raftkv bench", () => {
     expect([code, await client.count({ prefix: "" }), await client.leases()]).to.deep.equal([0, 1, []]);
   });
 
+  it("measures a put however slowly it runs, and does not stop a later undelete", async () => {
+    const { bench, client } = await prepare();
+    const since = new Date();
+    await client.put("orders/1", "open");
+    expect(String((await bench("--time 50ms --rate 1")).out)).to.match(/^1 puts .*^PASSED/ms);
+    await client.delete("orders/1");
+    expect(await client.undelete({ prefix: "" }, { since })).to.deep.include({ keys: ["orders/1"] });
+  });
+
   it("exits with 3, and blames nobody, if its lease ends", async () => {
     const { bench, client, loaded } = await prepare();
     const running = bench("--time 1h");

@@ -21,6 +21,8 @@ const STEP_KEY_BYTES_MAX = 256 * 1024;
 /** Matches the keys of a queue in any namespace, as docs/reference/queues.md describes them. */
 export const QUEUE_KEY =
   /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
+/** Matches the temporary keys of `raftkv bench`, which nobody wants back. */
+const BENCH_KEY = /bench-[0-9a-f]{12}\/\d+$/;
 
 /**
  * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to
@@ -97,10 +99,13 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
   // The steps of a revert are always partial, because some skipped keys are no conflict for it (see `stopsRevert`).
   // Whether a conflict stops the whole procedure depends on `mode.isPartial` alone.
   const isPartial = mode.isPartial || isRevert(query);
+  // A period may include a bench, whose leased keys must not stop the others. A partial run lists them as skipped.
+  const isLeftOut = ({ key, verdict }: CheckedChange): boolean =>
+    verdict === "lease" && query.revision === 0 && !mode.isPartial && BENCH_KEY.test(nameOf(key));
   const tally = new Tally();
   const { changesToRevert, skipped } = tally;
   for await (const { changes } of pages(source, query)) {
-    for (const change of changes) tally.addChecked(change, query);
+    for (const change of changes) if (!isLeftOut(change)) tally.addChecked(change, query);
     onProgress?.({ checked: tally.checked, total: null, done: tally.done });
   }
   if (isDryRun)

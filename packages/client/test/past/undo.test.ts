@@ -139,6 +139,16 @@ describe("runUndo", () => {
     expect(withLease).to.deep.include({ steps: [], restored: 0 });
   });
 
+  it("lets a period pass the leased keys of a bench, which only a partial run lists", async () => {
+    const checked = { "team/bench-0123456789ab/7": "lease", c: "restore" } as const;
+    for (const query of [UNDELETE, REVERT])
+      expect(await undo(query, { checked })).to.deep.include({ steps: [["c"]], skipped: {} });
+    expect((await undo(UNDELETE, { checked, isPartial: true })).skipped).to.have.keys(
+      "team/bench-0123456789ab/7",
+    );
+    expect((await undo(UNDO, { checked })).steps).to.deep.equal([]);
+  });
+
   it("lets a revert remove the keys that would have expired by now", async () => {
     expect((await undo(REVERT, { checked: { a: "expired" } })).steps).to.deep.equal([["a"]]);
   });

@@ -47,8 +47,9 @@ export async function runLoad(
   let dueMs = performance.now();
 
   const call = async (caller: number): Promise<void> => {
-    // Each caller starts at another step, so that the puts do not come in waves.
-    for (let step = caller + 1; !ending.signal.aborted; step++) {
+    // Each caller starts at another step, so that the puts do not come in waves. The first starts with a put, so
+    // that even the shortest run measures one.
+    for (let step = caller; !ending.signal.aborted; step++) {
       if (rate > 0) {
         const nowMs = performance.now();
         const waitMs = Math.max(dueMs - nowMs, -CATCH_UP_MS);

@@ -1,5 +1,5 @@
-// The bench's keys, and the check of what is read from them. Each key has one writer, which reads it back before it
-// writes again. So a key's version must count its puts, and the check needs no history.
+// The bench's keys, and the check of what is read from them. Each key has one writer, which reads it back after each
+// measured put. So a key's version must count its puts, and the check needs no history.
 import { randomBytes } from "node:crypto";
 import type { Client } from "@raftkv/client";
 
