@@ -2,6 +2,7 @@ import { constants } from "node:os";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { requireCluster, requireNode } from "../cluster-dir/directory.js";
+import { isPaused } from "../cluster-dir/process.js";
 import { runningNodes, signalNode, waitUntilGone } from "../cluster-dir/running.js";
 import { waitUntil } from "../cluster-dir/wait.js";
 import { probeStatus } from "../connect/probe.js";
@@ -22,6 +23,14 @@ export function parseSignal(text: string): NodeJS.Signals {
   );
   if (found !== undefined) return found;
   throw usageError(`--signal is "${text}", but must be a signal, as in SIGKILL, SIGTERM, SIGSTOP or SIGCONT`);
+}
+
+/** Returns the node that `leader` means to SIGCONT, because a paused leader has lost its role. Null if none is paused. */
+export function findPaused(directory: string): string | null {
+  const paused = runningNodes(directory, requireCluster(directory)).filter(({ pid }) => isPaused(pid));
+  const names = paused.map(({ name }) => name);
+  if (names.length > 1) throw usageError(`${names.join(" and ")} are paused: name one in place of "leader"`);
+  return names[0] ?? null;
 }
 
 /** Returns the leader's name, and waits for an election if there is none. @throws {CliError} NOT_RUNNING or NO_CLUSTER. */

@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import { DEFAULT_DIRECTORY, findCluster, requireCluster } from "../cluster-dir/directory.js";
-import { findLeader, killNode, parseSignal } from "../cluster/kill.js";
+import { findLeader, findPaused, killNode, parseSignal } from "../cluster/kill.js";
 import { isRunning } from "../cluster-dir/running.js";
 import { isPaused } from "../cluster-dir/process.js";
 import { stopNodes } from "../cluster/stop.js";
@@ -204,8 +204,11 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs(async (context, argv) => {
         const signal = parseSignal(unescapeText(argv.signal));
         const directory = findDirectory(context, argv.dir);
-        const name =
-          argv.node === "leader" ? await findLeader(directory, context.env) : unescapeText(argv.node);
+        let name = unescapeText(argv.node);
+        if (name === "leader")
+          name =
+            (signal === "SIGCONT" ? findPaused(directory) : null) ??
+            (await findLeader(directory, context.env));
         const pid = await killNode(directory, name, signal);
         if (argv.json) sayJson(context, { name, pid, signal });
         else say(context, `sent ${signal} to ${name}, pid ${pid}`);

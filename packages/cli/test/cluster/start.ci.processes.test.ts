@@ -3,6 +3,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
 import { byTier, closeWithTest, httpGet, until } from "@raftkv/kit";
+import { isPaused } from "../../dist/cluster-dir/process.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 // Each test goes on with the cluster as the one before has left it.
@@ -129,6 +130,19 @@ describe("a new cluster of real processes", () => {
     const { code, err } = await here.run("cluster start");
     expect(err).to.contain("`raftkv cluster start-node n3` starts a node that is down");
     expect(code).to.equal(2);
+  });
+
+  it("`cluster kill leader` resumes the paused node, and does not choose among two", async () => {
+    const resume = "cluster kill leader --signal SIGCONT";
+    const pause = async (name: string): Promise<void> => {
+      const { out } = await here.must(`cluster kill ${name} --signal SIGSTOP --json`);
+      await until("it is paused", () => isPaused((JSON.parse(String(out)) as { pid: number }).pid));
+    };
+    await pause("n1");
+    await pause("n2");
+    expect((await here.run(resume)).err).to.contain("n1 and n2 are paused");
+    await here.must("cluster kill n1 --signal SIGCONT");
+    expect(String((await here.must(resume)).out)).to.contain("sent SIGCONT to n2");
   });
 
   it("stops also when a node is paused, and then no process is left", async () => {
