@@ -130,7 +130,7 @@ export async function parseWords(args: readonly string[], context: Context): Pro
     : typed[nextCommandAt(typed, 0)];
   const define = await loadCommands(name ?? "", chosen);
   let words: readonly string[] = isHelp ? [...typed.filter((word) => word !== "--"), "--help"] : typed;
-  if (!isHelp && !isCompletion) words = readWords(typed, syntaxOf(define));
+  if (!isHelp && !isCompletion) words = readWords(typed, syntaxOf(define), context);
   const examples = new Examples();
   const parser = await buildParser(words, context, define, examples);
   const { failure, parserOutput } = await runParser(parser, words, chosen);

@@ -168,7 +168,7 @@ export function plainStart(context: Context, words: readonly string[]): Action |
   const argv: Record<string, string | boolean> = {};
   for (let at = 0; at < words.length; at += 1) {
     const name = names.get(words[at] ?? "");
-    if (name === undefined) return null;
+    if (name === undefined || name in argv) return null;
     if (options[name]?.type === "boolean") argv[name] = true;
     else {
       at += 1;

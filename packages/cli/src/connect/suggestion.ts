@@ -1,6 +1,7 @@
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { unescapeText } from "../input/arguments.js";
+import { INVISIBLE_START } from "../input/text.js";
 import { shellWord } from "../output/shell-word.js";
 import type { ClusterOptions } from "./cluster-request.js";
 import { findEndpoints } from "./endpoints.js";
@@ -41,7 +42,9 @@ export function suggested(
   const flags = Object.entries(given).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, unescapeText(value)],
   );
-  const dashes = operands.some((operand) => operand.startsWith("-")) ? ["--"] : [];
+  const dashes = operands.some((operand) => operand.startsWith("-") || INVISIBLE_START.test(operand))
+    ? ["--"]
+    : [];
   const line = [...words, ...flags, ...dashes, ...operands].map(shellWord).join(" ");
   return `${context.commandName ?? "raftkv"} ${visible(line)}`;
 }

@@ -3,6 +3,7 @@ import type { Argv } from "yargs";
 import { argumentBytes, shownBytes } from "./byte-text.js";
 import type { Encoding } from "./byte-text.js";
 import { flagOption } from "./shared-options.js";
+import { INVISIBLE_START } from "./text.js";
 import { usageError } from "../base/errors.js";
 
 export interface KeyArguments {
@@ -27,6 +28,16 @@ export function withSlash(prefix: string): string {
 /** A bound narrows a prefix only if it begins with that prefix. */
 export function hasPrefix(bound: Buffer, prefix: Buffer): boolean {
   return bound.subarray(0, prefix.length).equals(prefix);
+}
+
+/**
+ * A shell does not split words at a no-break space, so a pasted one becomes a bound that widens a key to a range.
+ * Names such a first character of `bound`. Returns null if there is none, or the other bound starts with it too.
+ */
+export function invisibleStart(bound: string, other: string): string | null {
+  const [first] = INVISIBLE_START.exec(bound) ?? [];
+  if (first === undefined || other.startsWith(first)) return null;
+  return `starts with the invisible character U+${first.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}`;
 }
 
 /** Returns the selected range, or null for a single key. @throws {CliError} USAGE if the arguments conflict. */

@@ -1,8 +1,12 @@
 // Decides what each word of a command line is: a command, an option, an option's value, or an operand. A word is taken
 // as typed, or the line is refused with the way to write it. yargs then gets the line in a form that has one reading.
+import { visible } from "@raftkv/node/visible-text";
+import type { Context } from "../base/context.js";
 import { usageError } from "../base/errors.js";
 import { shellWord } from "../output/shell-word.js";
 import { hideWord, unescapeText } from "./arguments.js";
+import { ignoredVariables } from "./ignored-variables.js";
+import { invisibleStart } from "./key-arguments.js";
 import type { Syntax } from "./syntax.js";
 import { explainUnknown } from "./usage-errors.js";
 
@@ -12,6 +16,7 @@ const RUNS_PROGRAM = /^raftkv (?:lock|register|config (?:run|watch))$/;
 const ONLY_READS = /^raftkv (?:export|backup changes|kv (?:range|watch|history))$/;
 const HELP = /^(?:--?h(?:elp)?|--help-all)(?:=true)?$/;
 const VERSION = /^--version(?:=true)?$/;
+const NAME_A_CLUSTER = "name a cluster with --endpoints HOST:PORT";
 /** These switches take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
 const STRICT_SWITCHES = new Set(
   "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
@@ -39,6 +44,7 @@ interface Words {
   /** The words that ask for the help or the version. */
   readonly questions: string[];
   readonly unknown: string[];
+  readonly warnings: string[];
 }
 
 /** A lone dash and a negative number are no options. */
@@ -79,7 +85,7 @@ function misplaced(option: string | undefined): Error {
 }
 
 function sortWords(typed: readonly string[], { path, syntax }: Named, command: string): Words {
-  const words: Words = { operands: [], options: new Map(), questions: [], unknown: [] };
+  const words: Words = { operands: [], options: new Map(), questions: [], unknown: [], warnings: [] };
   const dashesAt = typed.includes("--") ? typed.indexOf("--") : typed.length;
   const end = RUNS_PROGRAM.test(command) ? dashesAt : typed.length;
   const isPlain = (at: number): boolean => at < end && (at > dashesAt || !isOption(typed[at] ?? ""));
@@ -104,6 +110,12 @@ function sortWords(typed: readonly string[], { path, syntax }: Named, command: s
     } else {
       if (inline === undefined && at + 1 === dashesAt) at += 1;
       const value = inline ?? (isPlain(at + 1) && !path.includes(at + 1) ? typed[++at] : undefined);
+      const earlier = String(words.options.get(name) ?? value);
+      // An address or a URL may have a password before an @.
+      if (value !== undefined && earlier !== value)
+        words.warnings.push(
+          `only the last ${flag} counts, so "${shortened(earlier.replace(/.*@/s, "…@"))}" is ignored${name === "endpoints" ? ": join addresses with commas" : ""}`,
+        );
       if (value !== undefined) words.options.set(name, value);
       // People add `--prefix` to a PREFIX out of habit, and it changes nothing.
       else if (option !== undefined || name !== "prefix")
@@ -152,6 +164,21 @@ function refuseStrayOperands({ operands, options }: Words, syntax: Syntax, comma
   }
 }
 
+/** Refuses a bound that starts with an invisible character. A command that only reads warns, unless an option follows. */
+function refuseInvisibleBound({ operands, warnings }: Words, syntax: Syntax, command: string): void {
+  const at = syntax.operands.indexOf("end");
+  const [key, end] = [operands[at - 1], operands[at]];
+  if (key === undefined || end === undefined || end.isAfterDashes) return;
+  // A real KEY may begin with such a character, so it is doubted only if no letter or digit follows that.
+  const ofKey = /^.[\p{L}\p{N}]/u.test(key.word) ? null : invisibleStart(key.word, end.word);
+  const ofEnd = invisibleStart(end.word, key.word);
+  if (ofKey === null && ofEnd === null) return;
+  const [name, { word }] = ofEnd === null ? ["KEY", key] : ["END", end];
+  const message = `${name} ${ofEnd ?? ofKey}, which selects a range: retype the line, or put -- before KEY if you mean that`;
+  if (!ONLY_READS.test(command) || /^\W+--\w/.test(word)) throw usageError(message);
+  warnings.push(message);
+}
+
 /** A misplaced value may be a whole file, such as a private key, which does not belong in a message. */
 function shortened(word: string): string {
   return unescapeText(word).replace(/^([^\n]{60}|[^\n]{0,60}(?=\n)).+/su, "$1…");
@@ -181,6 +208,17 @@ function refuseStrayQuestion({ operands, questions, unknown }: Words, syntax: Sy
     throw usageError(`for the help, type \`${command} --help\` alone; ${dashAdvice(question, command)}`);
 }
 
+/**
+ * Refuses `-h HOST`, as other clients take it, since the help would exit with 0.
+ * @param isComplete whether the line has enough words without these two. If not, as in `kv get -h KEY`, it asks for help.
+ */
+function refuseHost(typed: readonly string[], path: Named["path"], isComplete: boolean): void {
+  const at = typed.slice(0, [...typed, "--"].indexOf("--")).indexOf("-h") + 1;
+  const host = typed[at] ?? "help";
+  if (at === 0 || isOption(host) || path.includes(at) || host === "help" || typed.includes("--help")) return;
+  if (isComplete) throw usageError(`-h prints the help, and takes no value: ${NAME_A_CLUSTER}`);
+}
+
 function refuseUnknown({ operands, unknown }: Words, syntax: Syntax, command: string): void {
   const [first] = unknown;
   if (first === undefined) return;
@@ -191,7 +229,8 @@ function refuseUnknown({ operands, unknown }: Words, syntax: Syntax, command: st
     );
   const isLong = /^--\w/.test(first);
   const mayBeOperand = operands.length < (isLong ? syntax.required : syntax.operands.length);
-  const advice = mayBeOperand ? `; ${dashAdvice(first, command)}` : "";
+  const isAddress = syntax.options.has("endpoints") && /^(?:-p$|--(?:host|port)\b)/.test(first);
+  const advice = isAddress ? `; ${NAME_A_CLUSTER}` : mayBeOperand ? `; ${dashAdvice(first, command)}` : "";
   throw usageError(explainUnknown(unknown.map(shortened).join(", "), command, "") + advice);
 }
 
@@ -206,6 +245,7 @@ function withoutCommand(typed: readonly string[], { path, syntax }: Named): read
   const from = (path.at(-1) ?? -1) + 1;
   const at = nextCommandAt(typed, from);
   if (from === 0 && typed[at] === "completion") return typed.slice(at);
+  refuseHost(typed, path, typed.length > path.length + 2);
   const skipped = typed.slice(from, at < 0 ? undefined : at).findIndex((word) => syntax.commands.has(word));
   if (skipped >= 0) throw misplaced(typed[from + skipped - 1]);
   const stray = typed.slice(at, at + 1).map((word) => (word === "help" ? "--help" : hideWord(word)));
@@ -213,7 +253,7 @@ function withoutCommand(typed: readonly string[], { path, syntax }: Named): read
 }
 
 /** Returns the line for yargs: the command, its operands, and then each option with its value. @throws {CliError} USAGE. */
-export function readWords(typed: readonly string[], root: Syntax): readonly string[] {
+export function readWords(typed: readonly string[], root: Syntax, { env, err }: Context): readonly string[] {
   const named = findCommand(typed, root);
   const { path, syntax } = named;
   const names = path.map((at) => typed[at] ?? "");
@@ -227,13 +267,17 @@ export function readWords(typed: readonly string[], root: Syntax): readonly stri
     return [...names, "--help"];
   if (words.questions.length > 0) {
     refuseStrayQuestion(words, syntax, command);
+    if (syntax.options.has("endpoints")) refuseHost(typed, path, operands.length > syntax.required);
     return [...names, ...words.questions.flatMap(questionFor)];
   }
   refuseUnknown(words, syntax, command);
   refuseStrayOperands(words, syntax, command);
+  refuseInvisibleBound(words, syntax, command);
   for (const [at, name] of syntax.operands.slice(0, operands.length).entries())
     if ((words.options.get(name) ?? operands[at]) !== operands[at])
       throw usageError(`${name.toUpperCase()} is given twice: leave out --${name}`);
+  if (syntax.options.has("endpoints")) words.warnings.push(...ignoredVariables(env, words.options));
+  for (const warning of words.warnings) err.write(`warning: ${visible(warning)}\n`);
   const options = [...words.options].flatMap(([name, value]) =>
     typeof value === "boolean" ? [`--${name}=${value}`] : [`--${name}`, hideWord(value)],
   );

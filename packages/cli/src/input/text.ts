@@ -5,6 +5,9 @@ export type TextEncoding = "UTF-8" | "UTF-16LE" | "UTF-16BE" | "UTF-32";
 
 export const ENCODING_BYTES = 4;
 
+/** Matches a first character that looks like a space or like nothing, but sorts after all of ASCII. */
+export const INVISIBLE_START = /^(?!\p{ASCII})[\p{White_Space}\p{Default_Ignorable_Code_Point}\p{Cf}\u2800]/u;
+
 /** Node.js 20 has this method, but the ES2023 type definitions lack it. */
 type WellFormedness = string & { isWellFormed(): boolean };
 

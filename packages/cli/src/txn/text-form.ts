@@ -1,4 +1,4 @@
-import { hasPrefix } from "../input/key-arguments.js";
+import { hasPrefix, invisibleStart } from "../input/key-arguments.js";
 import { LONG_DURATION, longDurationOf } from "../input/duration.js";
 import { signedNumberOf, whyNoLeaseId } from "../input/numbers.js";
 import { textOf } from "../output/output.js";
@@ -201,8 +201,15 @@ function operationOf(line: string, where: string): OperationPlan {
         keysOnly: words.flags.has("--keys-only"),
         countOnly: words.flags.has("--count-only"),
       };
-    default:
+    default: {
+      // A quoted END starts with its quote here, and so is taken as it is.
+      const doubt = invisibleStart(
+        rawWords.filter((word) => !word.startsWith("--"))[1] ?? "",
+        key.toString(),
+      );
+      if (doubt !== null) throw badTxn(where, `END ${doubt}: remove it, or put END in quotes`);
       return { op: "del", keys: keysOf(words, where), previous };
+    }
   }
 }
 

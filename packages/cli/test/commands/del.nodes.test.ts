@@ -23,6 +23,14 @@ describe("a deletion", () => {
       expect(await run("kv del b")).to.include({ code: 0, err: "" });
     });
 
+  it("in a transaction takes an invisible END only in quotes", async () => {
+    await run("kv put b kept");
+    expect((await run("kv txn", "\ndel a \u200b")).err).to.match(/U\+200B.*BAD_INPUT/);
+    expect((await run("kv get b")).code).to.equal(0);
+    await run("kv txn", '\ndel a "\u200b"');
+    expect((await run("kv get b")).code).to.equal(1);
+  });
+
   it("does not depend on a lease id from etcdctl that is read as decimal", async () => {
     for (const input of ['lease("b") = "0000000000000010"\n\ndel b', "\nput b v --lease 0000000000000010"])
       expect((await run("kv txn", input)).err).to.contain("write 16 (BAD_INPUT)");

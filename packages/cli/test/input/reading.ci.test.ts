@@ -6,6 +6,7 @@ import { parseWords } from "../../dist/command-line.js";
 import { COMMANDS, loadCommands } from "../../dist/commands.js";
 import { syntaxOf } from "../../dist/input/syntax.js";
 import type { Syntax } from "../../dist/input/syntax.js";
+import { raftkv } from "../support/captured.js";
 
 type Parsed = Readonly<Record<string, unknown>>;
 
@@ -169,6 +170,15 @@ describe("the reading of a command line", () => {
     "kv undo 5 --dry-run --dry-run=no": { dryRun: false },
     "kv --ttl 5s put k v --key f": { key: "k", ttl: "5s", tlsKey: "f" },
     "lock l -- ls --help": { name: "l" },
+    "lock l -- ls -h x": { name: "l" },
+    "kv put k \u00a0": { value: "\u00a0" },
+    "kv del \u00a0k": { key: "\u00a0k" },
+    "kv del k k\u00a0": { end: "k\u00a0" },
+    "kv del \u00a0a \u00a0b": { end: "\u00a0b" },
+    "kv del \ufeffa \uffff": { end: "\uffff" },
+    "kv del k \x7f": { end: "\x7f" },
+    "kv del k -- \u00a0": { end: "\u00a0" },
+    "kv range k \u00a0": { end: "\u00a0" },
   };
   for (const [line, wanted] of Object.entries(released))
     it(`reads \`${line}\` as released`, async () => {
@@ -184,9 +194,70 @@ describe("the reading of a command line", () => {
       "kv put k v --help",
       "help kv put k",
       "-h kv",
+      "kv -h put",
+      "kv put k v -h",
+      "kv put -h k v",
+      "kv get -h k",
+      "kv put k v -h x --help",
+      "-h nope",
       "kv --version",
     ])
       expect(await read(line.split(" ")), line).to.equal("printed");
+  });
+
+  it("refuses a host after -h, wherever it stands", async () => {
+    for (const line of [
+      "kv put k v -h db -p 7401",
+      "kv del -h db k",
+      "status -h db",
+      "-h db kv put k v",
+      "kv -h db get k",
+      "kv set k v -h db",
+      "lock l -h db -- true",
+      "kv get k -p 7401",
+    ]) {
+      const { code, err } = await raftkv(line.split(" "));
+      expect([code, err.includes("--endpoints HOST:PORT (USAGE)")], line).to.deep.equal([2, true]);
+    }
+  });
+
+  it("refuses a bound that starts with an invisible character", async () => {
+    const lines = ["kv del k", "kv undo 5 k", "kv undelete k", "kv revert k", "role allow r write k"];
+    for (const line of lines)
+      for (const end of ["\u00a0", "\u00a0--json", "\u200b", "\ufeffx", "\u3000", "\u00ad", "\u3164"])
+        expect(await read([...line.split(" "), end]), `${line} ${end}`).to.equal("refused");
+    expect(await read(["kv", "del", "\u00a0", "\u65e5"])).to.equal("refused");
+    expect(await read(["export", "k", "\u00a0--json"])).to.equal("refused");
+  });
+
+  it("warns of what it ignores, and of nothing else", async () => {
+    const warnings = async (line: string, env: Record<string, string> = {}): Promise<string> => {
+      const err = new PassThrough();
+      await parseWords(line.split(" "), { out: err, err, input: err, env, cwd: "/", commandName: null });
+      return String(err.read() ?? "");
+    };
+    expect(await warnings("health --endpoints a:1 --endpoints=b:2")).to.contain('"a:1" is ignored');
+    expect(await warnings("health --endpoints u:secret@a:1 --endpoints b:2")).not.to.contain("secret");
+    expect(await warnings("kv put k v --ttl 1s --ttl 2s")).to.contain("only the last --ttl counts");
+    expect(await warnings("kv range k \u00a0")).to.contain("U+00A0");
+    for (const name of ["RAFTKV_ENDPOINTS", "RAFTKV_CLIENT_DIR", "RAFTKV_CLUSTER_ID"])
+      expect(await warnings("health", { [name]: "" })).to.contain(`${name} is empty`);
+    for (const name of [
+      "RAFTKV_ENDPOINT",
+      "RAFT_KV_ENDPOINTS",
+      "raftkv_endpoints",
+      "RAFKV_ENDPOINTS",
+      "RAFTKV_URL",
+    ])
+      expect(await warnings("health", { [name]: "a:1" }), name).to.contain("mean RAFTKV_ENDPOINTS?");
+    expect(await warnings("health", { RAFTKV_CLUSTERID: "1" })).to.contain("mean RAFTKV_CLUSTER_ID?");
+    expect([
+      await warnings("health --timeout 1s --timeout 1s"),
+      await warnings("health --endpoints a:1", { RAFTKV_ENDPOINTS: "", RAFTKV_ENDPOINT: "b:2" }),
+      await warnings("health", { RAFTKV_ENDPOINTS: "", RAFTKV_CLIENT_DIR: "/c" }),
+      await warnings("health", { RAFTKV_PORT: "1", RAFTKV_CERT_FILE: "f", RAFTKV_LOCK_KEY: "k", USER: "u" }),
+      await warnings("cluster status", { RAFTKV_ENDPOINTS: "" }),
+    ]).to.deep.equal(["", "", "", "", ""]);
   });
 
   it("accepts every command in the manual's code blocks", async () => {

@@ -1,0 +1,25 @@
+// A variable that is empty or misspelt has no effect, so a command may reach another cluster than the user meant.
+import { mistakenName } from "@raftkv/client/internal/names";
+import type { Context } from "../base/context.js";
+
+/** The variables of a connection, without `RAFTKV_`. */
+const NAMES = "ENDPOINTS CLIENT_DIR CLUSTER_ID CACERT CERT KEY USER PASSWORD_FILE".split(" ");
+/** Other programs use these words for their endpoints. */
+const FOR_ENDPOINTS = /^(?:host|addr|address|ur[il]|server|node|endpoint.*)(?:e?s)?$/i;
+
+/** Returns a warning for each such variable, unless one of the `given` options or the right variable takes its place. */
+export function ignoredVariables(env: Context["env"], given: ReadonlyMap<string, unknown>): string[] {
+  const isSet = (name: string): boolean => (env[`RAFTKV_${name}`]?.trim() ?? "") !== "";
+  const isOpen = (name: string): boolean =>
+    !isSet(name) && !given.has(name === "CLIENT_DIR" ? "endpoints" : name.toLowerCase().replace("_", "-"));
+  return Object.keys(env).flatMap((variable) => {
+    const [, head = "", rest = ""] = /^(raft_?kv|[^_]+)_?(.+)/i.exec(variable) ?? [];
+    if (mistakenName(head, ["RAFTKV", "RAFT"]) === null) return [];
+    const meant = FOR_ENDPOINTS.test(rest) ? "ENDPOINTS" : mistakenName(rest, NAMES);
+    if (meant === null || !isOpen(meant)) return [];
+    if (variable !== `RAFTKV_${meant}`) return `${variable} has no effect: did you mean RAFTKV_${meant}?`;
+    if (meant === "CLUSTER_ID") return `${variable} is empty, so it has no effect`;
+    const isLocal = /ENDPOINTS|CLIENT_DIR/.test(meant) && isOpen("ENDPOINTS") && isOpen("CLIENT_DIR");
+    return isLocal ? `${variable} is empty, so the command looks for a local cluster` : [];
+  });
+}
