@@ -22,7 +22,7 @@ export type {
   TxnOp as Op,
   TxnPut as Put,
 } from "@raftkv/protocol/model";
-export { decode, encodeInto, encodedSize } from "./command/command-codec.js";
+export { decode, encodeInto, encodedSize, stampIn } from "./command/command-codec.js";
 export type { DecodedCommand } from "./command/command-codec.js";
 export {
   CatalogFormatError,

@@ -156,6 +156,7 @@ export class Frontend {
       return hint?.name === options.name && serving() === null ? null : hint;
     };
     const dispatcher = new NativeDispatcher({
+      isDrill: formation.record.isDrill === true,
       ...sharedOptions,
       commandLimits: commandLimits(options),
       identity: () => ({

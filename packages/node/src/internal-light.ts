@@ -17,6 +17,7 @@ export type { Location } from "./backup/location/location.js";
 export type { ClusterBackup, Point, catalogOf } from "./backup/replay/catalog.js";
 export type { Reached, Work, replayTo } from "./backup/replay/to-point.js";
 export type { verify } from "./backup/replay/verify.js";
-export type { recover, rejoin } from "./recovery/recover.js";
+export type { recover } from "./recovery/recover.js";
+export type { rejoin } from "./recovery/rejoin.js";
 export type { withSurvey } from "./recovery/survey.js";
 export { ignoredVariables } from "./settings/ignored-variables.js";

@@ -5,6 +5,7 @@ import { checkPlatform } from "./base/platform.js";
 import { OWN_SETTINGS } from "./data-dir/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
+import { lastWriteText } from "./recovery/last-write.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import { memoryBytesOf } from "./settings/given-options.js";
@@ -46,9 +47,9 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     startNode(options, { ...parts, isEmbedded: parent !== undefined }, mayHaveCluster),
     crash,
     ...parentStop,
-  ]).catch((error: unknown) => {
+  ]).catch(async (error: unknown) => {
     collector.stop();
-    throw withRemedy(error, options, parts);
+    throw await withRemedy(error, options, parts);
   });
   // There is no node if the parent has asked for a stop during the startup.
   if (node === undefined) process.exit(0);
@@ -59,7 +60,7 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     await Promise.race([stop, node.ended, crash]);
     await Promise.race([closeNode(node), crash]);
   } catch (error) {
-    process.stderr.write(`error: ${visibleLines(describe(withRemedy(error, options, parts)))}\n`);
+    process.stderr.write(`error: ${visibleLines(describe(await withRemedy(error, options, parts)))}\n`);
     process.exit(exitCodeOf(error));
   }
   process.exit(0);
@@ -72,7 +73,15 @@ function signalled(): Promise<void> {
 }
 
 /** Completes the instructions in an error that a restart will not fix. */
-function withRemedy(error: unknown, options: StartOptions, { settingsText }: NodeParts): unknown {
+async function withRemedy(
+  error: unknown,
+  options: StartOptions,
+  { settingsText }: NodeParts,
+): Promise<unknown> {
+  if (error instanceof DataDirectoryError && error.code === "RECOVERED") {
+    const lastWrite = await lastWriteText(options).catch(() => "Its last write cannot be read");
+    error.message = error.message.replace("Choose one of", (next) => `${lastWrite}. ${next}`);
+  }
   if (error instanceof DataDirectoryError && settingsText !== undefined)
     error.message = error.message.replace(OWN_SETTINGS, () => settingsText);
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;

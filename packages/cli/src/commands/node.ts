@@ -144,11 +144,16 @@ export function run(context: Context, raw: RawNodeOptions): Promise<never> {
     if (context.env[EMBEDDED_VARIABLE] === "1")
       return (await import("../embed/child.js")).runEmbedded(options);
     const { runNode } = await import("../server/node.js");
-    const words = Object.entries(raw).map(([name, value]) =>
-      shellWord(flagOf(name) + (value === true ? "" : `=${value}`)),
-    );
-    return runNode(options, { settingsText: words.join(" ") });
+    return runNode(options, { settingsText: settingsText(raw) });
   });
+}
+
+/** Returns the node's flags as a shell takes them. */
+export function settingsText(raw: RawNodeOptions): string {
+  const flags = Object.entries(raw).map(
+    ([name, value]) => flagOf(name) + (value === true ? "" : `=${value}`),
+  );
+  return flags.map(shellWord).join(" ");
 }
 
 function startAction(context: Context, argv: Readonly<Record<string, unknown>>): Action {

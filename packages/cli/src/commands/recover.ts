@@ -17,13 +17,14 @@ import { say } from "../output/output.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import type { Progress } from "../output/progress-lines.js";
 import { shellWord } from "../output/shell-word.js";
-import { nodeOptions, rawOptions, run } from "./node.js";
+import { nodeOptions, rawOptions, run, settingsText } from "./node.js";
 import { updateSettingsFile } from "./snapshot/restore-node.js";
 
 interface RecoverArguments extends Readonly<Record<string, unknown>> {
   readonly yes: boolean;
   readonly start: boolean;
   readonly force: boolean;
+  readonly drill: boolean;
   readonly withoutBackup: boolean;
   readonly logFrom: string | undefined;
   readonly rejoin: string | undefined;
@@ -38,7 +39,20 @@ interface Job {
   readonly config: string | null;
 }
 
+/** Says what the recovery will do to the other members. Only the operator can know whether they are really lost. */
+function effectOf({ isDrill, isInPlace, record }: NodePackage.Survey): string | null {
+  const others = record.members.flatMap(({ name }) => (name === record.name ? [] : name)).join(", ");
+  if (isDrill)
+    return `this is a drill, which stops no member. Keep production's clients away from ${record.name}, because it will accept their writes`;
+  if (others === "") return null;
+  return isInPlace
+    ? `after this recovery, ${others} will stop as soon as they reach ${record.name}, even if they are serving. To test a failover, add --drill`
+    : `${record.name} has another peer address than it had, so ${others} will not stop by themselves after this recovery`;
+}
+
 function tell({ context, node }: Job, survey: NodePackage.Survey): void {
+  const effect = effectOf(survey);
+  if (effect !== null) context.err.write(`warning: ${visible(effect)}\n`);
   const { end, findings, lastWrite, newest, obstacle, record } = survey;
   const lines = [
     `${record.name} is a member of the cluster whose id begins with ${record.clusterId?.slice(0, 8)}`,
@@ -54,9 +68,9 @@ function tell({ context, node }: Job, survey: NodePackage.Survey): void {
   for (const line of lines) say(context, visible(line));
 }
 
-/** Returns the command for another member's machine. Its settings are assumed to be named like this node's. */
+/** Returns the command for a member's machine. Another member's settings are assumed to be named like this node's. */
 function returnCommand(
-  { config, context, options }: Job,
+  { argv, config, context, options }: Job,
   member: { name: string; peer: string },
   id: string,
 ): string {
@@ -69,15 +83,25 @@ function returnCommand(
     config === null || at === -1
       ? null
       : config.slice(0, at) + member.name + config.slice(at + options.name.length);
-  const settings = theirs === null ? `SETTINGS-OF-${member.name}` : `--config ${shellWord(theirs)}`;
+  const guessed = theirs === null ? `SETTINGS-OF-${member.name}` : `--config ${shellWord(theirs)}`;
+  const settings = member.name === options.name ? settingsText(rawOptions(argv)) : guessed;
   return `${context.commandName ?? "raftkv"} recover ${settings} --rejoin ${id} --start`;
+}
+
+function tellOfDrill(job: Job, { clusterId, members, name, restored }: NodePackage.Survey["record"]): void {
+  say(
+    job.context,
+    `done:   ${name} is the only member of the drill's new cluster ${clusterId}, and its own data is unchanged`,
+  );
+  say(job.context, `next:   run ${name} as usual. To end the drill, stop it, and return it to production:`);
+  for (const member of members) say(job.context, `  ${returnCommand(job, member, restored?.recovers ?? "")}`);
 }
 
 async function recover(job: Job): Promise<void> {
   const { argv, context, node, options } = job;
   const logFrom = argv.logFrom === undefined ? null : directoryArgument(context, "--log-from", argv.logFrom);
-  const { force, withoutBackup } = argv;
-  const sources = { options, environment: context.env, force, withoutBackup, logFrom };
+  const { drill, force, withoutBackup } = argv;
+  const sources = { options, environment: context.env, drill, force, withoutBackup, logFrom };
   const look = async (): Promise<void> => {
     const obstacle = await node.withSurvey(sources, (survey) => (tell(job, survey), survey.obstacle));
     if (obstacle !== null) throw obstacle;
@@ -108,6 +132,7 @@ async function recover(job: Job): Promise<void> {
     })
     .finally(() => bars.forEach((bar) => bar.end()));
   const id = record.clusterId as string;
+  if (drill) return tellOfDrill(job, record);
   say(
     context,
     `done:   ${options.name} is the only voter of the new cluster ${id}, whose fencing tokens exceed all earlier ones`,
@@ -118,25 +143,35 @@ async function recover(job: Job): Promise<void> {
     others.length === 0 ? "" : ", and bring each other member back, on its old machine or a new one:";
   say(context, `next:   once ${options.name} runs, restart your applications${returning}`);
   for (const member of others) say(context, `  ${returnCommand(job, member, id)}`);
+  dropOldClusterId(job);
 }
 
-async function rejoin({ argv, context, node, options }: Job, typedId: string): Promise<void> {
+async function rejoin(job: Job, typedId: string): Promise<void> {
+  const { argv, context, node, options } = job;
   const id = unescapeText(typedId).trim().toLowerCase();
   if (!/^[\da-f]{32}$/.test(id))
     throw usageError(
       `--rejoin is "${id}", but must be the cluster id that \`raftkv recover --yes\` has printed`,
     );
-  if (argv.logFrom !== undefined || argv.withoutBackup)
+  if (argv.logFrom !== undefined || argv.withoutBackup || argv.drill)
     throw usageError(
-      "--log-from and --without-backup apply to the survivor, and cannot be used with --rejoin",
+      "--drill, --log-from and --without-backup apply to the survivor, and cannot be used with --rejoin",
     );
-  const { aside, isAhead } = await node.rejoin(options, id);
+  const { aside, isAhead, isResumed } = await node.rejoin(options, id);
   const kept = aside === null ? "" : `. Its earlier data is kept in ${visible(aside)}`;
   say(context, `once it runs, ${options.name} is a member of cluster ${id}${kept}`);
   if (isAhead)
     context.err.write(
       `warning: that data may hold acknowledged writes beyond what the recovery has kept: see "Writes that turn up later" in docs/troubleshoot.md\n`,
     );
+  if (isResumed !== true) dropOldClusterId(job);
+}
+
+function dropOldClusterId({ argv, config, context }: Job): void {
+  const notes = config === null ? [] : updateSettingsFile(config, []);
+  if (parseNodeOptions(rawOptions(argv), context.env).clusterId !== undefined)
+    notes.push("the settings still name the old cluster: put --join in place of --cluster-id");
+  for (const note of notes) context.err.write(`note: ${visible(note)}\n`);
 }
 
 async function runRecover(context: Context, argv: RecoverArguments): Promise<ExitCode> {
@@ -156,10 +191,6 @@ async function runRecover(context: Context, argv: RecoverArguments): Promise<Exi
           : asCliError(error);
       },
     );
-    const notes = config === null ? [] : updateSettingsFile(config, []);
-    if (parseNodeOptions(raw, context.env).clusterId !== undefined)
-      notes.push("the settings still name the old cluster: put --join in place of --cluster-id");
-    for (const note of notes) context.err.write(`note: ${visible(note)}\n`);
   });
   return argv.start ? run(context, raw) : EXIT.done;
 }
@@ -179,6 +210,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option(
           "rejoin",
           textOption("on another member: set its data aside, and join the recovered cluster with this id"),
+        )
+        .option(
+          "drill",
+          flagOption("only test a failover: stop no member, write to no backup, and let the node return"),
         )
         .option("start", flagOption("run the node afterwards, as node start does"))
         .option("without-backup", flagOption("go on although the backup cannot be read"))

@@ -1,4 +1,1 @@
-/** Quotes a word for the shell if necessary, for commands that messages suggest to the user. */
-export function shellWord(text: string): string {
-  return /^[\p{L}\p{N}_@%+=:,./-]+$/u.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
+export { shellWord } from "@raftkv/node/visible-text";

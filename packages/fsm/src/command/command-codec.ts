@@ -124,6 +124,11 @@ export function decode(bytes: Uint8Array): DecodedCommand {
   };
 }
 
+/** Returns a command's stamp. Every format keeps it in this place, so it dates even an entry of a newer one. */
+export function stampIn(bytes: Uint8Array): number {
+  return bytes.subarray(2, 8).reduceRight((stampMs, byte) => stampMs * 256 + byte, 0);
+}
+
 /**
  * A reusable command decoder that avoids allocating for the most common commands. `open` reads the envelope. The caller
  * then calls `command`, or reads a put field by field.

@@ -96,6 +96,8 @@ export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   readonly #statfs: (path: string) => Promise<FileSystemSpace>;
   #freeBytes = 0;
+  /** The part of `#freeBytes` that accepted writes and unapplied entries will take. */
+  #pendingBytes = 0;
   #warningBytes = 0;
   /** The estimated space used since the last check. */
   #spentBytes = 0;
@@ -203,11 +205,11 @@ export class DiskSpace {
     return this.#lacksInodes ? -Infinity : this.#freeBytes - this.#spentBytes - this.neededBytes;
   }
 
-  /** Says what is free and what writes need. */
+  /** Says what is free, and what new writes need together with those that are under way. */
   get shortage(): string {
     return this.#lacksInodes
       ? `${this.#inodes?.free} inodes are free, ${this.#inodes?.needed} are needed`
-      : `${this.#freeBytes} bytes are free, ${this.neededBytes} are needed`;
+      : `${this.#freeBytes} bytes are free, ${this.neededBytes + this.#pendingBytes} are needed`;
   }
 
   get #lacksInodes(): boolean {
@@ -284,10 +286,9 @@ export class DiskSpace {
     this.#freeBytes = bsize * bavail;
     this.#warningBytes = warningBytes(bsize * blocks);
     const { inflightBytes, unappliedBytes } = this.#options;
-    // Accepted writes and unapplied entries will take space that the file system still reports as free.
-    const availableBytes = this.#freeBytes - Math.max(COPIES * inflightBytes(), unappliedBytes());
+    this.#pendingBytes = Math.max(COPIES * inflightBytes(), unappliedBytes());
     const wasAdmitting = this.admits;
-    this.#updateAllows(availableBytes, { ffree, files });
+    this.#updateAllows(this.#freeBytes - this.#pendingBytes, { ffree, files });
     this.#updateInodes({ ffree, files });
     if (this.admits !== wasAdmitting) this.#reportAdmission();
   }
@@ -333,7 +334,11 @@ export class DiskSpace {
     const { logger, onFull } = this.#options;
     const directory =
       this.#folder === "" ? this.#options.directory : join(this.#options.directory, this.#folder);
-    const facts = { directory, freeBytes: this.#freeBytes, neededBytes: this.neededBytes };
+    const facts = {
+      directory,
+      freeBytes: this.#freeBytes,
+      neededBytes: this.neededBytes + this.#pendingBytes,
+    };
     if (this.admits) {
       logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
       return;

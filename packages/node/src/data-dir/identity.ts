@@ -69,6 +69,8 @@ export interface NodeRecord {
   readonly rejoins?: string;
   /** The clusters whose nodes this one tells to stop, because a recovery has put its own in their place (R38). */
   readonly replaces?: readonly string[];
+  /** Set in a drill's data directory. The node then has no connection to any other (R40). */
+  readonly isDrill?: boolean;
 }
 
 export function recordPath(dataDir: string): string {
@@ -100,7 +102,7 @@ function checkRecord(record: NodeRecord, options: NodeOptions): void {
     throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
   if (record.removed) throw removedError(name);
   const recoveredAs = readRecovered(dataDir, record);
-  if (recoveredAs !== null) throw recoveredError(name, recoveredAs);
+  if (recoveredAs !== null) throw recoveredError(options, recoveredAs);
   const wantedClusterId = options.clusterId ?? null;
   if (record.clusterId !== null && wantedClusterId !== null && record.clusterId !== wantedClusterId) {
     const allowed = `${record.clusterId}, the cluster whose data ${dataDir} holds`;

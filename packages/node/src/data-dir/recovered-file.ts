@@ -3,6 +3,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
+import { shellWord } from "../base/visible-text.js";
+import type { NodeOptions } from "../settings/options.js";
 import { replaceFileDurably } from "./durable-file.js";
 import type { NodeRecord } from "./identity.js";
 
@@ -21,11 +23,17 @@ export function readRecovered(dataDir: string, record: NodeRecord): string | nul
   return serverId === record.serverId ? clusterId : null;
 }
 
-export function recoveredError(name: string, clusterId: string): DataDirectoryError {
+/** Only the operator knows whether the recovery was meant, so the message gives both ways. */
+export function recoveredError(
+  { dataDir, name }: Pick<NodeOptions, "dataDir" | "name">,
+  clusterId: string,
+): DataDirectoryError {
   return new DataDirectoryError(
     "RECOVERED",
-    `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. To bring it back, run ` +
-      `\`raftkv recover ${OWN_SETTINGS} --rejoin ${clusterId}\` and start it, or give that --rejoin to its install.sh. ` +
-      'To keep the old cluster instead, follow "Undo a recovery" in docs/troubleshoot.md',
+    `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. Choose one of two ways. ` +
+      `To undo the recovery and keep the old cluster, stop the recovered cluster's nodes, run \`rm ${shellWord(join(dataDir, RECOVERED_FILE))}\`, ` +
+      'start this node, and go on with "Undo a recovery" in docs/troubleshoot.md. ' +
+      `To join the recovered cluster and set this data aside, run \`raftkv recover ${OWN_SETTINGS} --rejoin ${clusterId}\` ` +
+      "and start this node, or give that --rejoin to its install.sh",
   );
 }

@@ -13,7 +13,9 @@ export function formatOfAll(
   formatOf: (server: ServerId) => number | null,
 ): number | null {
   if (configurationIndex > commitIndex) return null;
-  const { learners, outgoing, voters } = configuration;
+  const { directory, learners, outgoing, voters } = configuration;
+  // A listed member that has not started yet, as after a recovery, may come with an older version (F10).
+  if (directory?.members.some(({ id }) => id === null) === true) return null;
   let lowest = Infinity;
   for (const server of [...voters, ...outgoing, ...learners]) {
     const format = formatOf(server);

@@ -39,6 +39,7 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
   readonly timings: Timings;
+  readonly isDrill?: boolean;
 }
 
 /** Routes each decoded request of raftkv's own client protocol to the part that serves it, and proposes the writes. */

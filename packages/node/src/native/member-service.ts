@@ -20,6 +20,7 @@ export interface MemberServiceOptions {
   /** Returns null while the node cannot serve requests. `whyNot` then gives the reason. */
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
+  readonly isDrill?: boolean;
 }
 
 /** Serves requests about membership and leadership. These need no store, so they also work on a witness. */
@@ -39,6 +40,11 @@ export class MemberService {
     }
     const { group } = serving;
     if (request.op === Op.memberList) this.#list(request, group, requester);
+    else if (request.op === Op.memberChange && this.#options.isDrill === true)
+      requester.refused(requestId, {
+        code: "INVALID_ARGUMENT",
+        message: "this cluster is a drill, whose members cannot change",
+      });
     else if (request.op === Op.memberChange)
       group.members.change(request.change, this.#membersRequester(request, requester));
     else group.members.transfer(request.to, this.#membersRequester(request, requester));

@@ -3,6 +3,7 @@
 import { existsSync, lchownSync, readdirSync, renameSync, rmSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { nodeFileSystem } from "raft-ts";
+import { drillOf, endDrill, hasDrill } from "../data-dir/drill.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
 import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
@@ -18,7 +19,7 @@ import { ConfigurationError } from "../settings/settings.js";
  * The files that a restore moves aside, in order. The identity (node.json) comes first, because the old server must
  * never start with a part of its log (R25).
  */
-const NODE_FILES = [
+export const NODE_FILES = [
   "node.json",
   "node.json.damaged",
   "floors.json",
@@ -37,13 +38,13 @@ export async function replacingData<T>({ dataDir, name }: NodeOptions, work: () 
   const nearestExistingDir = requireWritable(dataDir);
   requireNamed({ dataDir, name }, recordIn(dataDir));
   const outermostCreated = createDirectory(join(dataDir, "wal"));
+  const locked = async (directory: string, inner: () => Promise<T>): Promise<T> => {
+    createDirectory(join(directory, "wal"));
+    const lock = await nodeFileSystem.lock(join(directory, "wal"));
+    return inner().finally(() => lock.release());
+  };
   try {
-    const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
-    try {
-      return await work();
-    } finally {
-      await lock.release();
-    }
+    return await locked(dataDir, async () => (hasDrill(dataDir) ? locked(drillOf(dataDir), work) : work()));
   } finally {
     chownToServiceUser(nearestExistingDir, dataDir, outermostCreated);
   }
@@ -86,6 +87,7 @@ function namesOfData(dataDir: string): string[] {
 
 /** Empties the data directory. Returns where its data went, or null if it held none of a cluster. */
 export function setAside(dataDir: string): string | null {
+  endDrill(dataDir);
   // The name is noted in `restoring`, so that an interrupted call is continued, and the data ends up in one place.
   createDirectory(restoringOf(dataDir));
   const noted = readdirSync(restoringOf(dataDir)).find((one) => one.startsWith(BEFORE_RESTORE));

@@ -124,8 +124,16 @@ export class PeerTransport {
     });
   }
 
-  listen(): Promise<HostPort> {
-    return this.#acceptor.listen();
+  /** A drill neither listens nor dials, so no node of the real cluster ever meets it (R40). */
+  async listen(): Promise<HostPort> {
+    const { formation, logger, options } = this.#options;
+    if (formation.record.isDrill !== true) return this.#acceptor.listen();
+    this.#hasLeft = true;
+    logger.warn(
+      `${options.name} runs a drill, without other members or a backup. To end it, stop the node, and run ` +
+        `\`raftkv recover --rejoin ${formation.record.restored?.recovers}\` with its settings`,
+    );
+    return options.advertisePeer;
   }
 
   /** Dials all other members and disconnects former ones. Call it at startup and whenever the members change. */
@@ -353,14 +361,15 @@ export class PeerTransport {
     try {
       saveRecovered(options.dataDir, formation.record, clusterId);
     } finally {
-      onFailed(recoveredError(options.name, clusterId));
+      onFailed(recoveredError(options, clusterId));
     }
   }
 
   #metForeign(member: ForeignMember): void {
     const { formation, logger } = this.#options;
     if (!formation.formed || member.clusterId === formation.record.clusterId) return;
-    if (formation.foreign.met(member)) logger.error(member, foreignWarning([member]) ?? "");
+    const isReplaced = formation.record.replaces?.includes(member.clusterId) === true;
+    if (formation.foreign.met(member, isReplaced)) logger.error(member, foreignWarning([member]) ?? "");
   }
 
   #warnIfMoved(name: string, address: string): void {

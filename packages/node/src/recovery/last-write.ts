@@ -1,9 +1,12 @@
 import { datesIn, decode } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
+import { peekCheckpoint } from "@raftkv/store";
 import type { Frame } from "raft-ts";
+import { storeOf } from "../backup/founding/restore-in-place.js";
 import { FIRST_GROUP } from "../group/open-group.js";
+import type { NodeOptions } from "../settings/options.js";
 import type { Start } from "./remains.js";
-import type { SurvivorLog } from "./survivor-log.js";
+import { SurvivorLog } from "./survivor-log.js";
 
 const WRITES: readonly Command["kind"][] = [
   "put",
@@ -45,4 +48,18 @@ export class LastWrite {
       this.isEarlier = false;
     }
   }
+}
+
+/** Says when a node last wrote, from its files, because it may have been stopped before it had applied its log. */
+export async function lastWriteText({
+  dataDir,
+  name,
+}: Pick<NodeOptions, "dataDir" | "name">): Promise<string> {
+  const log = await SurvivorLog.read(name, dataDir);
+  const head = await peekCheckpoint(storeOf(dataDir));
+  const { index, term } = head ?? log.base;
+  const last = await LastWrite.before({ index, term, head, snapshot: null }, [log]);
+  await log.entries(index, log.end.index, (frames) => last.see(frames));
+  if (last.timeMs === null) return "It does not know when it last committed a write";
+  return `It last committed a write ${last.isEarlier ? "before" : "at"} ${new Date(last.timeMs).toISOString()}`;
 }

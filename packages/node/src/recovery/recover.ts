@@ -1,35 +1,31 @@
-// Makes a new cluster from a survivor's remains, and lets the other members return to it (R37).
+// Makes a new cluster from a survivor's remains (R37).
 //
 // The new store is built beside the old one, and the new record is written into the folder `restoring`. Only then is
 // the old data set aside. So while the old node.json is there, an interrupted recovery begins anew, and once it is gone,
 // all that is left is to move files.
 import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
+import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { LOG_FORMAT } from "@raftkv/fsm";
-import type { PeerIdentity } from "@raftkv/protocol";
 import { isDamage } from "../backup/errors.js";
 import type { Folder } from "../backup/format/folder.js";
 import { moveIn, stage, storeOf } from "../backup/founding/restore-in-place.js";
 import { revisionAfter } from "../backup/replay/catalog.js";
 import { Replay } from "../backup/replay/replay.js";
 import { DataDirectoryError } from "../base/errors.js";
-import { membersAtStart, newRecord, recordPath, saveRecord } from "../data-dir/identity.js";
+import { drillOf, endDrill } from "../data-dir/drill.js";
+import { syncDirectory } from "../data-dir/durable-file.js";
+import { newRecord, recordPath, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { restoringOf, stagedOf } from "../data-dir/restored.js";
 import { estimatedBytesOf } from "../group/snapshot/size.js";
 import { beginStaging, endStaging, recordIn, replacingData, setAside } from "../offline/replace-data.js";
-import { identityOf } from "../peer/formation/member-lists.js";
-import { rollCall } from "../peer/roll-call.js";
-import type { Answers } from "../peer/roll-call.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
-import { RecoveryError } from "./obstacles.js";
 import { startsIn, walk } from "./remains.js";
 import type { Start } from "./remains.js";
 import { positionText, withSurvey } from "./survey.js";
 import type { Sources, Survey } from "./survey.js";
-import { SurvivorLog, isNewer } from "./survivor-log.js";
+import { SurvivorLog } from "./survivor-log.js";
 
 /**
  * An earlier recovery on another survivor may have left no trace here. Its cluster has used fewer revisions than this
@@ -60,8 +56,9 @@ export function recoveredIn(dataDir: string): NodeRecord | null {
 export function recover(sources: Sources, reports: RecoveryReports): Promise<Recovered> {
   const { dataDir } = sources.options;
   return replacingData(sources.options, async () => {
-    const built = recoveredIn(dataDir);
+    const built = sources.drill === true ? null : recoveredIn(dataDir);
     const record = built ?? (await withSurvey(sources, (survey) => build(sources.options, survey, reports)));
+    if (record.isDrill === true) return { record, aside: beginDrill(dataDir) };
     // A store that is staged beside a finished recovery is left over from an interrupted restore.
     const isFinished = built !== null && existsSync(recordPath(dataDir));
     const isStaged = !isFinished && existsSync(storeOf(stagedOf(dataDir)));
@@ -71,6 +68,15 @@ export function recover(sources: Sources, reports: RecoveryReports): Promise<Rec
     endStaging(dataDir);
     return { record, aside };
   });
+}
+
+/** Makes the staged data directory the drill's. Returns where an earlier drill's data went, or null. */
+function beginDrill(dataDir: string): string | null {
+  const aside = endDrill(dataDir);
+  renameSync(stagedOf(dataDir), drillOf(dataDir));
+  syncDirectory(join(dataDir, "groups"));
+  endStaging(dataDir);
+  return aside;
 }
 
 async function build(options: NodeOptions, survey: Survey, reports: RecoveryReports): Promise<NodeRecord> {
@@ -86,7 +92,7 @@ async function build(options: NodeOptions, survey: Survey, reports: RecoveryRepo
       // Building can take an hour, in which the old cluster may have come back.
       const obstacle = await survey.lookAgain();
       if (obstacle !== null) throw obstacle;
-      saveRecord(restoringOf(dataDir), record);
+      saveRecord(survey.isDrill ? stagedOf(dataDir) : restoringOf(dataDir), record);
       return record;
     } catch (error) {
       endStaging(dataDir);
@@ -145,70 +151,13 @@ async function buildFrom(
     const members = [
       ...alone.members.map((own) => ({ ...own, client: formatHostPort(options.advertiseClient) })),
       ...record.members
-        .filter(({ name }) => name !== record.name)
+        .filter(({ name }) => name !== record.name && !survey.isDrill)
         .map((other) => ({ ...other, serverId: null, client: null })),
     ].sort((one, other) => (one.name < other.name ? -1 : 1));
-    // A copy at other addresses may be a drill, which must not stop the cluster even if a stale name leads to it (R38).
-    const was = record.members.find(({ name }) => name === record.name);
-    const isInPlace = was?.peer === formatHostPort(options.advertisePeer);
-    const replaces = isInPlace ? [clusterId, ...(record.replaces ?? [])] : [];
-    return { ...alone, clusterId: randomBytes(16).toString("hex"), members, membersIndex: index, replaces };
+    const replaces = survey.isInPlace ? [clusterId, ...(record.replaces ?? [])] : [];
+    const kind = survey.isDrill ? { isDrill: true } : { replaces };
+    return { ...alone, clusterId: randomBytes(16).toString("hex"), members, membersIndex: index, ...kind };
   } finally {
     await replay.close();
   }
-}
-
-/**
- * Makes the node an empty one that joins only the recovered cluster. `isAhead` means that its log went
- * beyond what the recovery has kept.
- * @throws {RecoveryError} NOT_RECOVERED if it has data, and no member of that cluster says that it expects this node.
- */
-export async function rejoin(
-  options: NodeOptions,
-  clusterId: string,
-): Promise<{ readonly aside: string | null; readonly isAhead: boolean }> {
-  const { dataDir, name } = options;
-  const old = recordIn(dataDir);
-  const hasRejoined = old?.rejoins === clusterId && (old.clusterId ?? clusterId) === clusterId;
-  if (hasRejoined || (old?.clusterId === clusterId && old.restored?.recovers !== undefined))
-    return { aside: null, isAhead: false };
-  if (old?.clusterId === clusterId)
-    throw new RecoveryError(
-      "NOT_RECOVERED",
-      `${name} already belongs to cluster ${clusterId}. If that is the lost one, give the id that \`raftkv recover --yes\` has printed`,
-    );
-  const listed = newRecord(name, membersAtStart(options), { start: "join" });
-  const known = (old?.members ?? []).filter(
-    (member) => !listed.members.some((one) => one.name === member.name),
-  );
-  const members = [
-    ...listed.members,
-    ...known.map((member) => ({ ...member, serverId: null, client: null })),
-  ];
-  const record = { ...listed, members, rejoins: clusterId };
-  const membersIn = (answers: Answers): PeerIdentity[] =>
-    [...answers.values()].flatMap((answer) =>
-      "code" in answer || answer.clusterId !== clusterId ? [] : answer,
-    );
-  const hasSurvivor = (answers: Answers): boolean =>
-    membersIn(answers).some(({ restored }) => restored !== null);
-  // The question comes before the lock, so that a running node need not be stopped for a refusal.
-  const hasData = old !== null && old.clusterId !== null;
-  const expecting = hasData
-    ? membersIn(await rollCall(options, identityOf(record, options, LOG_FORMAT), hasSurvivor))
-    : [];
-  if (hasData && expecting.length === 0)
-    throw new RecoveryError(
-      "NOT_RECOVERED",
-      `no member of cluster ${clusterId} expects ${name}: check the id, and start the recovered node first. To undo a recovery, run \`raftkv member replace ${name}\` before this`,
-    );
-  return replacingData(options, async () => {
-    const [term = 0, index = 0] = expecting.flatMap(({ restored }) => restored?.split("/").map(Number) ?? []);
-    // Without the survivor's answer, any log may be ahead. One that cannot be read holds nothing that the operator could still take.
-    const log = await SurvivorLog.read(name, dataDir).catch(() => null);
-    const aside = setAside(dataDir);
-    saveRecord(dataDir, record);
-    endStaging(dataDir);
-    return { aside, isAhead: log !== null && isNewer(log.end, { term, index }) };
-  });
 }

@@ -17,6 +17,7 @@ import { requireNamed } from "../offline/replace-data.js";
 import { identityOf } from "../peer/formation/member-lists.js";
 import { rollCall } from "../peer/roll-call.js";
 import type { Answer } from "../peer/roll-call.js";
+import { formatHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { Environment } from "../settings/settings.js";
 import { LastWrite } from "./last-write.js";
@@ -35,11 +36,16 @@ export interface Sources {
   readonly force: boolean;
   /** A copy of another survivor's data directory, whose log is used too. */
   readonly logFrom: string | null;
+  /** Whether this is only a drill, which asks no member, and to which a living cluster is no obstacle (R40). */
+  readonly drill?: boolean;
 }
 
 export interface Survey {
   readonly record: NodeRecord;
   readonly remains: Remains;
+  readonly isDrill: boolean;
+  /** Whether the node has its recorded address. A copy elsewhere stops nobody, even if a stale name leads to it (R38). */
+  readonly isInPlace: boolean;
   /** Every cluster in the backup's location. */
   readonly clusters: readonly ClusterBackup[];
   /** One sentence for each member and for the backup. */
@@ -115,8 +121,11 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
   const end = await walk(remains, start, (frames) => lastWrite.see(frames));
   const newest = logs.find((one) => one.holds(end))?.name ?? null;
 
-  const answers = await rollCall(options, identityOf(record, options, LOG_FORMAT));
-  const others = record.members.filter((member) => member.name !== name);
+  const isDrill = sources.drill === true;
+  const answers = isDrill
+    ? new Map<string, Answer>()
+    : await rollCall(options, identityOf(record, options, LOG_FORMAT));
+  const others = record.members.filter((member) => answers.has(member.name));
   const findings = [
     ...logs.map((one) => `${one.name}: its log ends at ${positionText(one.end)}`),
     ...others.map(
@@ -125,11 +134,27 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
     ),
     backupText(destination, backup, end),
   ];
-  const lookAgain = async (): Promise<RecoveryError | null> => whyWritten(clusters, await list());
+  const lookAgain = async (): Promise<RecoveryError | null> =>
+    isDrill ? null : whyWritten(clusters, await list());
   const evidence = { record, logs, answers, clusters, end, recoveredAs: readRecovered(dataDir, record) };
-  const obstacle =
-    (await lookAgain()) ?? whyNotAllowed(evidence) ?? (sources.force ? null : whyDoubtful(evidence));
-  return { record, remains, clusters, findings, newest, end, lastWrite, obstacle, lookAgain };
+  const obstacle = isDrill
+    ? null
+    : ((await lookAgain()) ?? whyNotAllowed(evidence) ?? (sources.force ? null : whyDoubtful(evidence)));
+  const isInPlace =
+    record.members.find((one) => one.name === name)?.peer === formatHostPort(options.advertisePeer);
+  return {
+    record,
+    remains,
+    isDrill,
+    isInPlace,
+    clusters,
+    findings,
+    newest,
+    end,
+    lastWrite,
+    obstacle,
+    lookAgain,
+  };
 }
 
 async function copiedLog(directory: string, clusterId: string): Promise<SurvivorLog> {

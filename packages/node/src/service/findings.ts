@@ -165,13 +165,19 @@ function* lookupFindings(statuses: readonly NodeStatus[]): Generator<Finding> {
   }
 }
 
-function* leaderFindings({ clockAlarm, history, members, name: leader }: NodeStatus): Generator<Finding> {
+function* leaderFindings({
+  clockAlarm,
+  clusterId,
+  history,
+  members,
+  name: leader,
+}: NodeStatus): Generator<Finding> {
   for (const { name, peer } of members.filter(({ serverId }) => serverId === null))
     yield {
       ...warning(`${name} has not started yet`),
       about: { name, word: "not started" },
       reason: `${name} is a member, but no node has answered for it at ${peer}`,
-      advice: `Start it with \`--join\`, correct its address with \`raftkv member update\`, or run \`raftkv member remove ${name}\`. After a recovery, run \`raftkv recover --rejoin\` for it instead.`,
+      advice: `Start it with \`--join\`, correct its address with \`raftkv member update\`, or run \`raftkv member remove ${name}\`. After a recovery, run \`raftkv recover --rejoin ${clusterId}\` with its settings instead.`,
     };
   if (clockAlarm)
     yield {

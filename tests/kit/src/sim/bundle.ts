@@ -69,7 +69,8 @@ export async function bundle({ guest, patches = [], released }: BundleOptions = 
     import { replayTo } from ${source("packages/node/src/backup/replay/to-point.ts")};
     import { verify } from ${source("packages/node/src/backup/replay/verify.ts")};
     export const backup = { Destination, catalogOf, replayTo, unseal, verify };
-    export { recover, rejoin } from ${source("packages/node/src/recovery/recover.ts")};
+    export { recover } from ${source("packages/node/src/recovery/recover.ts")};
+    export { rejoin } from ${source("packages/node/src/recovery/rejoin.ts")};
     export { withSurvey } from ${source("packages/node/src/recovery/survey.ts")};
     ${older === undefined ? "" : `export * as released from ${JSON.stringify(older)};`}
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;

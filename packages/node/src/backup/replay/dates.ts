@@ -3,7 +3,7 @@
 // Entries carry *log time*, a replicated clock that is not a date. A `calendar` command sets the *origin*, and log time
 // plus the origin is the date. While no origin is in force, as at the start of a term, entries are *undated*. They are
 // dated by the next origin, as in the history (B8, F16), and that origin may be in a later object.
-import { CALENDAR_FORMAT, CLOCK_NOISE_MS, decode, readingsOf } from "@raftkv/fsm";
+import { CALENDAR_FORMAT, CLOCK_NOISE_MS, LOG_FORMAT, decode, readingsOf, stampIn } from "@raftkv/fsm";
 import type { Era, Reading } from "@raftkv/fsm";
 import type { Frame } from "raft-ts";
 import type { Mark } from "../format/names.js";
@@ -43,7 +43,12 @@ export function isPast(stop: Stop, entry: { readonly index: number; readonly log
 }
 
 export function stampOf(frame: Frame): number {
-  return frame.kind === "command" ? decode(frame.body).stampMs : 0;
+  return frame.kind === "command" ? stampIn(frame.body) : 0;
+}
+
+/** Whether a newer version has written the entry. The first such entry is the one that switches the log format. */
+export function isOfNewerFormat(frame: Frame): boolean {
+  return frame.kind === "command" && (frame.body[0] ?? 0) > LOG_FORMAT;
 }
 
 /** The dates around a replay's position, which is the last entry that it had applied when they were read. */
@@ -105,9 +110,10 @@ export class Dates {
     let [logTimeMs, termFirst] = [this.#logTimeMs, 0];
     for await (const { frames, object } of batches) {
       for (const frame of frames) {
-        const { command, stampMs = 0 } = frame.kind === "command" ? decode(frame.body) : {};
-        logTimeMs = Math.max(logTimeMs, stampMs);
+        logTimeMs = Math.max(logTimeMs, stampOf(frame));
         this.#next ??= { index: frame.index, logTimeMs };
+        // The entries after a switch to a newer format still date the moments before it.
+        const { command } = frame.kind === "command" && !isOfNewerFormat(frame) ? decode(frame.body) : {};
         if (frame.term !== term || command?.kind === "calendar") {
           this.#undated ??= { first: frame.index, fromMs: logTimeMs, uploads: [], isInTerm: true };
           this.#undated.isInTerm &&= frame.term === term;

@@ -5,6 +5,11 @@ import { performance } from "@raftkv/protocol/timers";
 export const ASK_LISTED_MS = 10_000;
 /** A sighting is remembered for long enough to survive one unanswered probe. */
 const FRESH_MS = 2.5 * ASK_LISTED_MS;
+/**
+ * A refused node calls again within 1.5 s. One of a replaced cluster is therefore reported only if it is met for longer
+ * than this, and has stopped if it is silent for this long.
+ */
+const STOPS_WITHIN_MS = 4_000;
 
 /** A node of another cluster that this node lists as a member, or that lists this node. */
 export interface ForeignMember {
@@ -13,23 +18,39 @@ export interface ForeignMember {
   readonly clusterId: string;
 }
 
+interface Sighting {
+  readonly member: ForeignMember;
+  readonly firstMs: number;
+  readonly untilMs: number;
+  readonly isReported: boolean;
+}
+
 /** Remembers the recent sightings of foreign members, which show that clients may reach two clusters (R33). */
 export class ForeignMembers {
-  readonly #seen = new Map<string, { readonly member: ForeignMember; readonly atMs: number }>();
+  readonly #seen = new Map<string, Sighting>();
 
   get all(): ForeignMember[] {
-    for (const [name, { atMs }] of this.#seen)
-      if (performance.now() - atMs > FRESH_MS) this.#seen.delete(name);
-    return [...this.#seen.values()].map(({ member }) => member).sort((a, b) => (a.name < b.name ? -1 : 1));
+    for (const [name, { untilMs }] of this.#seen) if (performance.now() > untilMs) this.#seen.delete(name);
+    const reported = [...this.#seen.values()].filter(({ isReported }) => isReported);
+    return reported.map(({ member }) => member).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Records a sighting, and returns whether it is new. */
-  met(member: ForeignMember): boolean {
-    const known = this.all;
-    const before = known.find(({ name }) => name === member.name);
-    if (before === undefined && known.length >= MEMBERS_MAX) return false;
-    this.#seen.set(member.name, { member, atMs: performance.now() });
-    return before?.clusterId !== member.clusterId;
+  /**
+   * Records a sighting, and returns whether it is newly reported.
+   * @param isReplaced whether a recovery has replaced the node's cluster, so that the node is about to stop (R38).
+   */
+  met(member: ForeignMember, isReplaced = false): boolean {
+    const wasReported = this.all.some(
+      ({ clusterId, name }) => name === member.name && clusterId === member.clusterId,
+    );
+    const before = this.#seen.get(member.name);
+    if (before === undefined && this.#seen.size >= MEMBERS_MAX) return false;
+    const nowMs = performance.now();
+    const firstMs = before?.firstMs ?? nowMs;
+    const isReported = !isReplaced || nowMs - firstMs > STOPS_WITHIN_MS;
+    const untilMs = nowMs + (isReplaced ? STOPS_WITHIN_MS : FRESH_MS);
+    this.#seen.set(member.name, { member, firstMs, untilMs, isReported });
+    return isReported && !wasReported;
   }
 
   forget(name: string): void {
