@@ -100,7 +100,14 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
 async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRestart> {
   const { id, log, logger, places, record } = host;
   const { appliedIndex } = replica;
-  const restart = await recover(id, log, record, appliedIndex, (server) => places.logFormatOf(server));
+  const restart = await recover(
+    id,
+    log,
+    record,
+    appliedIndex,
+    (server) => places.logFormatOf(server),
+    replica.damage === null ? replica.machine.settings.logFormat : 0,
+  );
   const unapplied = { from: logIndex(appliedIndex + 1), to: restart.entries.to };
   await requireKnownFormats(log, id, unapplied, host.logFormat);
   if (replica.damage !== null) return { ...restart, isStoreDamaged: true };

@@ -161,6 +161,17 @@ describe("DiskSpace (W12)", () => {
     }
   });
 
+  it("counts the writes that are under way among the bytes that it says are needed", async () => {
+    const disk = new SmallDisk(1_000 * MIB);
+    disk.freeBytes = 100 * MIB;
+    const watched = await watch(disk);
+    inflightBytes = 20 * MIB;
+    await until("writes are refused", () => !watched.admits);
+    expect(watched.shortage).to.equal(
+      `${100 * MIB} bytes are free, ${(65 * (17 / 16) + 60) * MIB} are needed`,
+    );
+  });
+
   it("applies the same levels to free inodes, and reports their shortage", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     const watched = await watch(disk);

@@ -1,4 +1,5 @@
 // The machines of a lost majority come back with their disks, and start their nodes by themselves.
+import { LOG_FORMAT } from "@raftkv/fsm";
 import { failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -6,52 +7,11 @@ import { expect } from "chai";
 import { choose } from "../../dist/backup/replay/catalog.js";
 import { AUTO, SLOWLY, allVote, restartEmpty } from "../support/auto-cluster.js";
 import { accept, finds } from "../support/promised-backup.js";
+import { allowStops, isolate, put, recover, rejoin } from "../support/recovering.js";
 import { SHORT_PERIODS, backedUp, expectSound, restoredValue } from "../support/simulated-backup.js";
 
-const QUIET = { onSurvey: () => undefined, onProgress: () => undefined };
-const PLAIN = { environment: {}, force: false, withoutBackup: false, logFrom: null };
 /** Every node has dialled every address that it knows by then. */
 const DIALLED_MS = 5_000;
-
-/** Recovers on a stopped node, and returns the new cluster's id once that node serves. */
-async function recover(cluster: SimulatedCluster, name: string): Promise<string> {
-  const { record } = await cluster.onMachine(name, (options) =>
-    cluster.product.recover({ ...PLAIN, options }, QUIET),
-  );
-  cluster.launch(name);
-  await until(`${name} serves`, () => put(cluster, name, "recovered"), SLOWLY);
-  return record.clusterId ?? "";
-}
-
-async function rejoin(cluster: SimulatedCluster, name: string, id: string): Promise<void> {
-  await cluster.onMachine(name, (options) => cluster.product.rejoin(options, id));
-  cluster.launch(name);
-  await until(`${name} votes`, async () => (await cluster.page(name, "/voting")).status === 200, SLOWLY);
-}
-
-/** Writes over HTTP, which knows no cluster id, and returns whether the write was acknowledged. */
-function put(cluster: SimulatedCluster, name: string, key: string): Promise<boolean> {
-  return cluster.request(name, `PUT /kv/${key}`, {}, "value").then(
-    ({ status }) => status < 300,
-    () => false,
-  );
-}
-
-/** Lets nodes end with RECOVERED, and returns a function that waits for such an end and gives its message. */
-function allowStops(cluster: SimulatedCluster): (name: string) => Promise<string> {
-  const messages = new Map<string, string>();
-  cluster.onFailed = (name, error) => {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (code === "RECOVERED") messages.set(name, message);
-    else cluster.world.fail(error);
-  };
-  return (name) => until(`${name} stops`, () => messages.get(name) ?? null, SLOWLY);
-}
-
-function isolate(cluster: SimulatedCluster, name: string): () => void {
-  const mends = cluster.others(name).flatMap((other) => [cluster.cut(name, other), cluster.cut(other, name)]);
-  return () => mends.forEach((mend) => mend());
-}
 
 async function chosenBackup({ backup }: SimulatedCluster): Promise<string> {
   return choose("the location", await backup.catalog(), { cluster: null, point: null }).clusterId;
@@ -201,4 +161,90 @@ describe("machines that return after a recovery (R38)", () => {
         for (const key of ["recovered", "old"])
           expect(await restoredValue(cluster, null, key)).to.equal(key === kept ? "value" : null);
       }));
+
+  it("take the survivor back beside a witness, wherever its --rejoin was killed", () =>
+    simulate({ witnesses: 1, settings: AUTO }, async (cluster) => {
+      const stopOf = allowStops(cluster);
+      const { clusterId, members } = await cluster.leader();
+      await cluster.stop("n2");
+      const mend = isolate(cluster, "n2");
+      await recover(cluster, "n2");
+      mend();
+      for (const name of ["n1", "n3"]) await stopOf(name);
+      await cluster.stop("n2");
+      for (const name of ["n1", "n3"]) cluster.machine(name).disk.remove("/data/recovered");
+      await cluster.start("n1", "n3");
+
+      const machine = cluster.machine("n2");
+      const { disk } = machine;
+      const undo = () =>
+        cluster.onMachine("n2", (options) => cluster.product.rejoin(options, clusterId ?? ""));
+      const killed: (typeof disk)[] = [];
+      const rename = disk.rename.bind(disk);
+      disk.rename = (...args) => (killed.push(disk.copy()), rename(...args));
+      const oldFolder = cluster.files("n2").find((file) => file.startsWith("before-restore-")) ?? "";
+      const oldLog = cluster.files("n2", `${oldFolder}/wal`);
+      await undo();
+      expect(killed.length).to.be.above(5);
+      for (const left of killed) {
+        machine.disk = left;
+        await undo();
+        expect(cluster.files("n2", "wal").filter((file) => file !== "LOCK")).to.have.members(oldLog);
+        const folders = cluster.files("n2").filter((file) => /^before-restore-|^restoring/.test(file));
+        expect(folders.filter((folder) => cluster.files("n2", folder).length > 0)).to.have.length(1);
+      }
+      machine.disk = cluster.world.random.pick(killed);
+      cluster.launch("n2");
+      await allVote(cluster);
+      await cluster.converged();
+      expect((await cluster.leader()).members).to.deep.equal(members);
+      expect((await cluster.page("n2", "/kv/recovered")).status).to.equal(404);
+    }));
+
+  for (const auto of [true, false])
+    it(`return again after they were rolled back to a time before the recovery, with auto ${auto}`, () =>
+      simulate({ settings: { ...AUTO, auto } }, async (cluster) => {
+        for (const name of cluster.names) cluster.kill(name);
+        const rolledBack = cluster.machine("n1").disk.copy();
+        const id = await recover(cluster, "n2");
+        for (const name of ["n1", "n3"]) await rejoin(cluster, name, id);
+        cluster.kill("n1");
+        cluster.machine("n1").disk = rolledBack;
+        expect((await cluster.failureOf("n1")).message).to.include(`--rejoin ${id}`);
+        expect((await failure(rejoin(cluster, "n1", "0".repeat(32)))).message).to.include("check the id");
+        if (!auto) {
+          expect((await failure(rejoin(cluster, "n1", id))).message).to.include("`raftkv member replace n1`");
+          await (await cluster.connect()).members.replace("n1");
+        }
+        await rejoin(cluster, "n1", id);
+      }));
+
+  it("hold the log format back while their version is unknown (F10)", () => {
+    const older = { logFormat: LOG_FORMAT - 1 };
+    return simulate({ settings: AUTO, partsOf: { n1: older, n3: older } }, async (cluster) => {
+      for (const name of cluster.names) cluster.kill(name);
+      const id = await recover(cluster, "n2");
+      await pause(DIALLED_MS);
+      expect((await cluster.status("n2")).logFormat).to.equal(older.logFormat);
+      for (const name of ["n1", "n3"]) await rejoin(cluster, name, id);
+      cluster.partsOf.clear();
+      for (const name of ["n1", "n3"]) await cluster.stop(name).then(() => cluster.start(name));
+      await until("the format rises", async () => (await cluster.leader()).logFormat === LOG_FORMAT, SLOWLY);
+    });
+  });
+
+  it("are reported as another cluster only while they go on running", () =>
+    simulate({ settings: AUTO }, async (cluster) => {
+      await cluster.stop("n2");
+      // The old nodes believe nothing that comes from n2's former address.
+      await (await cluster.connect()).members.update("n2", { peer: "10.0.0.99:7501" });
+      const mend = isolate(cluster, "n2");
+      await recover(cluster, "n2");
+      mend();
+      const reported = async () => (await cluster.status("n2")).foreignMembers?.length;
+      await until("both are reported", async () => (await reported()) === 2, SLOWLY);
+      for (const name of ["n1", "n3"]) cluster.kill(name);
+      await pause(DIALLED_MS);
+      expect(await reported()).to.equal(0);
+    }));
 });

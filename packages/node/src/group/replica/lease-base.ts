@@ -22,9 +22,13 @@ export const LEASE_BASE_FORMAT = formatOf({ kind: "settingsChange", settings: { 
 export function leaseBaseEntry(
   clusterId: string,
   place: { readonly group: GroupId; readonly term: Term; readonly index: LogIndex },
+  formatMin = 0,
 ): Frame {
   const leaseBase = BASE_MIN + Number.parseInt(clusterId.slice(0, BASE_DIGITS), 16);
-  const command: Command = { kind: "settingsChange", settings: { logFormat: LEASE_BASE_FORMAT, leaseBase } };
+  const command: Command = {
+    kind: "settingsChange",
+    settings: { logFormat: Math.max(LEASE_BASE_FORMAT, formatMin), leaseBase },
+  };
   const body = Buffer.alloc(encodedSize(command, NO_SESSION));
   encodeInto(command, NO_SESSION, 0, body, 0);
   return encodeFrame({ ...place, kind: "command" }, body);

@@ -27,6 +27,7 @@ export async function recover(
   record: NodeRecord,
   appliedIndex: LogIndex,
   logFormatOf: (server: string) => number | null,
+  storeFormat = 0,
 ): Promise<RaftRestart> {
   // `recovered` has the log's hard state and base, and `shapes` the terms and sizes of its entries.
   const recovered = log.recovered(id);
@@ -52,8 +53,10 @@ export async function recover(
     const base = { index: logIndex(origin.index), term: term(origin.term), configuration };
     const firstIndex = logIndex(origin.index + 1);
     const place = { group: id, term: base.term, index: firstIndex };
+    // A recovered cluster keeps its log format, because it cannot raise it again until its members are back (F10).
+    const formatMin = record.restored?.recovers === undefined ? 0 : storeFormat;
     const initialEntries = needsLeaseBase(record, logFormatOf)
-      ? [leaseBaseEntry(record.clusterId ?? "", place)]
+      ? [leaseBaseEntry(record.clusterId ?? "", place, formatMin)]
       : [];
     log.append({ group: id, hardState, base, entries: initialEntries });
     await durable(log);

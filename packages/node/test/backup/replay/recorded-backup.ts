@@ -1,7 +1,7 @@
 // Builds a backup in memory by applying a short log to a real store. All times count from `ORIGIN_MS`.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { NO_SESSION, StateMachine, bootstrapCatalog, encodeInto, encodedSize } from "@raftkv/fsm";
+import { LOG_FORMAT, NO_SESSION, StateMachine, bootstrapCatalog, encodeInto, encodedSize } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
 import { closeWithTest, standIn, temporaryDirectory } from "@raftkv/kit";
 import { Store } from "@raftkv/store";
@@ -46,9 +46,11 @@ export interface Plan {
   /** The indexes at which snapshots are taken. */
   readonly snapshots?: readonly number[];
   readonly logs: readonly LogObject[];
+  /** The index of an entry that the log objects hold in a format which this version does not know. */
+  readonly switchAt?: number;
 }
 
-function encoded(entries: readonly Entry[]): Buffer[] {
+function encoded(entries: readonly Entry[], switchAt = 0): Buffer[] {
   let currentTerm = 1;
   return entries.map((entry, at) => {
     if (entry === "new term") currentTerm += 1;
@@ -56,6 +58,7 @@ function encoded(entries: readonly Entry[]): Buffer[] {
     if (entry === "new term") return encodeFrame({ ...header, kind: "noop" }, Buffer.alloc(0)).bytes;
     const body = Buffer.alloc(encodedSize(entry, NO_SESSION));
     encodeInto(entry, NO_SESSION, header.index * 100, body, 0);
+    if (header.index === switchAt) body[0] = LOG_FORMAT + 1;
     return encodeFrame({ ...header, kind: "command" }, body).bytes;
   });
 }
@@ -69,7 +72,7 @@ async function snapshotFileOf(store: Store): Promise<Buffer> {
 }
 
 /** The objects have names such as "snapshot 2" and "log 2-4". A test may change their `contents`, or add `failures`. */
-export async function recordedBackup({ entries = ENTRIES, snapshots = [2], logs }: Plan) {
+export async function recordedBackup({ entries = ENTRIES, snapshots = [2], logs, switchAt }: Plan) {
   const root = temporaryDirectory();
   const sourceDirectory = temporaryDirectory();
   closeWithTest({
@@ -100,7 +103,7 @@ export async function recordedBackup({ entries = ENTRIES, snapshots = [2], logs 
   });
   const storedLogs = logs.map(({ first, last, atMs = last * 100 + 50, hasRevision = true }): Stored => {
     const name = `log ${first}-${last}`;
-    contents.set(name, Buffer.concat(frames.slice(first - 1, last)));
+    contents.set(name, Buffer.concat(encoded(entries, switchAt).slice(first - 1, last)));
     const mark = { index: last, revision: hasRevision ? revisionAt(last) : 0, timeMs: ORIGIN_MS + atMs };
     return { ...mark, name, id: "", first, bytes: LOG_BYTES };
   });

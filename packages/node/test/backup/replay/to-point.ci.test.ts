@@ -57,6 +57,26 @@ describe("replayTo", () => {
     }
   });
 
+  it("restores every moment before a switch to a newer log format, and none after it", async () => {
+    const { restore, revisionAt, failures } = await setUp({
+      logs: [log(2, 5), log(5, 8)],
+      snapshots: [2, 5],
+      switchAt: 5,
+    });
+    failures.set("snapshot 5", "NEWER_FORMAT");
+    expect(await restore(revisionAt(4))).to.deep.equal({ index: 4, atMs: 400 });
+    expect(await restore(timeAt(499))).to.include({ index: 4 });
+    for (const point of [revisionAt(6), timeAt(500), null])
+      expect(await codeOf(restore(point))).to.equal("NEWER_FORMAT");
+  });
+
+  it("restores the downtime of a lone node whose new version switches the format before it dates its term", async () => {
+    const calendar: Entry = { kind: "calendar", originMs: ORIGIN_MS + 60_000 };
+    const entries: Entry[] = [...OPENING, PUT, "new term", { kind: "clock" }, calendar, PUT];
+    const { restore } = await setUp({ entries, logs: [log(2, 3), log(3, 7, { atMs: 60_750 })], switchAt: 5 });
+    expect(await restore(timeAt(30_000))).to.include({ index: 3 });
+  });
+
   // The point is the revision of entry `revisionOf`. Entries 5 and 8 share the revisions of entries 4 and 7.
   for (const { title, revisionOf, last } of [
     { title: "stops at a revision within the first object", revisionOf: 3, last: 3 },
