@@ -2,7 +2,7 @@ import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
 import { DataDirectoryError, EXIT, exitCodeOf } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";
-import { OWN_SETTINGS } from "./data-dir/recovered-file.js";
+import { BOTH_WAYS, OWN_SETTINGS } from "./data-dir/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { lastWriteText } from "./recovery/last-write.js";
@@ -78,10 +78,8 @@ async function withRemedy(
   options: StartOptions,
   { settingsText }: NodeParts,
 ): Promise<unknown> {
-  if (error instanceof DataDirectoryError && error.code === "RECOVERED") {
-    const lastWrite = await lastWriteText(options).catch(() => "Its last write cannot be read");
-    error.message = error.message.replace("Choose one of", (next) => `${lastWrite}. ${next}`);
-  }
+  if (error instanceof DataDirectoryError && error.code === "RECOVERED")
+    error.message = error.message.replace(BOTH_WAYS, `${await lastWriteText(options)}. ${BOTH_WAYS}`);
   if (error instanceof DataDirectoryError && settingsText !== undefined)
     error.message = error.message.replace(OWN_SETTINGS, () => settingsText);
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;

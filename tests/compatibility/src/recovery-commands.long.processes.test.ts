@@ -21,7 +21,10 @@ interface Run {
 }
 
 /** Machines whose settings are in files, and each of which has its own version of the command. */
-async function machines({ witness = "", older = {} as Record<string, string> } = {}) {
+async function machines({
+  witness = "",
+  older = {},
+}: { witness?: string; older?: Record<string, string> } = {}) {
   const top = join(temporaryDirectory(), "a folder");
   const names = [...FOUNDERS, "n4"];
   const ports = await freePorts(2 * names.length);
@@ -120,11 +123,21 @@ async function recoverOn(all: Machines, survivor: string): Promise<string> {
   return text;
 }
 
+/** n1 follows the output of `recover`, and n3 its own last words. */
+async function recoverAndRejoin(all: Machines): Promise<void> {
+  const text = await recoverOn(all, "n2");
+  all.start("n1", returnOf(text, "n1"));
+  all.start("n3");
+  await all.run("n3", printed(await all.lastWords("n3"), REJOIN));
+  all.start("n3");
+  await all.vote(...FOUNDERS);
+}
+
 async function undo(all: Machines, survivor: string, oldId: string): Promise<void> {
   const old = FOUNDERS.filter((name) => name !== survivor);
   for (const name of old) all.start(name);
   const messages = await Promise.all(old.map(all.lastWords));
-  expect(messages[0]).to.match(/last committed a write at 20\d\d-/);
+  for (const message of messages) expect(message).to.match(/last committed a write at 20\d\d-/);
   expect(await all.run(survivor, "raftkv health", null)).not.to.include("write to both");
   await all.stop(survivor);
   for (const [at, name] of old.entries()) {
@@ -166,12 +179,7 @@ describe("the commands that a recovery prints (R37, R38, R40)", function () {
     await recoverOn(all, "n2");
     await undo(all, "n2", oldId);
     await all.vote(...FOUNDERS);
-    const text = await recoverOn(all, "n2");
-    all.start("n1", returnOf(text, "n1"));
-    all.start("n3");
-    await all.run("n3", printed(await all.lastWords("n3"), REJOIN));
-    all.start("n3");
-    await all.vote(...FOUNDERS);
+    await recoverAndRejoin(all);
   });
 
   it("end a standby's drill, undo its failover, and bring the voters back after the next", async () => {
@@ -204,11 +212,6 @@ describe("the commands that a recovery prints (R37, R38, R40)", function () {
     if (whyNoReleasedBuild(release) !== null) this.skip();
     const { executable } = await releasedBuild(release);
     const all = await machines({ older: { n1: executable, n3: executable } });
-    const text = await recoverOn(all, "n2");
-    all.start("n1", returnOf(text, "n1"));
-    all.start("n3");
-    await all.run("n3", printed(await all.lastWords("n3"), REJOIN));
-    all.start("n3");
-    await all.vote(...FOUNDERS);
+    await recoverAndRejoin(all);
   });
 });

@@ -11,6 +11,8 @@ import type { NodeRecord } from "./identity.js";
 export const RECOVERED_FILE = "recovered";
 /** A process that knows the node's arguments puts them in the place of this word. */
 export const OWN_SETTINGS = "SETTINGS-OF-THIS-NODE";
+/** The node's process reads the time of the last write once the node has stopped, and puts it before these words. */
+export const BOTH_WAYS = "Choose one of two ways";
 
 export function saveRecovered(dataDir: string, { serverId }: NodeRecord, clusterId: string): void {
   replaceFileDurably(join(dataDir, RECOVERED_FILE), `${serverId} ${clusterId}\n`);
@@ -30,7 +32,7 @@ export function recoveredError(
 ): DataDirectoryError {
   return new DataDirectoryError(
     "RECOVERED",
-    `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. Choose one of two ways. ` +
+    `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. ${BOTH_WAYS}. ` +
       `To undo the recovery and keep the old cluster, stop the recovered cluster's nodes, run \`rm ${shellWord(join(dataDir, RECOVERED_FILE))}\`, ` +
       'start this node, and go on with "Undo a recovery" in docs/troubleshoot.md. ' +
       `To join the recovered cluster and set this data aside, run \`raftkv recover ${OWN_SETTINGS} --rejoin ${clusterId}\` ` +

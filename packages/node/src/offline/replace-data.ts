@@ -41,7 +41,11 @@ export async function replacingData<T>({ dataDir, name }: NodeOptions, work: () 
   const locked = async (directory: string, inner: () => Promise<T>): Promise<T> => {
     createDirectory(join(directory, "wal"));
     const lock = await nodeFileSystem.lock(join(directory, "wal"));
-    return inner().finally(() => lock.release());
+    try {
+      return await inner();
+    } finally {
+      await lock.release();
+    }
   };
   try {
     return await locked(dataDir, async () => (hasDrill(dataDir) ? locked(drillOf(dataDir), work) : work()));

@@ -51,15 +51,17 @@ export class LastWrite {
 }
 
 /** Says when a node last wrote, from its files, because it may have been stopped before it had applied its log. */
-export async function lastWriteText({
-  dataDir,
-  name,
-}: Pick<NodeOptions, "dataDir" | "name">): Promise<string> {
+export async function lastWriteText(options: Pick<NodeOptions, "dataDir" | "name">): Promise<string> {
+  const last = await lastWriteIn(options.name, options.dataDir).catch(() => new LastWrite());
+  if (last.timeMs === null) return "It does not know when it last committed a write";
+  return `It last committed a write ${last.isEarlier ? "before" : "at"} ${new Date(last.timeMs).toISOString()}`;
+}
+
+async function lastWriteIn(name: string, dataDir: string): Promise<LastWrite> {
   const log = await SurvivorLog.read(name, dataDir);
   const head = await peekCheckpoint(storeOf(dataDir));
   const { index, term } = head ?? log.base;
   const last = await LastWrite.before({ index, term, head, snapshot: null }, [log]);
   await log.entries(index, log.end.index, (frames) => last.see(frames));
-  if (last.timeMs === null) return "It does not know when it last committed a write";
-  return `It last committed a write ${last.isEarlier ? "before" : "at"} ${new Date(last.timeMs).toISOString()}`;
+  return last;
 }

@@ -25,8 +25,12 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "member === undefined",
   ]),
   mutantsIn("recovery/recover.ts", "recovery/returning")("R38", "a copy claims its cluster's place", [
-    "= isInPlace ?",
-    "= was ?",
+    "= survey.isInPlace ?",
+    "= survey.record ?",
+  ]),
+  mutantsIn("data-dir/drill.ts", "recovery/drill")("R40", "a drill writes to the backup", [
+    "backupTo: _location, ",
+    "",
   ]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),
   pace("R34", "a leader with a lease is quiet", [

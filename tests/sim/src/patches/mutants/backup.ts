@@ -211,7 +211,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "replay.store.revision",
     ]),
     inRecover("R37", "an interrupted recovery forgets its new record", [
-      "saveRecord(restoringOf(dataDir), record);",
+      "saveRecord(survey.isDrill ? stagedOf(dataDir) : restoringOf(dataDir), record);",
       "",
     ]),
     mutantsIn("node/src/recovery/remains.ts")("R37", "a recovery drops the end of the log", [
