@@ -64,8 +64,7 @@ export class Store extends ReadableStore {
    * then notice the gap in the revisions and read the missing changes with `changes`.
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
-  /** @internal False for a copy of another member's files, or once the files are in doubt, until `verifyFiles` (S22). */
-  isVerified: boolean;
+  #isVerified: boolean;
   #group: AttachedGroup | null = null;
   #batchOpen = false;
   #failure: StoreFailedError | StoreCorruptError | null = null;
@@ -85,7 +84,7 @@ export class Store extends ReadableStore {
     this.#options = options;
     this.#directState = new Map(checkpoint?.state);
     this.#undoneChanges = opened.undoneChanges;
-    this.isVerified = opened.isVerified;
+    this.#isVerified = opened.isVerified;
     const { fileSystem } = disk;
     this.#fileSystem = fileSystem;
     const sample = (): Omit<Checkpoint, "generation" | "state"> => ({
@@ -344,7 +343,7 @@ export class Store extends ReadableStore {
         position,
         files: [...pinned.files, checkpoint],
         release: () => pinned.release().finally(onClosed),
-        onError: () => (this.isVerified = false),
+        onError: () => void this.doubt(),
       });
     });
   }
@@ -361,9 +360,27 @@ export class Store extends ReadableStore {
       this.assertServing();
       throw this.noticed(error);
     });
-    await (await this.openSnapshot()).verify(restWhileServing);
-    await this.#fileSystem.remove(unverifiedPath(database.location));
-    this.isVerified = true;
+    await (await this.openSnapshot()).verifyInSteps(restWhileServing);
+    await this.unmark();
+    this.#isVerified = true;
+  }
+
+  /** @internal False for a copy of another member's files, and after `doubt`, until `verifyFiles` has passed (S22). */
+  get isVerified(): boolean {
+    return this.#isVerified;
+  }
+
+  /** @internal Marks the files as unverified. If the disk refuses the mark, it holds only until the store closes. */
+  async doubt(): Promise<void> {
+    if (!this.#isVerified || this.#closing !== null) return;
+    this.#isVerified = false;
+    const path = unverifiedPath(this.parts.database.location);
+    await this.#fileSystem.writeFile(path, Buffer.alloc(0)).catch(() => undefined);
+  }
+
+  /** @internal Lets the store count as verified when it next opens. */
+  unmark(): Promise<void> {
+    return this.#fileSystem.remove(unverifiedPath(this.parts.database.location));
   }
 
   /**

@@ -5,6 +5,7 @@ import type {
   MemberChangeRequest,
   MemberInfo,
   MemberListRequest,
+  MembersChange,
 } from "@raftkv/protocol";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { MembersRequester } from "../group/members/members.js";
@@ -21,6 +22,8 @@ export interface MemberServiceOptions {
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
   readonly isDrill?: boolean;
+  /** Returns a member that must verify its store before the named one is removed, or null. */
+  readonly verifierAwaitedBy?: (name: string) => Promise<string | null>;
 }
 
 /** Serves requests about membership and leadership. These need no store, so they also work on a witness. */
@@ -46,8 +49,29 @@ export class MemberService {
         message: "this cluster is a drill, whose members cannot change",
       });
     else if (request.op === Op.memberChange)
-      group.members.change(request.change, this.#membersRequester(request, requester));
+      this.#change(request.change, group, this.#membersRequester(request, requester));
     else group.members.transfer(request.to, this.#membersRequester(request, requester));
+  }
+
+  /** A running member may hold the last intact store, so its removal can have to wait. The client retries (S22). */
+  #change(change: MembersChange, { members }: ServingGroup["group"], requester: MembersRequester): void {
+    const { verifierAwaitedBy } = this.#options;
+    const isRunning = members
+      .list()
+      .some(({ alive, name, witness }) => name === change.name && alive && !witness);
+    if (change.kind !== "remove" || change.force || !isRunning || verifierAwaitedBy === undefined)
+      return members.change(change, requester);
+    const refuse = (why: string): void => requester.refused(unavailable(why));
+    verifierAwaitedBy(change.name).then(
+      (verifier) => {
+        if (verifier === null) members.change(change, requester);
+        else
+          refuse(
+            `${change.name} cannot be spared until ${verifier} has verified its store: wait, or use --force`,
+          );
+      },
+      (error: Error) => refuse(error.message),
+    );
   }
 
   /** Lists the members. A linearizable list that misses its deadline (`isLate`) gets `NOT_SHOWN`, a TIMEOUT. */

@@ -90,7 +90,7 @@ export interface NodeStatus {
   readonly failure: { readonly code: string; readonly message: string } | null;
   /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null (S12). */
   readonly healing: string | null;
-  /** True until the node has verified the files that it has copied from another member (S22). */
+  /** True while the node has yet to verify its files, because they are a copy or a copy of them was damaged (S22). */
   readonly unverified?: boolean;
   readonly fsmSyncMode: "sync" | "nosync";
   readonly uptimeSeconds: number;

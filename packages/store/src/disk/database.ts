@@ -55,7 +55,7 @@ export interface Database extends Records {
   scanChanges?(options: IteratorOptions): Promise<DatabaseIterator>;
   /** Pins the durable files, as a power loss would leave them (S22). */
   pinFiles?(): Promise<PinnedFiles>;
-  /** Verifies the checksums of indexes and filters, which no scan reads, and awaits `rest` after each step. */
+  /** Verifies the checksums that no scan does, such as those of indexes and filters, and awaits `rest` after each step. */
   verifyFiles?(rest: () => Promise<void>): Promise<void>;
   /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
   storedChanges(options: IteratorOptions): DatabaseIterator;

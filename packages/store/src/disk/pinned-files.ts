@@ -11,7 +11,7 @@ export interface PinnedFile {
 }
 
 /**
- * The files of one moment. They stay readable until `release`, although merges may replace them. Only this process
+ * The files of one moment. They are kept until `release`, although merges may replace them. Only this process
  * holds them, so a crash leaves nothing behind.
  */
 export interface PinnedFiles {

@@ -1,3 +1,4 @@
+import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DatabaseIterator, LevelDatabase } from "../disk/database.js";
 import { nodeFileSystem } from "../disk/file-system.js";
@@ -11,7 +12,9 @@ import { manifestPath, readManifest } from "./level-tables.js";
  * too (S1).
  *
  * LevelDB deletes no table that it had when an open iterator was made, and an iterator also prevents the reopening
- * that would replace the manifest (S20). One iterator is made before the manifest is measured, and one after.
+ * that would replace the manifest (S20). Iterators are therefore made before and after the manifest is measured. That
+ * can miss the last tables, which LevelDB lists a sync before it has them. If it merges those before they are read, the
+ * read fails, so the newest tables come first.
  * @throws if the manifest is damaged, or was measured in the middle of a record.
  */
 export async function pinLevelFiles(level: LevelDatabase): Promise<PinnedFiles> {
@@ -28,15 +31,16 @@ export async function pinLevelFiles(level: LevelDatabase): Promise<PinnedFiles> 
   try {
     await pin();
     const path = await manifestPath(level.location);
-    const manifest = new LevelManifest();
-    await readManifest(manifest, path);
+    const { size } = await stat(path);
     await pin();
-    // LevelDB lists a table a moment before an iterator would pin it, so the newest tables are read first.
+    const manifest = new LevelManifest();
+    await readManifest(manifest, path, size);
+    await pin();
     const tables = [...manifest.tables.values()].sort((a, b) => b.number - a.number);
     const files = tables.map(({ bytes, number }) =>
       fileOnDisk(level.location, levelTableName(number), bytes),
     );
-    return { files: [...files, fileOnDisk(level.location, basename(path), manifest.readBytes)], release };
+    return { files: [...files, fileOnDisk(level.location, basename(path), size)], release };
   } catch (error) {
     await release();
     throw error;

@@ -91,9 +91,15 @@ export class SnapshotReader {
   }
 
   /** Reads all records, which verifies them, in place of making chunks. It then closes the reader. */
-  async verify(rest?: () => Promise<void>): Promise<void> {
+  verify(): Promise<void> {
+    return this.verifyInSteps(() => Promise.resolve());
+  }
+
+  /** @internal Like `verify`, but awaits `rest` after each step. */
+  async verifyInSteps(rest: () => Promise<void>): Promise<void> {
     try {
-      while ((await this.#inTurn(() => this.#source.next())) !== null) await rest?.();
+      if (this.#failure !== null) throw this.#failure;
+      while (!this.#closed && (await this.#inTurn(() => this.#source.next())) !== null) await rest();
     } finally {
       await this.close();
     }

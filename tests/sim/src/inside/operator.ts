@@ -21,8 +21,9 @@ export class Operator {
   damaged: string | null = null;
   /** The member in whose store a bit has flipped. */
   flipped: string | null = null;
-  /** Whether that member has sent its files, and who has received a snapshot since. They may have its damage (S22). */
-  #heirs: Set<string> | null = null;
+  /** The indexes at which that member has sent its files, and who has received those. They may have its damage (S22). */
+  readonly #copiedAt = new Set<string | undefined>();
+  readonly #heirs = new Set<string>();
   /** The member whose log is damaged or gone. */
   lost: string | null = null;
   /** The member whose log is damaged or gone, and whose node is to come back by itself with --auto. */
@@ -52,9 +53,10 @@ export class Operator {
     const { world } = this.#cluster;
     if (text.startsWith("fatal") && !this.#isExcused(source, text))
       world.fail(new Error(`${source}: ${text}`));
-    if (source === this.flipped && text.includes(", as files")) this.#heirs ??= new Set();
-    if (text.startsWith("info: receiving a snapshot")) this.#heirs?.add(source);
-    const mayBeDamaged = source === this.flipped || this.#heirs?.has(source) === true;
+    const index = /a snapshot of index (\d+)/.exec(text)?.[1];
+    if (source === this.flipped && text.includes(", as files")) this.#copiedAt.add(index);
+    if (text.startsWith("info: receiving a snapshot") && this.#copiedAt.has(index)) this.#heirs.add(source);
+    const mayBeDamaged = source === this.flipped || this.#heirs.has(source);
     // Healing would otherwise hide every bug that corrupts a store.
     if (text.startsWith("error: this node has stopped serving") && !mayBeDamaged)
       world.fail(new Error(`${source} has damaged its own store: ${text}`));

@@ -92,6 +92,11 @@ export class Healing {
     return this.#damage !== null;
   }
 
+  /** Whether damage that is found now would be healed, and not be fatal. */
+  get mayHeal(): boolean {
+    return !this.#isAlone() && this.#healed < this.#options.healingsMax;
+  }
+
   /** The number of stores replaced since the node started. */
   get healed(): number {
     return this.#healed;
@@ -103,7 +108,7 @@ export class Healing {
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
     if (this.#damage !== null || damage === this.#healedDamage) return true;
-    if (this.#isAlone() || this.#healed >= this.#options.healingsMax) return false;
+    if (!this.mayHeal) return false;
     try {
       this.#begin(damage);
     } catch (failure) {

@@ -9,12 +9,15 @@ import { isStoreGone } from "../upkeep/store-gone.js";
 import { HEALING_TERM } from "./wire.js";
 import type { SendMessage } from "./wire.js";
 
-/** The report of a damaged copy is repeated until the store has healed, because a message may be lost. */
+/** The report of a damaged copy is repeated until the store has healed, and until each member has been reachable. */
 const REPORT_EVERY_MS = 500;
-const RETRY_MS = 60_000;
+/** A verification waits at most this long for the member to catch up, and this long after it has failed to run. */
+const WAIT_MS = 60_000;
 
 export interface CopyCheckOptions {
   readonly replica: Pick<Replica, "directory" | "generation" | "store" | "damage">;
+  readonly mayHeal: () => boolean;
+  readonly reaches: (member: ServerId) => boolean;
   readonly isBehind: () => boolean;
   readonly isQuiet: () => boolean;
   /** Returns the other members with data. */
@@ -34,7 +37,11 @@ export class CopyCheck {
   readonly #reports = new Map<ServerId, number>();
   /** Is Infinity during a verification, so that no other begins. */
   #verifyAtMs = 0;
+  /** When the store was first seen to await its verification, or null. */
+  #waitingSinceMs: number | null = null;
   #reportAtMs = 0;
+  /** The generation of this member's damaged copy, and the members that may not know of it yet. */
+  #untold: { readonly generation: number; members: readonly ServerId[] } = { generation: 0, members: [] };
 
   constructor(options: CopyCheckOptions) {
     this.#options = options;
@@ -42,10 +49,12 @@ export class CopyCheck {
 
   tick(nowMs: number): void {
     const { isBehind, replica } = this.#options;
-    if (replica.damage !== null) return this.#report(nowMs);
+    const { store } = replica;
+    if (nowMs >= this.#reportAtMs) this.#report(nowMs);
+    this.#waitingSinceMs = store?.isVerified === false ? (this.#waitingSinceMs ?? nowMs) : null;
+    if (store === null || this.#waitingSinceMs === null || nowMs < this.#verifyAtMs) return;
     // Catching up comes first, because the cluster may need this member's vote.
-    if (replica.store?.isVerified === false && nowMs >= this.#verifyAtMs && !isBehind())
-      void this.#verify(replica.store);
+    if (!isBehind() || nowMs - this.#waitingSinceMs >= WAIT_MS) void this.#verify(store);
   }
 
   /** Notes that another member's copy is damaged. */
@@ -53,20 +62,25 @@ export class CopyCheck {
     const { store } = this.#options.replica;
     if (store === null || this.#reports.get(from) === generation) return;
     this.#reports.set(from, generation);
-    store.isVerified = false;
+    void store.doubt();
   }
 
   #report(nowMs: number): void {
-    const { others, replica, send } = this.#options;
-    if (nowMs < this.#reportAtMs) return;
+    const { others, reaches, replica, send } = this.#options;
+    if (replica.damage === null && this.#untold.members.length === 0) return;
     this.#reportAtMs = nowMs + REPORT_EVERY_MS;
-    const { directory, generation } = replica;
-    if (!existsSync(unverifiedPath(databasePath(directory, generation)))) return;
-    for (const member of others()) send(member, { kind: "copyDamaged", term: HEALING_TERM, generation });
+    if (
+      replica.damage !== null &&
+      existsSync(unverifiedPath(databasePath(replica.directory, replica.generation)))
+    )
+      this.#untold = { generation: replica.generation, members: others() };
+    const { generation, members } = this.#untold;
+    for (const member of members) send(member, { kind: "copyDamaged", term: HEALING_TERM, generation });
+    this.#untold.members = members.filter((member) => !reaches(member) && others().includes(member));
   }
 
   async #verify(store: Store): Promise<void> {
-    const { isQuiet, logger, replica } = this.#options;
+    const { isQuiet, logger, mayHeal, replica } = this.#options;
     const beganMs = performance.now();
     let stepBeganMs = beganMs;
     // While clients are active, the verification rests for as long as it works.
@@ -76,13 +90,15 @@ export class CopyCheck {
     };
     this.#verifyAtMs = Infinity;
     try {
+      // Damage ends a node that cannot heal. It must then be able to start again, and serve what is intact (S12).
+      if (!mayHeal()) await store.unmark();
       await store.verifyFiles(rest);
       const tookMs = Math.round(performance.now() - beganMs);
       logger.info({ tookMs }, `verified the store's files, took ${tookMs} ms`);
     } catch (error) {
       if (!isStoreGone(error) && replica.store === store) {
         logger.warn(`the store's files are not verified yet: ${(error as Error).message}`);
-        this.#verifyAtMs = performance.now() + RETRY_MS;
+        this.#verifyAtMs = performance.now() + WAIT_MS;
         return;
       }
     }

@@ -96,6 +96,19 @@ export class VitalsExchange {
     });
   }
 
+  /**
+   * Returns a member whose verification must end before `name` is removed, or null. That is so if fewer than two
+   * verified stores would remain, because one of them may be the source of a damaged copy (S22).
+   */
+  async verifierAwaitedBy(name: string): Promise<string | null> {
+    const remaining = (await this.gather(0)).flatMap((answer) => {
+      const status = answer.state === "answered" ? answer.vitals.status : null;
+      return status === null || status.name === name || status.witness || status.failure ? [] : [status];
+    });
+    const verified = remaining.filter(({ healing, unverified }) => !healing && !unverified);
+    return verified.length >= 2 ? null : (remaining.find(({ unverified }) => unverified)?.name ?? null);
+  }
+
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */
   async clients(): Promise<ClientLoads> {
     const answers = await this.#askAll("clientsRequest", this.#options.ledger.list(), parseClients);

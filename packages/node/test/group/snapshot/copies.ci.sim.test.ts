@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { DATA_DIR, File, LevelRecords, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -77,7 +77,7 @@ describe("a snapshot that copies files (S22)", () => {
         await expectWhole(cluster);
       }));
 
-  it("is verified after a restart, and is reported and not sent on until then", () =>
+  it("is verified after a restart, and until then is reported, is not sent on, and keeps the others from leaving", () =>
     simulate({ settings: SETTINGS }, async (cluster, { name: first }) => {
       const [second = "", third = ""] = cluster.others(first);
       await leaveBehind(cluster, second);
@@ -99,6 +99,9 @@ describe("a snapshot that copies files (S22)", () => {
       await (await cluster.connect()).members.transferLeadership({ to: second });
       await leaveBehind(cluster, third);
       await cluster.start(third);
+      const client = await cluster.connect();
+      const refusal = await failure(client.members.remove(first, { timeoutMs: 1_000 }));
+      expect(refusal.message).to.include(`until ${second} has verified its store`);
       expect(await cluster.metric(third, "raftkv_snapshots_received_total")).to.equal(1);
       expect(senders).to.deep.equal([first]);
       disk.remove = remove;
@@ -106,6 +109,33 @@ describe("a snapshot that copies files (S22)", () => {
       await cluster.start(second);
       await expectWhole(cluster);
       expect(verified).to.deep.equal([second, second]);
+    }));
+
+  it("makes its damaged sender heal, also if that was down while the receiver healed", () =>
+    simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
+      const [receiver = ""] = cluster.others(sender);
+      await leaveBehind(cluster, receiver);
+      const healed = whoSays(cluster, /the store is whole again/);
+      const installed = whoSays(cluster, /info: installed a snapshot/);
+      await pause(300);
+      DAMAGES["a record of the history"]?.(cluster, sender);
+      cluster.launch(receiver);
+      await until("the copy is installed", () => installed.length > 0, { everyMs: 0.1 });
+      cluster.kill(sender);
+      await until("the receiver has healed", () => healed.includes(receiver));
+      await pause(1_000);
+      cluster.launch(sender);
+      await until("the sender has healed", () => healed.includes(sender));
+    }));
+
+  it("does not replace a store that may be the last intact one", () =>
+    simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
+      const [receiver = "", other = ""] = cluster.others(sender);
+      await leaveBehind(cluster, receiver);
+      const senders = whoSays(cluster, /sending a snapshot of index \d+ to \w+$/);
+      cluster.kill(other);
+      await cluster.start(receiver);
+      expect(senders).to.deep.equal([sender]);
     }));
 
   it("is not taken by a member that would not heal", () =>

@@ -38,7 +38,7 @@ describe("GroupSnapshots (R23, S10)", () => {
       bytesPerSecond: 2 ** 30,
       logger: SILENT,
       openCopy: async () => null,
-      mayHeal: true,
+      mayHeal: () => true,
       isBehind: () => false,
       replica: {
         directory: directory.path,

@@ -34,7 +34,7 @@ describe("SnapshotReceiver (R23, S10)", () => {
     receiver = new SnapshotReceiver({
       directory: directory.path,
       storeOptions: {},
-      mayHeal: true,
+      takesFiles: () => true,
       idleMs: IDLE_MS,
       logger: SILENT,
       expects: () => node.expects,

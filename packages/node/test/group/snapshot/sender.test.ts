@@ -4,7 +4,7 @@ import type { InstallSnapshot } from "raft-ts";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
 import type { SnapshotSenderOptions } from "../../../dist/group/snapshot/sender.js";
 import { announcementOf, headOf } from "../../support/core-values.js";
-import { senderParts } from "./sender-parts.js";
+import { readerOf, senderParts } from "./sender-parts.js";
 
 const PEER = serverId("b");
 
@@ -17,8 +17,8 @@ function leader(more: Partial<SnapshotSenderOptions> = {}) {
   const sender = new SnapshotSender({ ...options, ...more });
   const announce = (index: number, fields: Partial<InstallSnapshot> = {}) =>
     sender.announced([announcementOf(index, fields)], 0);
-  function hear(kind: "fetch" | "done" | "keepLog", { term = 1, transfer = 0, nowMs = 0 } = {}) {
-    sender.received(PEER, { ...headOf(PEER, term), kind, transfer, next: 0, afterIndex: logIndex(1) }, nowMs);
+  function hear(kind: "fetch" | "done" | "keepLog", { term = 1, transfer = 0, next = 0, nowMs = 0 } = {}) {
+    sender.received(PEER, { ...headOf(PEER, term), kind, transfer, next, afterIndex: logIndex(1) }, nowMs);
     return done();
   }
   function tick(nowMs: number) {
@@ -37,6 +37,22 @@ describe("SnapshotSender (R23)", () => {
     expect(await hear("fetch")).to.equal("begin 1");
     expect(await hear("done", { transfer: 2 })).to.equal("");
     expect(await hear("done", { transfer: 1 })).to.equal("close, succeeded");
+  });
+
+  it("S22: sends files again after a long break, but not to a follower that no longer takes them", async () => {
+    const formats: number[] = [];
+    const openSnapshot = async (format: number) => {
+      formats.push(format);
+      return readerOf([], format > 0 ? { fileBytes: 1 } : {});
+    };
+    const { announce, hear, tick } = leader({ openSnapshot });
+    await hear("fetch", { next: 7 });
+    await hear("fetch", { next: 7 });
+    await tick(5_000);
+    announce(8);
+    await hear("fetch", { transfer: 1, next: 3 });
+    await hear("fetch", { next: 0 });
+    expect(formats).to.deep.equal([7, 7, 0]);
   });
 
   it("keeps a stream that reaches the index of a new announcement", async () => {
