@@ -29,6 +29,8 @@ const SCALED_DOWN = [
   byDefault("logKeepSnapshotBytes", 2_048 * KIB),
   byDefault("snapshotBytesPerSecond", 64 * KIB),
 ];
+/** Only a snapshot of records gives way to clients, and a member that would not heal takes no files (S22). */
+const TAKES_RECORDS = { maxHealings: 0 };
 
 /** Returns the time in which a member must have received `bytes`: it has to use half of what the writers leave. */
 const boundMs = (bytes: number): number =>
@@ -117,7 +119,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
 
   for (const trouble of ["is killed", "cannot write its log"])
     it(`gets its snapshot at full speed once the other follower ${trouble}${trouble === "cannot write its log" ? "" : " @long"}`, () =>
-      underLoad({}, async (cluster, load) => {
+      underLoad({ settings: TAKES_RECORDS }, async (cluster, load) => {
         const [leader, away, other] = load.names;
         cluster.kill(away);
         await written(load, 2_500 * KIB);
@@ -141,16 +143,19 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       }));
 
   it("votes after one snapshot if it has lost its disk", () =>
-    underLoad({ settings: { auto: true, replaceAfterMs: 1_000 } }, async (cluster, load) => {
-      const [, away] = load.names;
-      await written(load, 1_200 * KIB);
-      restartEmpty(cluster, away);
-      await until("the snapshot begins", () => linesLike(cluster, /receiving a snapshot of/) > 0);
-      // The snapshot gives way until an eighth of the log that is kept for it has been written.
-      await expectBack(cluster, away, (512 * KIB) / WRITTEN_BYTES_PER_MS + boundMs(load.bytes), 1);
-      await allVote(cluster);
-      expect(load.longestMs, "the longest put").to.be.below(OVERHEAD_MS);
-    }));
+    underLoad(
+      { settings: { ...TAKES_RECORDS, auto: true, replaceAfterMs: 1_000 } },
+      async (cluster, load) => {
+        const [, away] = load.names;
+        await written(load, 1_200 * KIB);
+        restartEmpty(cluster, away);
+        await until("the snapshot begins", () => linesLike(cluster, /receiving a snapshot of/) > 0);
+        // The snapshot gives way until an eighth of the log that is kept for it has been written.
+        await expectBack(cluster, away, (512 * KIB) / WRITTEN_BYTES_PER_MS + boundMs(load.bytes), 1);
+        await allVote(cluster);
+        expect(load.longestMs, "the longest put").to.be.below(OVERHEAD_MS);
+      },
+    ));
 
   it("is held to the operator's numbers, even if they equal the defaults, and a finding names them", () =>
     underLoad(

@@ -98,7 +98,7 @@ export class SnapshotReader {
   /** @internal Like `verify`, but awaits `rest` after each step. */
   async verifyInSteps(rest: () => Promise<void>): Promise<void> {
     try {
-      if (this.#failure !== null) throw this.#failure;
+      if (this.#failure) throw this.#failure;
       while (!this.#closed && (await this.#inTurn(() => this.#source.next())) !== null) await rest();
     } finally {
       await this.close();

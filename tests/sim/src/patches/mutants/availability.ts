@@ -67,8 +67,8 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "R39",
     says: "an overdue snapshot exceeds the operator's rate",
     file: "node/src/group/snapshot/sender.ts",
-    original: "!isRateFixed && mayHurry",
-    replacement: "mayHurry",
+    original: "!isRateFixed && (isCopy",
+    replacement: "(isCopy",
     tests,
   },
 ];
