@@ -157,7 +157,7 @@ export class Frontend {
     };
     const dispatcher = new NativeDispatcher({
       isDrill: formation.record.isDrill === true,
-      verifierAwaitedBy: (name) => this.vitals.verifierAwaitedBy(name),
+      verifierAwaitedBy: (name, running) => this.vitals.verifierAwaitedBy(name, running),
       ...sharedOptions,
       commandLimits: commandLimits(options),
       identity: () => ({

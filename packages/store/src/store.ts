@@ -65,6 +65,7 @@ export class Store extends ReadableStore {
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
   #isVerified: boolean;
+  #marking = Promise.resolve();
   #group: AttachedGroup | null = null;
   #batchOpen = false;
   #failure: StoreFailedError | StoreCorruptError | null = null;
@@ -343,7 +344,7 @@ export class Store extends ReadableStore {
         position,
         files: [...pinned.files, checkpoint],
         release: () => pinned.release().finally(onClosed),
-        onError: () => void this.doubt(),
+        onError: () => this.doubt(),
       });
     });
   }
@@ -371,16 +372,20 @@ export class Store extends ReadableStore {
   }
 
   /** @internal Marks the files as unverified. If the disk refuses the mark, it holds only until the store closes. */
-  async doubt(): Promise<void> {
+  doubt(): void {
     if (!this.#isVerified || this.#closing !== null) return;
     this.#isVerified = false;
-    const path = unverifiedPath(this.parts.database.location);
-    await this.#fileSystem.writeFile(path, Buffer.alloc(0)).catch(() => undefined);
+    const { location } = this.parts.database;
+    this.#marking = this.#fileSystem
+      .writeFile(unverifiedPath(location), Buffer.alloc(0))
+      .then(() => this.#fileSystem.syncDirectory(location))
+      .catch(() => undefined);
   }
 
   /** @internal Lets the store count as verified when it next opens. */
-  unmark(): Promise<void> {
-    return this.#fileSystem.remove(unverifiedPath(this.parts.database.location));
+  async unmark(): Promise<void> {
+    await this.#marking;
+    await this.#fileSystem.remove(unverifiedPath(this.parts.database.location));
   }
 
   /**
@@ -419,6 +424,7 @@ export class Store extends ReadableStore {
       if (this.#failure === null && whenDurable !== null) await this.#checkpointer.make(whenDurable);
       if (this.#failure === null) await this.parts.queue.drained();
     } finally {
+      await this.#marking;
       await this.#checkpointer.idle();
       await this.#flusher.idle();
       await this.parts.queue.close();

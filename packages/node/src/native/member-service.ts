@@ -23,7 +23,7 @@ export interface MemberServiceOptions {
   readonly whyNot: () => string;
   readonly isDrill?: boolean;
   /** Returns a member that must verify its store before the named one is removed, or null. */
-  readonly verifierAwaitedBy?: (name: string) => Promise<string | null>;
+  readonly verifierAwaitedBy?: (name: string, running: readonly string[]) => Promise<string | null>;
 }
 
 /** Serves requests about membership and leadership. These need no store, so they also work on a witness. */
@@ -56,13 +56,16 @@ export class MemberService {
   /** A running member may hold the last intact store, so its removal can have to wait. The client retries (S22). */
   #change(change: MembersChange, { members }: ServingGroup["group"], requester: MembersRequester): void {
     const { verifierAwaitedBy } = this.#options;
-    const isRunning = members
-      .list()
-      .some(({ alive, name, witness }) => name === change.name && alive && !witness);
-    if (change.kind !== "remove" || change.force || !isRunning || verifierAwaitedBy === undefined)
+    const running = members.list().flatMap(({ alive, name, witness }) => (alive && !witness ? name : []));
+    if (
+      change.kind !== "remove" ||
+      change.force ||
+      !running.includes(change.name) ||
+      verifierAwaitedBy === undefined
+    )
       return members.change(change, requester);
     const refuse = (why: string): void => requester.refused(unavailable(why));
-    verifierAwaitedBy(change.name).then(
+    verifierAwaitedBy(change.name, running).then(
       (verifier) => {
         if (verifier === null) members.change(change, requester);
         else

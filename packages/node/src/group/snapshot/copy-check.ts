@@ -9,8 +9,9 @@ import { isStoreGone } from "../upkeep/store-gone.js";
 import { HEALING_TERM } from "./wire.js";
 import type { SendMessage } from "./wire.js";
 
-/** The report of a damaged copy is repeated until the store has healed, and until each member has been reachable. */
+/** A report may be lost, so it is repeated until the store has healed, and each member was reachable for several. */
 const REPORT_EVERY_MS = 500;
+const REPORTS_MIN = 6;
 /** A verification waits at most this long for the member to catch up, and this long after it has failed to run. */
 const WAIT_MS = 60_000;
 
@@ -40,8 +41,9 @@ export class CopyCheck {
   /** When the store was first seen to await its verification, or null. */
   #waitingSinceMs: number | null = null;
   #reportAtMs = 0;
-  /** The generation of this member's damaged copy, and the members that may not know of it yet. */
-  #untold: { readonly generation: number; members: readonly ServerId[] } = { generation: 0, members: [] };
+  /** The generation of this member's damaged copy, and how many more reports of it each member is to get. */
+  #damagedGeneration = 0;
+  readonly #reportsLeft = new Map<ServerId, number>();
 
   constructor(options: CopyCheckOptions) {
     this.#options = options;
@@ -62,21 +64,23 @@ export class CopyCheck {
     const { store } = this.#options.replica;
     if (store === null || this.#reports.get(from) === generation) return;
     this.#reports.set(from, generation);
-    void store.doubt();
+    store.doubt();
   }
 
   #report(nowMs: number): void {
     const { others, reaches, replica, send } = this.#options;
-    if (replica.damage === null && this.#untold.members.length === 0) return;
+    const { damage, directory, generation } = replica;
+    if (damage === null && this.#reportsLeft.size === 0) return;
     this.#reportAtMs = nowMs + REPORT_EVERY_MS;
-    if (
-      replica.damage !== null &&
-      existsSync(unverifiedPath(databasePath(replica.directory, replica.generation)))
-    )
-      this.#untold = { generation: replica.generation, members: others() };
-    const { generation, members } = this.#untold;
-    for (const member of members) send(member, { kind: "copyDamaged", term: HEALING_TERM, generation });
-    this.#untold.members = members.filter((member) => !reaches(member) && others().includes(member));
+    if (damage !== null && existsSync(unverifiedPath(databasePath(directory, generation)))) {
+      this.#damagedGeneration = generation;
+      for (const member of others()) this.#reportsLeft.set(member, REPORTS_MIN);
+    }
+    for (const [member, left] of this.#reportsLeft) {
+      send(member, { kind: "copyDamaged", term: HEALING_TERM, generation: this.#damagedGeneration });
+      if (left === 0 || !others().includes(member)) this.#reportsLeft.delete(member);
+      else this.#reportsLeft.set(member, reaches(member) ? left - 1 : REPORTS_MIN);
+    }
   }
 
   async #verify(store: Store): Promise<void> {

@@ -91,22 +91,25 @@ export class VitalsExchange {
   async intactStores(): Promise<number[]> {
     return (await this.gather(0)).flatMap((answer) => {
       if (answer.state !== "answered") return [];
-      const { appliedIndex, failure, healing, unverified, witness } = answer.vitals.status;
-      return witness || healing || failure || unverified ? [] : [appliedIndex];
+      const { status } = answer.vitals;
+      return hasVerifiedStore(status) ? [status.appliedIndex] : [];
     });
   }
 
   /**
-   * Returns a member whose verification must end before `name` is removed, or null. That is so if fewer than two
-   * verified stores would remain, because one of them may be the source of a damaged copy (S22).
+   * Returns a member whose store must be verified before `name` is removed, or null (S22). Two verified stores must
+   * remain beside a copy, because one of them may be its source, and one beside a store that is healing.
+   * @param running the other members with data that answer the leader. One whose report is late may be verifying.
    */
-  async verifierAwaitedBy(name: string): Promise<string | null> {
-    const remaining = (await this.gather(0)).flatMap((answer) => {
-      const status = answer.state === "answered" ? answer.vitals.status : null;
-      return status === null || status.name === name || status.witness || status.failure ? [] : [status];
-    });
-    const verified = remaining.filter(({ healing, unverified }) => !healing && !unverified);
-    return verified.length >= 2 ? null : (remaining.find(({ unverified }) => unverified)?.name ?? null);
+  async verifierAwaitedBy(name: string, running: readonly string[]): Promise<string | null> {
+    const answers = await this.gather(0);
+    const statuses = answers.flatMap((answer) => (answer.state === "answered" ? answer.vitals.status : []));
+    const verified = statuses.filter(hasVerifiedStore).map((status) => status.name);
+    if (!verified.includes(name) || verified.length > 2) return null;
+    const awaited =
+      statuses.find(({ healing, unverified }) => unverified || (healing && verified.length === 1)) ??
+      answers.find((answer) => answer.state === "late" && running.includes(answer.name));
+    return awaited?.name ?? null;
   }
 
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */
@@ -259,4 +262,14 @@ function parseHolders(json: string): HoldersReport | null {
   return Array.isArray(report?.holders) && Array.isArray(report.nearLimits)
     ? (report as HoldersReport)
     : null;
+}
+
+function hasVerifiedStore({
+  appliedIndex,
+  failure,
+  healing,
+  unverified,
+  witness,
+}: Vitals["status"]): boolean {
+  return appliedIndex > 0 && !(witness || healing || failure || unverified);
 }
