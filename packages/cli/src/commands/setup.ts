@@ -314,14 +314,17 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
   await readMembers(directory);
   const asRoot = { ...context, env: { ...context.env, [CLIENT_DIR]: join(directory, "clients", "root") } };
   const members = await withClient(asRoot, argv, (client, timeoutMs) => client.members.list({ timeoutMs }));
+  const access = { timeoutMs: parseDuration("--timeout", argv.timeout), tls: findTls(argv, asRoot) };
+  const rows = await readNodeRows(findEndpoints(argv.endpoints, asRoot.env, context.cwd), access);
+  const drill = rows.find(({ status }) => status?.drill);
+  if (drill)
+    throw usageError(`${drill.name} runs a drill, whose members are not those of ${directory}`, "BAD_INPUT");
   const refreshed = await refreshSetup(directory, members);
   if (refreshed === null) {
     const names = members.map(({ name }) => name).join(", ");
     throw usageError(`${directory} has a folder for none of the cluster's members (${names})`, "BAD_INPUT");
   }
   const { changed, notes } = refreshed;
-  const access = { timeoutMs: parseDuration("--timeout", argv.timeout), tls: findTls(argv, asRoot) };
-  const rows = await readNodeRows(findEndpoints(argv.endpoints, asRoot.env, context.cwd), access);
   const [clusterBackup] = rows.flatMap(({ status }) => status?.backupPromise ?? []);
   const differences = clusterBackup
     ? backupDifferences(directory, await readMembers(directory), clusterBackup)

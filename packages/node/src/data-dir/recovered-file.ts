@@ -34,7 +34,7 @@ export function recoveredError(
     "RECOVERED",
     `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. ${BOTH_WAYS}. ` +
       `To undo the recovery and keep the old cluster, stop the recovered cluster's nodes, run \`rm ${shellWord(join(dataDir, RECOVERED_FILE))}\`, ` +
-      'start this node, and go on with "Undo a recovery" in docs/troubleshoot.md. ' +
+      "start this node, and go on with docs/troubleshoot.md#undo-a-recovery. " +
       `To join the recovered cluster and set this data aside, run \`raftkv recover ${OWN_SETTINGS} --rejoin ${clusterId}\` ` +
       "and start this node, or give that --rejoin to its install.sh",
   );

@@ -83,7 +83,7 @@ function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generato
   const { backup, history, name, witness } = status;
   const isOlderRelease = backup === undefined;
   // A node whose store is not open yet has neither a backup nor a history.
-  const isNotConfigured = backup === null && Boolean(history);
+  const isNotConfigured = backup === null && Boolean(history) && status.drill !== true;
   if (!witness && (isOlderRelease || isNotConfigured))
     yield {
       ...headline(name, "has no backup"),

@@ -79,7 +79,9 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
       label: `${name} is not serving`,
       reason: failure.message,
       advice:
-        'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
+        failure.code === "RECOVERED"
+          ? "The node prints both commands when it exits."
+          : 'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
     };
   else if (healing)
     yield {
@@ -94,6 +96,12 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
     !(status.diskFull || status.hungDisks?.length || status.snapshotShortage?.isWaiting)
   )
     yield* lagFindings(status, missing);
+  if (status.drill)
+    yield {
+      ...headline(name, "warn", "drill", "runs a drill"),
+      reason: "it is a cluster of its own, whose writes production never gets",
+      advice: "To end the drill, follow docs/reference/backup.md#a-failover-drill.",
+    };
   if (status.unverified)
     yield {
       ...headline(name, "warn", "verifying", "is verifying its store"),

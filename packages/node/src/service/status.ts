@@ -92,6 +92,8 @@ export interface NodeStatus {
   readonly healing: string | null;
   /** True while the node has yet to verify its files, because they are a copy or a copy of them was damaged (S22). */
   readonly unverified?: boolean;
+  /** True while the node serves a failover drill in place of its own cluster (R40). */
+  readonly drill?: boolean;
   readonly fsmSyncMode: "sync" | "nosync";
   readonly uptimeSeconds: number;
   readonly diskFreeBytes: number;
@@ -201,6 +203,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     failure: failure === null ? null : { code: codeOf(failure), message: failure.message },
     healing,
     unverified: serving?.store?.isVerified === false,
+    drill: record.isDrill === true,
     fsmSyncMode: options.fsmSyncMode,
     uptimeSeconds: Math.floor(process.uptime()),
     diskFreeBytes: source.space().freeBytes,

@@ -63,6 +63,7 @@ describe("a drill (R40)", () => {
           expect(await drill.get("first")).not.to.equal(null);
           const added = await failure(drill.members.add("n9", { peer: cluster.peer("n3") }));
           expect(added).to.include({ code: "INVALID_ARGUMENT" });
+          expect(await cluster.status(name)).to.include({ drill: true });
           await drill.close();
           const newcomer = await cluster.connect({
             endpoints: withData.filter((one) => one !== name).map((one) => cluster.endpoint(one)),
