@@ -232,7 +232,10 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
 
   it("starts over when the follower has restarted", async () => {
     const link = await SnapshotLink.open();
-    link.dropChunksAfter(4);
+    // A repeated fetch rewinds the stream, and the sender may then rightly reuse it as one that has not begun.
+    link.dropIf(
+      (sent) => sent.transfer > 0 && (sent.kind === "fetch" || (sent.kind === "chunk" && sent.number > 2)),
+    );
     link.announce();
     await link.tickUntil("some of it is there", () => link.receiver.receivedBytes > 0);
     await link.receiver.stop();
