@@ -246,10 +246,10 @@ export class LaneConnection {
 
   /**
    * Dials now instead of waiting up to 1.5 s for the next attempt. Call this when the peer has just dialled this node,
-   * which proves that the peer is up. It does nothing after a rejection, because dialling again would not help.
+   * which proves that it is up. After a rejection, that helps only if the peer `hasAccepted` another lane since.
    */
-  hurry(): void {
-    if (this.#retryTimer === null || this.#wasRefused) return;
+  hurry(hasAccepted = false): void {
+    if (this.#retryTimer === null || (this.#wasRefused && !hasAccepted)) return;
     clearTimeout(this.#retryTimer);
     this.dial();
   }

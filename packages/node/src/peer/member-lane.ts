@@ -97,8 +97,8 @@ export class MemberLane {
   }
 
   /** Dials without waiting for the backoff, because the member has just proved to be up. */
-  hurry(): void {
-    for (const connection of this.#connections.values()) connection.hurry();
+  hurry(hasAccepted = false): void {
+    for (const connection of this.#connections.values()) connection.hurry(hasAccepted);
   }
 
   close(): void {

@@ -468,6 +468,8 @@ export class PeerTransport {
       this.#warnIfMoved(name, address);
       this.forwardLane(name)?.found(address, version);
     }
+    // A new member is refused until it is added. Its snapshot would otherwise wait for the slowest lane's next attempt.
+    for (const other of LANES) if (other !== lane) this.#links.get(name)?.lanes[other].hurry(true);
     // The watermark may have risen since the hello was sent, so it is sent again.
     this.#sentWatermark = null;
     for (const ping of [this.#roomPing, ...this.#standingPings])
