@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { basename, join } from "node:path";
+import { DataDirectoryError } from "../base/errors.js";
 import type { NodeOptions } from "../settings/options.js";
 import { syncDirectory } from "./durable-file.js";
 import {
@@ -56,7 +57,7 @@ export function finishMoveAside(options: NodeOptions): string {
   return aside;
 }
 
-/** Lists the folders of data that was set aside, relative to the data directory. The node never reads them again. */
+/** Lists the folders of data that was set aside, relative to the data directory. A running node reads none of them. */
 export function setAsideFolders(dataDir: string): string[] {
   return ["", "wal", "groups"].flatMap((part) => {
     try {
@@ -80,8 +81,8 @@ export function partOf(dataDir: string, part: "wal" | "groups"): string {
   return isSetAside(basename(dataDir)) && existsSync(stayed) ? stayed : join(dataDir, part);
 }
 
-/** Moves the entries of `from` to `to`. If `from` is on a disk of its own, they go to its subdirectory `fallback`. */
-export function moveContents(from: string, to: string, fallback: string): void {
+/** Moves the entries of `from` to `to`. If `from` is on a disk of its own, they go to its subdirectory `fallback`, if any. */
+export function moveContents(from: string, to: string, fallback: string | null): void {
   if (!existsSync(from)) return;
   const names = readdirSync(from).filter((name) => !STAYS.has(name) && !isSetAside(name));
   const moveTo = (target: string): void => {
@@ -93,6 +94,11 @@ export function moveContents(from: string, to: string, fallback: string): void {
     moveTo(to);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+    if (fallback === null)
+      throw new DataDirectoryError(
+        "UNFINISHED",
+        `${from} is on another disk than ${to}: move its contents there, and run the command again`,
+      );
     moveTo(join(from, fallback));
   }
   syncDirectory(from);

@@ -1,19 +1,14 @@
 // Undoes `setAside`. The server has not run since, so to its cluster it has only been down (R25).
-import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmSync, rmdirSync } from "node:fs";
 import { basename, join } from "node:path";
+import { DataDirectoryError } from "../base/errors.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
-import { createDirectory, recordPath } from "../data-dir/identity.js";
+import { createDirectory } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { BEFORE_RESTORE, moveContents, partOf } from "../data-dir/move-aside.js";
 import { RECOVERED_FILE } from "../data-dir/recovered-file.js";
 import { restoringOf } from "../data-dir/restored.js";
-import { NODE_FILES, endStaging, recordIn, setAside } from "./replace-data.js";
-
-const markOf = (dataDir: string): string => join(restoringOf(dataDir), "putting-back");
-
-/** Whether `putBack` was interrupted, so that the files in the data directory are a part of the earlier server's. */
-export const isPuttingBack = (dataDir: string): boolean =>
-  existsSync(markOf(dataDir)) && !existsSync(recordPath(dataDir));
+import { NODE_FILES, endStaging, marksOf, recordIn, setAside } from "./replace-data.js";
 
 /** Returns the last server of this cluster whose data was set aside here, or null. */
 export function earlierServerOf(
@@ -31,20 +26,30 @@ export function earlierServerOf(
   return null;
 }
 
-/** Exchanges the node's data for that in `folder`, and returns where the former went. */
+/** Exchanges the node's data for that in `folder`, or finishes doing so. Returns where the former went, or null. */
 export function putBack(dataDir: string, folder: string): string | null {
-  const aside = isPuttingBack(dataDir) ? null : setAside(dataDir);
-  createDirectory(markOf(dataDir));
+  const [name, log] = [basename(folder), partOf(folder, "wal")];
+  const isBegun = existsSync(join(marksOf(dataDir), name));
+  // An interrupted `setAside` has yet to move the log into its folder.
+  const isFilling = existsSync(join(restoringOf(dataDir), name));
+  if (!isBegun && !isFilling && !(existsSync(log) && readdirSync(log).some((file) => file.endsWith(".wal"))))
+    throw new DataDirectoryError(
+      "NO_DATA",
+      `${folder} has no log: bring its log back, or run \`raftkv member replace\`, and then this command again`,
+    );
+  const aside = isBegun ? null : setAside(dataDir);
+  createDirectory(join(marksOf(dataDir), name));
   for (const part of ["wal", "groups"] as const)
-    moveContents(partOf(folder, part), join(dataDir, part), basename(folder));
+    moveContents(partOf(folder, part), join(dataDir, part), null);
   // node.json comes last, because the server must never start with a part of its log.
   for (const file of NODE_FILES.toReversed()) {
     if (file === RECOVERED_FILE || !existsSync(join(folder, file))) continue;
     renameSync(join(folder, file), join(dataDir, file));
     syncDirectory(dataDir);
   }
-  for (const emptied of [partOf(folder, "wal"), partOf(folder, "groups"), folder])
-    rmSync(emptied, { recursive: true, force: true });
+  rmSync(join(folder, RECOVERED_FILE), { force: true });
+  for (const emptied of [log, partOf(folder, "groups"), join(folder, "wal"), join(folder, "groups"), folder])
+    if (existsSync(emptied) && readdirSync(emptied).length === 0) rmdirSync(emptied);
   endStaging(dataDir);
-  return aside;
+  return aside === folder ? null : aside;
 }

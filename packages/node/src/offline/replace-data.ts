@@ -3,6 +3,7 @@
 import { existsSync, lchownSync, readdirSync, renameSync, rmSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { nodeFileSystem } from "raft-ts";
+import { DataDirectoryError } from "../base/errors.js";
 import { drillOf, endDrill, hasDrill } from "../data-dir/drill.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
 import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.js";
@@ -62,7 +63,24 @@ export function requireNamed(
     throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
 }
 
+/** `putBack` notes the name of its folder here, before it moves anything out of that. */
+export const marksOf = (dataDir: string): string => join(restoringOf(dataDir), "putting-back");
+
+export function markedFolders(dataDir: string): string[] {
+  return existsSync(marksOf(dataDir)) ? readdirSync(marksOf(dataDir)).map((name) => join(dataDir, name)) : [];
+}
+
+/** While a marked folder still has its node.json, that server's data is in two places, and must not be moved. */
+export function requireNonePutBack(dataDir: string): void {
+  for (const record of markedFolders(dataDir).flatMap((folder) => recordIn(folder) ?? []))
+    throw new DataDirectoryError(
+      "UNFINISHED",
+      `\`raftkv recover --rejoin ${record.clusterId}\` has not finished in ${dataDir}: run it again first`,
+    );
+}
+
 export function beginStaging(dataDir: string): void {
+  requireNonePutBack(dataDir);
   endStaging(dataDir);
   createDirectory(restoringOf(dataDir));
 }
@@ -91,6 +109,7 @@ function namesOfData(dataDir: string): string[] {
 
 /** Empties the data directory. Returns where its data went, or null if it held none of a cluster. */
 export function setAside(dataDir: string): string | null {
+  requireNonePutBack(dataDir);
   endDrill(dataDir);
   // The name is noted in `restoring`, so that an interrupted call is continued, and the data ends up in one place.
   createDirectory(restoringOf(dataDir));

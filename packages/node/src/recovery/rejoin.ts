@@ -10,8 +10,15 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { endDrill, hasDrill } from "../data-dir/drill.js";
 import { membersAtStart, newRecord, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
-import { earlierServerOf, isPuttingBack, putBack } from "../offline/put-back.js";
-import { endStaging, recordIn, replacingData, setAside } from "../offline/replace-data.js";
+import { earlierServerOf, putBack } from "../offline/put-back.js";
+import {
+  endStaging,
+  markedFolders,
+  recordIn,
+  replacingData,
+  requireNonePutBack,
+  setAside,
+} from "../offline/replace-data.js";
 import { clusterIn } from "../peer/formation/check-peer.js";
 import { identityOf } from "../peer/formation/member-lists.js";
 import { rollCall } from "../peer/roll-call.js";
@@ -19,6 +26,15 @@ import type { Answer, Answers } from "../peer/roll-call.js";
 import type { NodeOptions } from "../settings/options.js";
 import { RecoveryError } from "./obstacles.js";
 import { SurvivorLog, isNewer } from "./survivor-log.js";
+
+/** A cluster refuses a server that it has replaced or removed with one of these codes. */
+const GONE = new Set<string | null>(["IDENTITY_CHANGED", "REMOVED", "UNKNOWN_MEMBER"]);
+
+const unanswered = (clusterId: string): RecoveryError =>
+  new RecoveryError(
+    "NOT_RECOVERED",
+    `no member of cluster ${clusterId} answers: check the id, and start that cluster's nodes first`,
+  );
 
 /**
  * `aside` is the folder with the data that the node had, and `isAhead` means that its log went beyond what the recovery
@@ -33,6 +49,10 @@ export async function rejoin(
   const old = recordIn(dataDir);
   const resume = (move: () => string | null) =>
     replacingData(options, async () => ({ aside: move(), isAhead: false, isResumed: true as const }));
+  // A folder's node.json is the node's own once it has been put back, and only the mark is then left to clear.
+  const begun = markedFolders(dataDir).find((folder) => (recordIn(folder) ?? old)?.clusterId === clusterId);
+  if (begun !== undefined) return resume(() => putBack(dataDir, begun));
+  requireNonePutBack(dataDir);
   if (old?.clusterId === clusterId && hasDrill(dataDir)) return resume(() => endDrill(dataDir));
   const hasRejoined = old?.rejoins === clusterId && (old.clusterId ?? clusterId) === clusterId;
   if (hasRejoined || (old?.clusterId === clusterId && old.restored?.recovers !== undefined))
@@ -40,7 +60,7 @@ export async function rejoin(
   if (old?.clusterId === clusterId)
     throw new RecoveryError(
       "NOT_RECOVERED",
-      `${name} already belongs to cluster ${clusterId}. If that is the lost one, give the id that \`raftkv recover --yes\` has printed`,
+      `${name} already belongs to cluster ${clusterId}. If that is the lost one, give the id that \`raftkv recover --yes\` has printed, and otherwise just start it`,
     );
   const listed = newRecord(name, membersAtStart(options), { start: "join" });
   const known = (old?.members ?? []).filter(
@@ -55,18 +75,19 @@ export async function rejoin(
     [...answers.values()].flatMap((answer) =>
       "code" in answer || answer.clusterId !== clusterId ? [] : answer,
     );
-  const welcomes = async (server: NodeRecord, isEnough: (member: PeerIdentity) => boolean = () => true) =>
-    membersIn(
-      await rollCall(options, identityOf(server, options, LOG_FORMAT), (all) =>
-        membersIn(all).some(isEnough),
-      ),
-    );
+  const callAs = (server: NodeRecord, isEnough: (member: PeerIdentity) => boolean = () => true) =>
+    rollCall(options, identityOf(server, options, LOG_FORMAT), (all) => membersIn(all).some(isEnough));
   // The questions come before the lock, so that a running node need not be stopped for a refusal.
   const hasData = old !== null && old.clusterId !== null;
-  const expecting = hasData ? await welcomes(record, ({ restored }) => restored !== null) : [];
+  const expecting = hasData ? membersIn(await callAs(record, ({ restored }) => restored !== null)) : [];
   const earlier = expecting.length === 0 ? earlierServerOf(dataDir, clusterId) : null;
-  if (earlier !== null && (isPuttingBack(dataDir) || (await welcomes(earlier.record)).length > 0))
-    return resume(() => putBack(dataDir, earlier.folder));
+  if (earlier !== null) {
+    const answers = await callAs(earlier.record);
+    if (membersIn(answers).length > 0) return resume(() => putBack(dataDir, earlier.folder));
+    // Joining empty would give that server up, which only a refusal by its own cluster justifies.
+    const isGone = [...answers.values()].some((one) => "code" in one && GONE.has(one.code));
+    if (!hasData && !isGone) throw unanswered(clusterId);
+  }
   if (hasData && expecting.length === 0) await requireReplacement(options, old, record);
   return replacingData(options, async () => {
     const [term = 0, index = 0] = expecting.flatMap(({ restored }) => restored?.split("/").map(Number) ?? []);
@@ -89,11 +110,7 @@ async function requireReplacement(options: NodeOptions, old: NodeRecord, empty: 
   const members = empty.members.filter(
     (one) => one.name === name || isOfCluster(asOld.get(one.name) as Answer),
   );
-  if (members.length === 1)
-    throw new RecoveryError(
-      "NOT_RECOVERED",
-      `no member of cluster ${rejoins} answers: check the id, and start that cluster's nodes first`,
-    );
+  if (members.length === 1) throw unanswered(rejoins ?? "");
   const successor = { ...identityOf(empty, options, LOG_FORMAT), members, auto: { round: 0, nextRound: 0 } };
   const answers = await rollCall(options, successor, ({ size }) => size === members.length - 1);
   const refusals = [...answers.values()].filter((answer) => "code" in answer);

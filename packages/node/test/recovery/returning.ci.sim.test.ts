@@ -1,6 +1,6 @@
 // The machines of a lost majority come back with their disks, and start their nodes by themselves.
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { failure, until } from "@raftkv/kit";
+import { codeOf, failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -201,6 +201,70 @@ describe("machines that return after a recovery (R38)", () => {
       expect((await cluster.page("n2", "/kv/recovered")).status).to.equal(404);
     }));
 
+  describe("while the survivor's data is put back", () => {
+    /** Recovers on n2, and lets the old cluster go on. `killed` has n2's disk before each step of the undo. */
+    async function undone(cluster: SimulatedCluster) {
+      const oldId = (await cluster.leader()).clusterId ?? "";
+      await cluster.stop("n2");
+      const mend = isolate(cluster, "n2");
+      const newId = await recover(cluster, "n2");
+      await cluster.stop("n2");
+      mend();
+      const machine = cluster.machine("n2");
+      const folder = cluster.files("n2").find((file) => file.startsWith("before-restore-")) ?? "";
+      const log = cluster.files("n2", `${folder}/wal`);
+      const join = (id = oldId) => cluster.onMachine("n2", (options) => cluster.product.rejoin(options, id));
+      const { disk } = machine;
+      const killed: (typeof disk)[] = [];
+      const rename = disk.rename.bind(disk);
+      disk.rename = (...args) => (killed.push(disk.copy()), rename(...args), void killed.push(disk.copy()));
+      await join();
+      return { folder, join, killed, log, machine, newId };
+    }
+
+    it("no other command moves it, and no silence gives it up", () =>
+      simulate({ settings: AUTO }, async (cluster) => {
+        const { folder, join, killed, log, machine, newId } = await undone(cluster);
+        const refusals = new Set<unknown>();
+        const mend = isolate(cluster, "n2");
+        for (const left of killed) {
+          machine.disk = left;
+          if (cluster.files("n2").includes("node.json")) continue;
+          if (cluster.files("n2", "restoring").includes("putting-back")) {
+            expect(await failure(join("0".repeat(32)))).to.include({ code: "UNFINISHED" });
+            refusals.add((await failure(join(newId))).message.includes("--rejoin"));
+          } else refusals.add(await codeOf(join()));
+        }
+        expect([...refusals]).to.have.members([true, "NOT_RECOVERED"]);
+        mend();
+        for (const left of killed) {
+          machine.disk = left;
+          await join();
+          expect(cluster.files("n2", "wal").filter((file) => file !== "LOCK")).to.have.members(log);
+          expect(cluster.files("n2")).not.to.include(folder).and.not.to.include("restoring");
+        }
+        expect((await failure(join())).message).to.include("just start it");
+      }));
+
+    it("a log that is missing, or on another disk, is refused and nothing is deleted", () =>
+      simulate({ settings: AUTO }, async (cluster) => {
+        const { folder, join, killed, log, machine } = await undone(cluster);
+        const [whole = machine.disk] = killed;
+        machine.disk = whole.copy();
+        for (const file of log) machine.disk.remove(`/data/${folder}/wal/${file}`);
+        expect(await codeOf(join())).to.equal("NO_DATA");
+        expect(cluster.files("n2")).to.include("node.json");
+        machine.disk = whole;
+        const rename = whole.rename.bind(whole);
+        whole.rename = (from, to) => {
+          if (to.startsWith("/data/wal/")) throw Object.assign(new Error("another disk"), { code: "EXDEV" });
+          return rename(from, to);
+        };
+        expect((await failure(join())).message).to.include("is on another disk");
+        expect(cluster.files("n2", `${folder}/wal`)).to.have.members(log);
+      }));
+  });
+
   for (const auto of [true, false])
     it(`return again after they were rolled back to a time before the recovery, with auto ${auto}`, () =>
       simulate({ settings: { ...AUTO, auto } }, async (cluster) => {
@@ -244,7 +308,6 @@ describe("machines that return after a recovery (R38)", () => {
       const reported = async () => (await cluster.status("n2")).foreignMembers?.length;
       await until("both are reported", async () => (await reported()) === 2, SLOWLY);
       for (const name of ["n1", "n3"]) cluster.kill(name);
-      await pause(DIALLED_MS);
-      expect(await reported()).to.equal(0);
+      await until("neither is reported", async () => (await reported()) === 0, SLOWLY);
     }));
 });
