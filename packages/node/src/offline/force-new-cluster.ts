@@ -10,6 +10,7 @@ import { DataDirectoryError } from "../base/errors.js";
 import { configurationOf } from "../group/writes/entry-bodies.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { leaseBaseEntry } from "../group/replica/lease-base.js";
+import { hasDrill } from "../data-dir/drill.js";
 import { isWitness, newServerId, openRecordOf, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
@@ -54,6 +55,12 @@ export async function forceNewCluster(
   decide: (survivor: Survivor) => boolean,
 ): Promise<ForcedCluster | null> {
   requireOwner(dataDir);
+  // The node would go on running the drill, and could no longer return to production (R40).
+  if (hasDrill(dataDir))
+    throw new DataDirectoryError(
+      "UNFINISHED",
+      `${dataDir} is in a drill: end it with \`raftkv recover --rejoin\` first`,
+    );
   const log = await LogWriter.open({ dir: join(dataDir, "wal"), enableMemtable: false });
   try {
     const record = openRecordOf(dataDir);

@@ -7,6 +7,7 @@ import { MEMBER_USER, ROOT } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { nodeFileSystem } from "raft-ts";
 import { checkedJson, parseCheckedJson } from "../data-dir/checked-json.js";
+import { drillOf, hasDrill } from "../data-dir/drill.js";
 import { replaceFileDurably, syncDirectory } from "../data-dir/durable-file.js";
 import { requireOwner } from "../offline/force-new-cluster.js";
 import { WriteCall } from "./forward/call.js";
@@ -31,6 +32,8 @@ export async function prepareRootReset(
   password: Uint8Array,
   cost: number = AUTH_KNOBS.passwordCost.default,
 ): Promise<void> {
+  // A reset during a drill must never reach production (R40).
+  if (hasDrill(dataDir)) return prepareRootReset(drillOf(dataDir), password, cost);
   requireOwner(dataDir);
   const fault = validatePassword(password);
   if (fault !== null) throw new RangeError(fault.message);
