@@ -5,10 +5,7 @@ import { performance } from "@raftkv/protocol/timers";
 export const ASK_LISTED_MS = 10_000;
 /** A sighting is remembered for long enough to survive one unanswered probe. */
 const FRESH_MS = 2.5 * ASK_LISTED_MS;
-/**
- * A refused node calls again within 1.5 s. One of a replaced cluster is therefore reported only if it is met for longer
- * than this, and has stopped if it is silent for this long.
- */
+/** A node of a replaced cluster stops within this time if it believes the news, and is reported only if it is met later. */
 const STOPS_WITHIN_MS = 4_000;
 
 /** A node of another cluster that this node lists as a member, or that lists this node. */
@@ -21,7 +18,7 @@ export interface ForeignMember {
 interface Sighting {
   readonly member: ForeignMember;
   readonly firstMs: number;
-  readonly untilMs: number;
+  readonly lastMs: number;
   readonly isReported: boolean;
 }
 
@@ -30,7 +27,8 @@ export class ForeignMembers {
   readonly #seen = new Map<string, Sighting>();
 
   get all(): ForeignMember[] {
-    for (const [name, { untilMs }] of this.#seen) if (performance.now() > untilMs) this.#seen.delete(name);
+    for (const [name, { lastMs }] of this.#seen)
+      if (performance.now() > lastMs + FRESH_MS) this.#seen.delete(name);
     const reported = [...this.#seen.values()].filter(({ isReported }) => isReported);
     return reported.map(({ member }) => member).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -45,11 +43,10 @@ export class ForeignMembers {
     );
     const before = this.#seen.get(member.name);
     if (before === undefined && this.#seen.size >= MEMBERS_MAX) return false;
-    const nowMs = performance.now();
-    const firstMs = before?.firstMs ?? nowMs;
-    const isReported = !isReplaced || nowMs - firstMs > STOPS_WITHIN_MS;
-    const untilMs = nowMs + (isReplaced ? STOPS_WITHIN_MS : FRESH_MS);
-    this.#seen.set(member.name, { member, firstMs, untilMs, isReported });
+    const lastMs = performance.now();
+    const firstMs = before?.firstMs ?? lastMs;
+    const isReported = !isReplaced || lastMs - firstMs > STOPS_WITHIN_MS;
+    this.#seen.set(member.name, { member, firstMs, lastMs, isReported });
     return isReported && !wasReported;
   }
 

@@ -26,6 +26,16 @@ describe("ForeignMembers (R33)", () => {
       expect(foreignWarning(members.all)).to.equal(null);
     }));
 
+  it("reports a node of a replaced cluster only if a later probe still meets it", () =>
+    withSetClock(async (pass) => {
+      const members = new ForeignMembers();
+      for (const name of ["lives", "stops"]) expect(members.met(foreign(name), true)).to.equal(false);
+      pass(10_000);
+      expect(members.met(foreign("lives"), true)).to.equal(true);
+      pass(10_000);
+      expect(members.all).to.deep.equal([foreign("lives")]);
+    }));
+
   it("takes no more names than a cluster has, but still updates the known ones", () => {
     const members = new ForeignMembers();
     for (let count = 0; count <= MEMBERS_MAX; count += 1)
