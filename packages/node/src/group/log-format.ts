@@ -1,4 +1,4 @@
-import { demandKnownFormat } from "@raftkv/fsm";
+import { LOG_FORMAT_BASE, demandKnownFormat } from "@raftkv/fsm";
 import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, LogWriter, Raft, ServerId } from "raft-ts";
 import type { LogProposal } from "./writes/log-proposal.js";
@@ -11,11 +11,13 @@ const READ_BYTES_MAX = 4 * 1024 * 1024;
 export function formatOfAll(
   { commitIndex, configuration, configurationIndex }: ConfigurationState,
   formatOf: (server: ServerId) => number | null,
+  inForce = Infinity,
 ): number | null {
   if (configurationIndex > commitIndex) return null;
   const { directory, learners, outgoing, voters } = configuration;
-  // A listed member that has not started yet, as after a recovery, may come with an older version (F10).
-  if (directory?.members.some(({ id }) => id === null) === true) return null;
+  // A listed member that has not started yet, as after a recovery, may come with an older version (F10). A new
+  // cluster does not wait for one, because it has neither users nor streams in the base format.
+  if (inForce > LOG_FORMAT_BASE && directory?.members.some(({ id }) => id === null) === true) return null;
   let lowest = Infinity;
   for (const server of [...voters, ...outgoing, ...learners]) {
     const format = formatOf(server);

@@ -33,6 +33,10 @@ describe("log formats in a rolling upgrade", () => {
       formats.set(server, 5);
     }
     expect(formatOfAll({ ...raftState, configurationIndex: logIndex(5) }, () => 5)).to.equal(null);
+    const added = { name: "d", id: null, peer: "d:1", client: null, witness: false, willVote: true };
+    const directory = { members: [added], removed: [] };
+    const waiting = { ...raftState, configuration: { ...raftState.configuration, directory } };
+    expect([1, 2].map((inForce) => formatOfAll(waiting, () => 5, inForce))).to.deep.equal([5, null]);
   });
 
   describe("a node that meets a newer format", () => {
