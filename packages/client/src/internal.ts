@@ -22,7 +22,7 @@ export { patiently, willPass } from "./base/passing.js";
 export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
 export { lacksChanges, tooEarly } from "./past/past.js";
-export { QUEUE_KEY, runUndo, stopsRevert } from "./past/undo.js";
+export { QUEUE_KEY, isOfBench, runUndo, stopsRevert } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
 export { TTL_MS_MAX } from "@raftkv/protocol";
 export { WORDING } from "@raftkv/protocol/internal";

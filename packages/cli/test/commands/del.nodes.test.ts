@@ -23,6 +23,16 @@ describe("a deletion", () => {
       expect(await run("kv del b")).to.include({ code: 0, err: "" });
     });
 
+  it("is taken back although a bench's key was deleted too", async () => {
+    const lease = Number((await run("lease grant 1h")).out.toString());
+    expect((await run(`kv put u/bench-0123456789ab/1 v --lease ${lease}`)).code).to.equal(0);
+    await run("kv put u/order v");
+    await run("kv del u/ --prefix");
+    const { code, out } = await run("kv undelete u/ --prefix --since 1m");
+    expect(String(out)).to.contain("skipped u/bench-0123456789ab/1");
+    expect([code, (await run("kv get u/order")).code]).to.deep.equal([0, 0]);
+  });
+
   it("in a transaction takes an invisible END only in quotes", async () => {
     await run("kv put b kept");
     expect((await run("kv txn", "\ndel a \u200b")).err).to.match(/U\+200B.*BAD_INPUT/);

@@ -346,7 +346,7 @@ async function takeBack(
       partlyReverted: partlyReverted.map((key) => unprefixedKey(context, key, asText)),
     }),
   };
-  if (isPartial || isDryRun || !hasConflict(query, skipped)) return { rest, result };
+  if (isPartial || isDryRun || !hasConflict(query, prefixedResult.skipped)) return { rest, result };
   throw new UndoConflictError(
     result,
     rest.map(({ key }) => unprefixedKey(context, key, asText)),

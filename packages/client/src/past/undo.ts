@@ -22,7 +22,7 @@ const STEP_KEY_BYTES_MAX = 256 * 1024;
 export const QUEUE_KEY =
   /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
 /** Matches the temporary keys of `raftkv bench`, which nobody wants back. */
-const BENCH_KEY = /bench-[0-9a-f]{12}\/\d+$/;
+const BENCH_KEY = /(?:^|\/)bench-[0-9a-f]{12}\/\d+$/;
 
 /**
  * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to
@@ -57,14 +57,21 @@ export function stopsRevert({ reason }: { readonly reason: SkipReason }): boolea
   return reason !== "changed" && reason !== "queue" && reason !== "stream";
 }
 
+export function isOfBench({ key, reason }: UndoRun["skipped"][number]): boolean {
+  return reason === "lease" && BENCH_KEY.test(nameOf(key));
+}
+
 /** Only a query of `revert` names no single revision and allows `runs`, which are several changes of one key. */
 function isRevert({ revision, runs }: UndoQuery): boolean {
   return revision === 0 && runs !== undefined;
 }
 
 /** Returns whether the skipped keys stop an undo that is not partial. */
-export function hasConflict(query: UndoQuery, skipped: UndoResult["skipped"]): boolean {
-  return isRevert(query) ? skipped.some(stopsRevert) : skipped.length > 0;
+export function hasConflict(query: UndoQuery, skipped: UndoRun["skipped"]): boolean {
+  // A period may include a bench, whose leased keys must not stop the others.
+  return skipped.some(
+    (skip) => (query.revision !== 0 || !isOfBench(skip)) && (!isRevert(query) || stopsRevert(skip)),
+  );
 }
 
 export interface UndoProgress {
@@ -99,13 +106,10 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
   // The steps of a revert are always partial, because some skipped keys are no conflict for it (see `stopsRevert`).
   // Whether a conflict stops the whole procedure depends on `mode.isPartial` alone.
   const isPartial = mode.isPartial || isRevert(query);
-  // A period may include a bench, whose leased keys must not stop the others. A partial run lists them as skipped.
-  const isLeftOut = ({ key, verdict }: CheckedChange): boolean =>
-    verdict === "lease" && query.revision === 0 && !mode.isPartial && BENCH_KEY.test(nameOf(key));
   const tally = new Tally();
   const { changesToRevert, skipped } = tally;
   for await (const { changes } of pages(source, query)) {
-    for (const change of changes) if (!isLeftOut(change)) tally.addChecked(change, query);
+    for (const change of changes) tally.addChecked(change, query);
     onProgress?.({ checked: tally.checked, total: null, done: tally.done });
   }
   if (isDryRun)
@@ -170,6 +174,7 @@ class Tally {
     { revision, verdicts }: UndoOutcome,
     { isPartial }: { readonly isPartial: boolean },
   ): void {
+    const skippedBefore = this.skipped.length;
     for (const [at, { key }] of changes.entries()) {
       const verdict = verdicts[at] ?? "changed";
       if (verdict === "done") this.#unchanged += 1;
@@ -177,7 +182,7 @@ class Tally {
     }
     // Unless the step is partial, the cluster has written none of its keys if it has skipped one.
     const restorableChanges = changes.filter((_, at) => verdicts[at] === "restore");
-    if (!isPartial && this.skipped.length > 0) this.#cancelledChanges.push(...restorableChanges);
+    if (!isPartial && this.skipped.length > skippedBefore) this.#cancelledChanges.push(...restorableChanges);
     else if (restorableChanges.length > 0) {
       this.restoredKeys.push(...restorableChanges.map(({ key }) => key));
       this.#revisions.push(revision);

@@ -139,13 +139,14 @@ describe("runUndo", () => {
     expect(withLease).to.deep.include({ steps: [], restored: 0 });
   });
 
-  it("lets a period pass the leased keys of a bench, which only a partial run lists", async () => {
-    const checked = { "team/bench-0123456789ab/7": "lease", c: "restore" } as const;
+  it("lets a period pass the leased keys of a bench, and lists them", async () => {
+    const skipped = { "team/bench-0123456789ab/7": "lease" } as const;
+    const checked = { ...skipped, c: "restore" } as const;
     for (const query of [UNDELETE, REVERT])
-      expect(await undo(query, { checked })).to.deep.include({ steps: [["c"]], skipped: {} });
-    expect((await undo(UNDELETE, { checked, isPartial: true })).skipped).to.have.keys(
-      "team/bench-0123456789ab/7",
-    );
+      expect(await undo(query, { checked })).to.deep.include({ steps: [["c"]], restored: 1, skipped });
+    expect((await undo(UNDELETE, { checked, isDryRun: true })).skipped).to.deep.equal(skipped);
+    const similar = { "workbench-0123456789ab/7": "lease", c: "restore" } as const;
+    expect((await undo(UNDELETE, { checked: similar })).steps).to.deep.equal([]);
     expect((await undo(UNDO, { checked })).steps).to.deep.equal([]);
   });
 

@@ -1,6 +1,7 @@
 // Prints the result of `kv undo`, `kv undelete` and `kv revert`. Each selected key was restored, needed no change, or
 // was skipped for one of `REASONS`. The command fails with a conflict if all keys were skipped, or if a skip is
-// "blocking" and --partial is not given. For `kv revert` only some skips are blocking, and for the others all are.
+// "blocking" and --partial is not given. For `kv revert` only some skips are blocking, and for the others all but
+// those of a bench's keys are.
 import type { RevertResult, SkipReason, UndoResult } from "@raftkv/client";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
@@ -52,7 +53,9 @@ export async function report(
   const { partlyReverted = [], restored, revisions, skipped, unchanged } = result;
   if (restored + unchanged + skipped.length === 0)
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, notFoundMessage);
-  const isBlocking = (skip: Result["skipped"][number]): boolean => revertExtras?.stops(skip) ?? true;
+  const { isOfBench } = await import("@raftkv/client/internal");
+  const isBlocking = (skip: Result["skipped"][number]): boolean =>
+    !isOfBench(skip) && (revertExtras?.stops(skip) ?? true);
   const blockingSkips = skipped.filter(isBlocking);
   const isAllSkipped = restored + unchanged === 0;
   const isConflict = isAllSkipped || (blockingSkips.length > 0 && !argv.partial);
