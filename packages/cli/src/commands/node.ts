@@ -9,7 +9,7 @@ import {
   parseNodeOptions,
 } from "@raftkv/node/configuration";
 import type { RawNodeOptions } from "@raftkv/node/configuration";
-import { visible } from "@raftkv/node/visible-text";
+import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import type { Action, Chosen, Context } from "../base/context.js";
@@ -20,7 +20,6 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { withNodeErrors } from "../base/node-errors.js";
 import { usesTerminal } from "../base/nohup.js";
 import { say, sayTable } from "../output/output.js";
-import { shellWord } from "../output/shell-word.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 
 /** The settings that `--help` shows, by heading. `--help-all` adds the others. */

@@ -1,7 +1,7 @@
 // `raftkv recover` makes a new cluster from a survivor of a lost majority, and brings the other members back to it.
 import { keyOf, parseNodeOptions } from "@raftkv/node/configuration";
 import type * as NodePackage from "@raftkv/node/internal";
-import { visible } from "@raftkv/node/visible-text";
+import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { CliError, usageError } from "../base/errors.js";
@@ -16,7 +16,6 @@ import { flagOption, textOption } from "../input/shared-options.js";
 import { say } from "../output/output.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import type { Progress } from "../output/progress-lines.js";
-import { shellWord } from "../output/shell-word.js";
 import { nodeOptions, rawOptions, run, settingsText } from "./node.js";
 import { updateSettingsFile } from "./snapshot/restore-node.js";
 
@@ -43,7 +42,7 @@ interface Job {
 function effectOf({ isDrill, isInPlace, record }: NodePackage.Survey): string | null {
   const others = record.members.flatMap(({ name }) => (name === record.name ? [] : name)).join(", ");
   if (isDrill)
-    return `this is a drill, which stops no member. Keep production's clients away from ${record.name}, because it will accept their writes`;
+    return `this is a drill, which stops no member. Keep production's clients away from ${record.name}, because it will accept their writes, and a client that lists it with other members fails with MIXED_CLUSTERS, as health does`;
   if (others === "") return null;
   return isInPlace
     ? `after this recovery, ${others} will stop as soon as they reach ${record.name}, even if they are serving. To test a failover, add --drill`

@@ -11,6 +11,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import { locationOf } from "@raftkv/node/internal/light";
+import { shellWord } from "@raftkv/node/visible-text";
 import { CLIENT_DIR } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -28,7 +29,6 @@ import { holdsBackup } from "../input/backup-source.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { parseDuration, parseLongDuration } from "../input/duration.js";
 import { say, sayJson, sayTable } from "../output/output.js";
-import { shellWord } from "../output/shell-word.js";
 import {
   BACKUP_VARIABLES,
   backupDifferences,

@@ -2,13 +2,13 @@
 // "local cluster", which `raftkv cluster start` has created in the nearest `.raftkv` directory.
 import { dirname, resolve } from "node:path";
 import { parseEndpointList } from "@raftkv/client/endpoints";
+import { shellWord } from "@raftkv/node/visible-text";
 import { unescapeText } from "../input/arguments.js";
 import { clusterIdIn } from "../cluster-dir/directory.js";
 import { findCluster, readCluster, requireCluster } from "../cluster-dir/directory.js";
 import { runningNodes } from "../cluster-dir/running.js";
 import { usageError } from "../base/errors.js";
 import { CLIENT_DIR, clientFile, readEndpoints } from "./client-folder.js";
-import { shellWord } from "../output/shell-word.js";
 
 /** A node to connect to. The name is known if the address came from a cluster file. */
 export interface Endpoint {

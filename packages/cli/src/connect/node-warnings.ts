@@ -1,9 +1,8 @@
 // Derives the remarks that `status` and `health` print below their tables. Each row holds one node's status.
 // `visible` escapes control characters, because the texts come from the nodes.
 import { backupOf, findingLine, findingsOf } from "@raftkv/node/internal/light";
-import { visible } from "@raftkv/node/visible-text";
+import { shellWord, visible } from "@raftkv/node/visible-text";
 import { shownMoment } from "../input/moment.js";
-import { shellWord } from "../output/shell-word.js";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. */

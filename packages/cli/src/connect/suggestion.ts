@@ -1,8 +1,7 @@
-import { visible } from "@raftkv/node/visible-text";
+import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { unescapeText } from "../input/arguments.js";
 import { INVISIBLE_START } from "../input/text.js";
-import { shellWord } from "../output/shell-word.js";
 import type { ClusterOptions } from "./cluster-request.js";
 import { findEndpoints } from "./endpoints.js";
 

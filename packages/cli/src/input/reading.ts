@@ -1,9 +1,8 @@
 // Decides what each word of a command line is: a command, an option, an option's value, or an operand. A word is taken
 // as typed, or the line is refused with the way to write it. yargs then gets the line in a form that has one reading.
-import { visible } from "@raftkv/node/visible-text";
+import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { usageError } from "../base/errors.js";
-import { shellWord } from "../output/shell-word.js";
 import { hideWord, unescapeText } from "./arguments.js";
 import { ignoredVariables } from "./ignored-variables.js";
 import { invisibleStart } from "./key-arguments.js";
@@ -164,7 +163,7 @@ function refuseStrayOperands({ operands, options }: Words, syntax: Syntax, comma
   }
 }
 
-/** Refuses a bound that starts with an invisible character. A command that only reads warns, unless an option follows. */
+/** Refuses a bound that starts with an invisible character. It only warns where no data is at stake, unless an option follows END. */
 function refuseInvisibleBound({ operands, warnings }: Words, syntax: Syntax, command: string): void {
   const at = syntax.operands.indexOf("end");
   const [key, end] = [operands[at - 1], operands[at]];
@@ -173,9 +172,11 @@ function refuseInvisibleBound({ operands, warnings }: Words, syntax: Syntax, com
   const ofKey = /^.[\p{L}\p{N}]/u.test(key.word) ? null : invisibleStart(key.word, end.word);
   const ofEnd = invisibleStart(end.word, key.word);
   if (ofKey === null && ofEnd === null) return;
-  const [name, { word }] = ofEnd === null ? ["KEY", key] : ["END", end];
-  const message = `${name} ${ofEnd ?? ofKey}, which selects a range: retype the line, or put -- before KEY if you mean that`;
-  if (!ONLY_READS.test(command) || /^\W+--\w/.test(word)) throw usageError(message);
+  const message = `${ofEnd === null ? "KEY" : "END"} ${ofEnd ?? ofKey}, which selects a range: retype the line, or put -- before KEY if you mean that`;
+  const writes = !ONLY_READS.test(command);
+  // Such a KEY sorts after most keys, and its range is then empty.
+  const destroys = writes && /^raftkv kv (?!undelete)/.test(command) && key.word < end.word;
+  if (ofEnd === null ? destroys : writes || /^\W+--\w/.test(end.word)) throw usageError(message);
   warnings.push(message);
 }
 

@@ -1,7 +1,7 @@
 // Builds the shell commands that `raftkv setup` prints for a cluster in Kubernetes. They store the setup directory's
 // certificates and backup settings in the secrets and the config map that the manifests in contrib/kubernetes expect.
 import { join } from "node:path";
-import { shellWord } from "../output/shell-word.js";
+import { shellWord } from "@raftkv/node/visible-text";
 import { BACKUP_VARIABLES, needsVariables } from "./backup.js";
 import { BACKUP_KEY } from "./folders.js";
 import type { Machine } from "./machines.js";

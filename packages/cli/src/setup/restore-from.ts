@@ -1,10 +1,10 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { usageError } from "../base/errors.js";
 import { requireLatest, withBackup } from "../input/backup-source.js";
 import type { BackupArguments, OpenBackup } from "../input/backup-source.js";
 import { shownMoment } from "../input/moment.js";
-import { shellWord } from "../output/shell-word.js";
 
 /** A working backup lags by less than this. If the backup cannot be read, a copy takes the moment this long ago. */
 const LAG_MS_MAX = 120_000;

@@ -177,6 +177,8 @@ describe("the reading of a command line", () => {
     "kv del \u00a0a \u00a0b": { end: "\u00a0b" },
     "kv del \ufeffa \uffff": { end: "\uffff" },
     "kv del k \x7f": { end: "\x7f" },
+    "kv del \u00a0 k": { end: "k" },
+    "role allow r write \u00a0 \u65e5": { end: "\u65e5" },
     "kv del k -- \u00a0": { end: "\u00a0" },
     "kv range k \u00a0": { end: "\u00a0" },
   };

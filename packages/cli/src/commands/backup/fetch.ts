@@ -1,4 +1,5 @@
 // `raftkv backup fetch` replays a continuous backup up to one moment, and writes that state as a snapshot file.
+import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
@@ -9,7 +10,6 @@ import { requireLatest, reachedText, withBackup } from "../../input/backup-sourc
 import type { BackupArguments } from "../../input/backup-source.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { shellWord } from "../../output/shell-word.js";
 import { snapshotTarget } from "../snapshot/target.js";
 import { markJson } from "./list.js";
 

@@ -1,5 +1,6 @@
 import { dirname, relative } from "node:path";
 import { ignoredVariables } from "@raftkv/node/internal/light";
+import { shellWord } from "@raftkv/node/visible-text";
 import { findCluster, readClusterOrNull } from "../../cluster-dir/directory.js";
 import type { ClusterNode } from "../../cluster-dir/directory.js";
 import type { ClusterWish } from "../../cluster/plan.js";
@@ -15,7 +16,6 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { throttled } from "../../output/progress-lines.js";
-import { shellWord } from "../../output/shell-word.js";
 
 export interface ClusterStartOptions {
   readonly directory: string;

@@ -1,12 +1,12 @@
 // Helpers that the `raftkv queue` commands share.
 import type { Client, Queue } from "@raftkv/client";
+import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { shownBytes } from "../../input/byte-text.js";
-import { shellWord } from "../../output/shell-word.js";
 import { nonEmptyText } from "../stream/options.js";
 import { namespaceHint } from "./namespace-hint.js";
 

@@ -10,7 +10,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
-import { visible } from "@raftkv/node/visible-text";
+import { shellWord, visible } from "@raftkv/node/visible-text";
 import { unescapeText } from "../../input/arguments.js";
 import { splitAddress } from "../../base/address.js";
 import {
@@ -33,7 +33,6 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { shellWord } from "../../output/shell-word.js";
 import { readPointOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
 import { isLocation, withCatalog, withSnapshotOf } from "../../input/backup-source.js";

@@ -1,1 +1,0 @@
-export { shellWord } from "@raftkv/node/visible-text";
