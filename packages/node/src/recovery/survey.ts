@@ -121,40 +121,35 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
   const end = await walk(remains, start, (frames) => lastWrite.see(frames));
   const newest = logs.find((one) => one.holds(end))?.name ?? null;
 
-  const isDrill = sources.drill === true;
-  const answers = isDrill
-    ? new Map<string, Answer>()
-    : await rollCall(options, identityOf(record, options, LOG_FORMAT));
+  const isInPlace =
+    record.members.find((one) => one.name === name)?.peer === formatHostPort(options.advertisePeer);
+  const found = { record, remains, isInPlace, clusters, newest, end, lastWrite };
+  const ofLogs = logs.map((one) => `${one.name}: its log ends at ${positionText(one.end)}`);
+  const ofBackup = backupText(destination, backup, end);
+  if (sources.drill === true)
+    return {
+      ...found,
+      isDrill: true,
+      findings: [...ofLogs, ofBackup],
+      obstacle: null,
+      lookAgain: async () => null,
+    };
+
+  const answers = await rollCall(options, identityOf(record, options, LOG_FORMAT));
   const others = record.members.filter((member) => answers.has(member.name));
   const findings = [
-    ...logs.map((one) => `${one.name}: its log ends at ${positionText(one.end)}`),
+    ...ofLogs,
     ...others.map(
       (member) =>
         `${member.name} at ${member.peer}: ${answerText(answers.get(member.name) as Answer, clusterId)}`,
     ),
-    backupText(destination, backup, end),
+    ofBackup,
   ];
-  const lookAgain = async (): Promise<RecoveryError | null> =>
-    isDrill ? null : whyWritten(clusters, await list());
+  const lookAgain = async (): Promise<RecoveryError | null> => whyWritten(clusters, await list());
   const evidence = { record, logs, answers, clusters, end, recoveredAs: readRecovered(dataDir, record) };
-  const obstacle = isDrill
-    ? null
-    : ((await lookAgain()) ?? whyNotAllowed(evidence) ?? (sources.force ? null : whyDoubtful(evidence)));
-  const isInPlace =
-    record.members.find((one) => one.name === name)?.peer === formatHostPort(options.advertisePeer);
-  return {
-    record,
-    remains,
-    isDrill,
-    isInPlace,
-    clusters,
-    findings,
-    newest,
-    end,
-    lastWrite,
-    obstacle,
-    lookAgain,
-  };
+  const obstacle =
+    (await lookAgain()) ?? whyNotAllowed(evidence) ?? (sources.force ? null : whyDoubtful(evidence));
+  return { ...found, isDrill: false, findings, obstacle, lookAgain };
 }
 
 async function copiedLog(directory: string, clusterId: string): Promise<SurvivorLog> {
