@@ -85,6 +85,8 @@ export class StateMachine {
   readonly #reader: CommandReader;
   readonly #sliceBytes: number;
   #appliedTerm: number;
+  /** The last entry that has raised the log format since this machine was opened, with the store's revision at it. */
+  formatSwitch: { readonly index: number; readonly revision: number } | null = null;
   /** Called synchronously at each `hashCheck` or `hashPart` entry. The callback must not change the state (F1). */
   onHashCheck: ((point: HashPoint) => void) | null = null;
 
@@ -333,6 +335,8 @@ export class StateMachine {
     const { revision } = batch;
     this.#beginEntry(batch, entry);
     state.advance(reader.stampMs, revision);
+    if (command?.kind === "settingsChange" && (command.settings.logFormat ?? 0) > state.settings.logFormat)
+      this.formatSwitch = { index: entry.index, revision };
     if (reader.session === 0) return this.#evaluate(batch, entry.index, command, decision);
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);

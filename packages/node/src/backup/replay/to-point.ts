@@ -8,7 +8,7 @@ import type { Stored } from "../format/names.js";
 import { markText, reach } from "../format/periods.js";
 import { isUpTo, periodsText } from "./catalog.js";
 import type { ClusterBackup, Point } from "./catalog.js";
-import { Dates, isOfNewerFormat, isPast, endOfSetBacks, stampOf } from "./dates.js";
+import { Dates, isPast, endOfSetBacks, stampOf } from "./dates.js";
 import type { Stop } from "./dates.js";
 import { entriesAfter } from "./entries.js";
 import type { Batch } from "./entries.js";
@@ -128,15 +128,7 @@ async function toRevision(context: ReplayContext, revision: number | null): Prom
     // therefore applied in full.
     const endsAtRevision = object.revision === target;
     if (replay.store.revision === target && !endsAtRevision) break;
-    // A switch to a newer log format belongs to no revision, so that this version can restore the one before it.
-    const switchAt = frames.findIndex(isOfNewerFormat);
-    await replay.apply(
-      object,
-      switchAt === -1 ? frames : frames.slice(0, switchAt),
-      endsAtRevision ? Infinity : target,
-    );
-    if (switchAt !== -1 && replay.store.revision >= target) break;
-    if (switchAt !== -1) await replay.apply(object, frames.slice(switchAt));
+    await replay.apply(object, frames, endsAtRevision ? Infinity : target);
     if (frames.length > 0) timeMs = replay.timeAfter(object);
     // An entry that raises the revision may have skipped the wanted one.
     if (replay.store.revision > target) break;

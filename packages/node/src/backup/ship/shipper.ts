@@ -159,25 +159,27 @@ export class Shipper {
     const { log } = this.#serving;
     const [{ index: appliedIndex }, { revision }] = [store.applied, store];
     const timeMs = this.nowMs();
+    // A switch of formats gets an object of its own, without a revision, at which an older version stops (B2).
+    const { index: switchIndex = 0, revision: atSwitch = 0 } =
+      readableData(this.#serving)?.machine.formatSwitch ?? {};
+    // An object ends at each of these indexes. The revision is known nowhere else, so other objects get 0.
+    const ends = new Map([
+      [switchIndex - 1, atSwitch],
+      [appliedIndex, revision],
+      [switchIndex, 0],
+    ]);
     while (this.shipped !== null && this.shipped < appliedIndex) {
       // An entry that has been compacted cannot be repeated.
       const first = this.shipped === this.#baseIndex ? this.shipped + 1 : this.shipped;
-      const entries = await readEntries(log, first, appliedIndex);
+      const last = Math.min(...[...ends.keys()].filter((end) => end > (this.shipped ?? 0)));
+      const entries = await readEntries(log, first, last);
       if (entries === null) {
         // The entries were compacted. If that took unshipped ones too, shipping must begin anew at a snapshot.
         if (this.shipped < this.#baseIndex || first > this.shipped) this.shipped = null;
         return;
       }
       const { bytes, last: index, pieces } = entries;
-      // The revision is known only for the last applied entry, so earlier objects get 0.
-      const facts = {
-        index,
-        first,
-        revision: index === appliedIndex ? revision : 0,
-        timeMs,
-        bytes,
-        id: newId(),
-      };
+      const facts = { index, first, revision: ends.get(index) ?? 0, timeMs, bytes, id: newId() };
       const object = named("log", facts);
       await this.#folder.write(object.name, pieces);
       this.shipped = index;

@@ -59,7 +59,7 @@ describe("replayTo", () => {
 
   it("restores every moment before a switch to a newer log format, and none after it", async () => {
     const { restore, revisionAt, failures } = await setUp({
-      logs: [log(2, 5), log(5, 8)],
+      logs: [log(2, 4), log(4, 5, { hasRevision: false }), log(5, 8)],
       snapshots: [2, 5],
       switchAt: 5,
     });

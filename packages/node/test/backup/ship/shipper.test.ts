@@ -159,6 +159,17 @@ describe("Shipper", () => {
     }
   });
 
+  it("ships a switch of formats apart, without a revision (B2)", async () => {
+    const { machine, shipper } = leader();
+    Object.assign(machine, { formatSwitch: { index: 7, revision: 5 } });
+    shipper.shipped = 4;
+    const stored: string[] = [];
+    await shipper.ship({ applied: { index: 10 }, revision: 8 }, ({ first, index, revision }) =>
+      stored.push(`${first}-${index} ${revision}`),
+    );
+    expect(stored).to.deep.equal(["4-6 5", "6-7 0", "7-10 8"]);
+  });
+
   it("needs a new beginning only if compaction took an unshipped entry", async () => {
     // The log is compacted up to 5, which the group's status may not show yet.
     for (const { shownBase, shippedBefore, shippedAfter } of [
