@@ -335,8 +335,6 @@ export class StateMachine {
     const { revision } = batch;
     this.#beginEntry(batch, entry);
     state.advance(reader.stampMs, revision);
-    if (command?.kind === "settingsChange" && (command.settings.logFormat ?? 0) > state.settings.logFormat)
-      this.formatSwitch = { index: entry.index, revision };
     if (reader.session === 0) return this.#evaluate(batch, entry.index, command, decision);
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);
@@ -387,6 +385,8 @@ export class StateMachine {
     const state = this.#state;
     state.calendar.noteCommand(command);
     if (decision !== null) return decision.conclude();
+    if (command.kind === "settingsChange" && (command.settings.logFormat ?? 0) > state.settings.logFormat)
+      this.formatSwitch = { index, revision: batch.revision };
     if (command.kind === "hashCheck") this.#reportHashPoint(index, batch.revision, null);
     // The start key is copied, because hashing outlives the entry's buffer.
     if (command.kind === "hashPart")

@@ -38,19 +38,28 @@ describe(`the backup of a cluster that has left the log format of ${RELEASE.vers
       nodes.spawn(name, TODAY.executable);
       await nodes.ready(name);
     };
-    const snapshots = (): number =>
-      readdirSync(location, { recursive: true }).filter((path) => /snapshots?\/[^/]+$/.test(String(path)))
-        .length;
+    /** Returns the highest index in the names of the backup's objects of a kind. */
+    const lastOf = (kind: string): number =>
+      Math.max(
+        ...readdirSync(location, { recursive: true }).map((path) =>
+          Number(new RegExp(`/${kind}/(\\d+)-`).exec(String(path))?.[1] ?? 0),
+        ),
+      );
 
     const [first = "", ...others] = nodes.names;
-    const before = snapshots();
+    const before = lastOf("snapshots");
     await upgrade(first);
     await until(`${first} leads`, () => client.members.transferLeadership({ to: first }).then(() => true));
-    await until("the new version has taken its snapshot", () => snapshots() > before);
-    const { revision } = await client.put("last", "before the switch");
+    await until("the new version has taken its snapshot", () => lastOf("snapshots") > before);
+    const earlier = await client.put("earlier", "before the switch");
+    await nodes.leader(({ backup }) => backup?.revision === earlier.revision);
     const time = new Date().toISOString();
-    for (const name of others) await upgrade(name);
-    await nodes.leader(({ logFormat }) => logFormat > RELEASE.logFormat);
+    await upgrade(others[0] ?? "");
+    const { revision } = await client.put("last", "before the switch");
+    await upgrade(others[1] ?? "");
+    // The switch is shipped while the revision is still the same, which is what misled that version.
+    const { appliedIndex } = await nodes.leader(({ logFormat }) => logFormat > RELEASE.logFormat);
+    await until("the switch is in the backup", () => lastOf("log") >= appliedIndex);
     const after = await client.put("first", "after the switch");
     await nodes.leader(({ backup }) => (backup?.revision ?? 0) >= after.revision);
     await client.close();
@@ -58,13 +67,13 @@ describe(`the backup of a cluster that has left the log format of ${RELEASE.vers
 
     const fetch = (...point: string[]) =>
       released.command(["backup", "fetch", location, file, ...point, "--force", "--json"], { env });
-    for (const point of [
-      ["--revision", String(revision)],
-      ["--at", time],
-    ]) {
+    for (const [expected, ...point] of [
+      [revision, "--revision", String(revision)],
+      [earlier.revision, "--at", time],
+    ] as const) {
       const { exitCode, stderr, stdout } = await fetch(...point);
       expect(exitCode, `${point.join(" ")}: ${stderr}${stdout}`).to.equal(0);
-      expect(JSON.parse(stdout)).to.include({ revision });
+      expect(JSON.parse(stdout)).to.include({ revision: expected });
     }
     const { stderr, stdout } = await fetch("--revision", String(after.revision));
     expect(stdout + stderr).to.include("NEWER_FORMAT");
