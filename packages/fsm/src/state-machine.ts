@@ -85,6 +85,8 @@ export class StateMachine {
   readonly #reader: CommandReader;
   readonly #sliceBytes: number;
   #appliedTerm: number;
+  /** The last entry that has raised the log format since this machine was opened, with the store's revision at it. */
+  formatSwitch: { readonly index: number; readonly revision: number } | null = null;
   /** Called synchronously at each `hashCheck` or `hashPart` entry. The callback must not change the state (F1). */
   onHashCheck: ((point: HashPoint) => void) | null = null;
 
@@ -383,6 +385,8 @@ export class StateMachine {
     const state = this.#state;
     state.calendar.noteCommand(command);
     if (decision !== null) return decision.conclude();
+    if (command.kind === "settingsChange" && (command.settings.logFormat ?? 0) > state.settings.logFormat)
+      this.formatSwitch = { index, revision: batch.revision };
     if (command.kind === "hashCheck") this.#reportHashPoint(index, batch.revision, null);
     // The start key is copied, because hashing outlives the entry's buffer.
     if (command.kind === "hashPart")
