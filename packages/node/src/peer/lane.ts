@@ -249,7 +249,7 @@ export class LaneConnection {
    * which proves that it is up. After a rejection, that helps only if the peer `hasAccepted` another lane since.
    */
   hurry(hasAccepted = false): void {
-    if (this.#retryTimer === null || (this.#wasRefused && !hasAccepted)) return;
+    if (this.#retryTimer === null || this.#wasRefused !== hasAccepted) return;
     clearTimeout(this.#retryTimer);
     this.dial();
   }

@@ -47,7 +47,7 @@ export function stampOf(frame: Frame): number {
 }
 
 /** Whether a newer version has written the entry. The first such entry is the one that switches the log format. */
-function isOfNewerFormat(frame: Frame): boolean {
+export function isOfNewerFormat(frame: Frame): boolean {
   return frame.kind === "command" && (frame.body[0] ?? 0) > LOG_FORMAT;
 }
 

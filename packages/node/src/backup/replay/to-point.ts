@@ -8,7 +8,7 @@ import type { Stored } from "../format/names.js";
 import { markText, reach } from "../format/periods.js";
 import { isUpTo, periodsText } from "./catalog.js";
 import type { ClusterBackup, Point } from "./catalog.js";
-import { Dates, isPast, endOfSetBacks, stampOf } from "./dates.js";
+import { Dates, isOfNewerFormat, isPast, endOfSetBacks, stampOf } from "./dates.js";
 import type { Stop } from "./dates.js";
 import { entriesAfter } from "./entries.js";
 import type { Batch } from "./entries.js";
@@ -123,12 +123,21 @@ async function toRevision(context: ReplayContext, revision: number | null): Prom
   const { backup, damage, replay, snapshot } = context;
   const target = revision ?? Infinity;
   let { timeMs } = snapshot;
+  const lastAtTarget = backup.logs.findLast((object) => object.revision === target)?.index ?? 0;
   for await (const { frames, object } of unapplied(context, damage)) {
     // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
-    // therefore applied in full.
-    const endsAtRevision = object.revision === target;
+    // therefore applied in full, and so is an object before it that names no revision.
+    const endsAtRevision = object.revision === target || (object.revision === 0 && object.index <= lastAtTarget);
     if (replay.store.revision === target && !endsAtRevision) break;
-    await replay.apply(object, frames, endsAtRevision ? Infinity : target);
+    // A switch to a newer log format belongs to no revision, so that this version can restore the one before it.
+    const switchAt = frames.findIndex(isOfNewerFormat);
+    await replay.apply(
+      object,
+      switchAt === -1 ? frames : frames.slice(0, switchAt),
+      endsAtRevision ? Infinity : target,
+    );
+    if (switchAt !== -1 && replay.store.revision >= target) break;
+    if (switchAt !== -1) await replay.apply(object, frames.slice(switchAt));
     if (frames.length > 0) timeMs = replay.timeAfter(object);
     // An entry that raises the revision may have skipped the wanted one.
     if (replay.store.revision > target) break;

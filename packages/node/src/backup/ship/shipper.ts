@@ -162,9 +162,9 @@ export class Shipper {
     // A switch of formats gets an object of its own, without a revision, at which an older version stops (B2).
     const { index: switchIndex = 0, revision: atSwitch = 0 } =
       readableData(this.#serving)?.machine.formatSwitch ?? {};
-    // An object ends at each of these indexes. The revision is known nowhere else, so other objects get 0.
+    // An object ends at each of these indexes. A revision says that it was the latest at `timeMs`, so others get 0.
     const ends = new Map([
-      [switchIndex - 1, atSwitch],
+      [switchIndex - 1, atSwitch === revision ? revision : 0],
       [appliedIndex, revision],
       [switchIndex, 0],
     ]);

@@ -89,11 +89,8 @@ export class VitalsExchange {
 
   /** Returns the applied index of each member that answers, and has a store that is intact and verified. */
   async intactStores(): Promise<number[]> {
-    return (await this.gather(0)).flatMap((answer) => {
-      if (answer.state !== "answered") return [];
-      const { status } = answer.vitals;
-      return hasVerifiedStore(status) ? [status.appliedIndex] : [];
-    });
+    const statuses = statusesOf(await this.gather(0));
+    return statuses.filter(hasVerifiedStore).map(({ appliedIndex }) => appliedIndex);
   }
 
   /**
@@ -102,12 +99,14 @@ export class VitalsExchange {
    * @param running the other members with data that answer the leader. One whose report is late may be verifying.
    */
   async verifierAwaitedBy(name: string, running: readonly string[]): Promise<string | null> {
-    const answers = await this.gather(0);
-    const statuses = answers.flatMap((answer) => (answer.state === "answered" ? answer.vitals.status : []));
-    const verified = statuses.filter(hasVerifiedStore).map((status) => status.name);
-    if (!verified.includes(name) || verified.length > 2) return null;
+    const all = await this.gather(0);
+    const own = statusesOf(all).find((status) => status.name === name);
+    if (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })) return null;
+    const answers = all.filter((answer) => answer.name !== name);
+    const verified = statusesOf(answers).filter(hasVerifiedStore).length;
+    if (verified >= 2) return null;
     const awaited =
-      statuses.find(({ healing, unverified }) => unverified || (healing && verified.length === 1)) ??
+      statusesOf(answers).find(({ healing, unverified }) => unverified || (healing && verified === 0)) ??
       answers.find((answer) => answer.state === "late" && running.includes(answer.name));
     return awaited?.name ?? null;
   }
@@ -262,6 +261,10 @@ function parseHolders(json: string): HoldersReport | null {
   return Array.isArray(report?.holders) && Array.isArray(report.nearLimits)
     ? (report as HoldersReport)
     : null;
+}
+
+function statusesOf(answers: readonly MemberVitals[]): Vitals["status"][] {
+  return answers.flatMap((answer) => (answer.state === "answered" ? answer.vitals.status : []));
 }
 
 function hasVerifiedStore({

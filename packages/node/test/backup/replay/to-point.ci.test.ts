@@ -57,9 +57,17 @@ describe("replayTo", () => {
     }
   });
 
+  it("takes the entries that change no key across an object without a revision", async () => {
+    const { restore, revisionAt } = await setUp({
+      entries: [PUT, PUT, PUT, PUT, OPENING, OPENING, PUT],
+      logs: [log(2, 4), log(4, 5, { hasRevision: false }), log(5, 6), log(6, 7)],
+    });
+    expect(await restore(revisionAt(4))).to.include({ index: 6 });
+  });
+
   it("restores every moment before a switch to a newer log format, and none after it", async () => {
     const { restore, revisionAt, failures } = await setUp({
-      logs: [log(2, 4), log(4, 5, { hasRevision: false }), log(5, 8)],
+      logs: [log(2, 5), log(5, 8)],
       snapshots: [2, 5],
       switchAt: 5,
     });

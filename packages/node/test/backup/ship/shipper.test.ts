@@ -167,7 +167,7 @@ describe("Shipper", () => {
     await shipper.ship({ applied: { index: 10 }, revision: 8 }, ({ first, index, revision }) =>
       stored.push(`${first}-${index} ${revision}`),
     );
-    expect(stored).to.deep.equal(["4-6 5", "6-7 0", "7-10 8"]);
+    expect(stored).to.deep.equal(["4-6 0", "6-7 0", "7-10 8"]);
   });
 
   it("needs a new beginning only if compaction took an unshipped entry", async () => {
