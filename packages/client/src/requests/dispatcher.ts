@@ -178,6 +178,7 @@ export class Dispatcher implements SessionTransport {
         connection.fail(new ProtocolError(`request ${request.id} was answered as operation ${reply.op}`));
         return;
       }
+      if (reply.op === Op.range) this.#queue.pageArrived(reply);
       connection.inFlight.delete(request.id);
       connection.refusals = 0;
       request.session?.heard(request);

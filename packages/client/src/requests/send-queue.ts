@@ -1,4 +1,5 @@
 import { Op, RaftKvError, VERSION_OF_KEY_TTL, VERSION_OF_STREAMS } from "@raftkv/protocol";
+import type { Reply } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { needsVersion7 } from "../calls/sharing-calls.js";
 import { brokenError } from "./chain.js";
@@ -9,6 +10,9 @@ import type { PendingRequest } from "./pending-request.js";
 import type { Session, SessionKeeper } from "./session.js";
 import { isRenewal } from "./renewal-hedge.js";
 import { SendPriority } from "./send-priority.js";
+
+/** A page below both sizes costs the leader less than to confirm a follower's read, unless many are in flight. */
+const SHORT_PAGE = { keys: 256, bytes: 128 * 1024, inFlight: 16 };
 
 export type Routes = Pick<LeaderFinder, "connectionFor" | "lessBusy" | "seek">;
 
@@ -25,6 +29,7 @@ export class SendQueue {
   #waiting: PendingRequest[] = [];
   readonly #priority = new SendPriority();
   #flushScheduled = false;
+  #wasPageShort = false;
   // Writes get odd ids and reads get even ids, from separate counters. A session limits the span between the ids of its
   // unanswered writes, and reads must not use up that span.
   #lastWriteId = -1;
@@ -47,6 +52,13 @@ export class SendQueue {
     if (request.ended) return;
     this.#waiting.push(request);
     this.schedule();
+  }
+
+  /** Takes the size of a range's page as the estimate for the next. */
+  pageArrived({ count, entries: { length, numbers } }: Extract<Reply, { op: typeof Op.range }>): void {
+    // The page reaches from the start of its first key to the end of its last value, which four numbers follow.
+    const bytes = (numbers.at(-5) ?? 0) - (numbers[0] ?? 0);
+    this.#wasPageShort = (count ?? length) < SHORT_PAGE.keys && bytes < SHORT_PAGE.bytes;
   }
 
   clear(): void {
@@ -106,7 +118,13 @@ export class SendQueue {
       if (request.isOver(now)) continue;
       const { op, route } = request.call;
       const connection =
-        route === "range" ? this.#finder.lessBusy(connections.linearizable, rangesOf) : connections[route];
+        route === "range"
+          ? this.#finder.lessBusy(
+              connections.linearizable,
+              rangesOf,
+              this.#wasPageShort ? SHORT_PAGE.inFlight : 0,
+            )
+          : connections[route];
       if (connection === null || (connection.congested && !isRenewal(request))) {
         if (connection !== null) this.#priority.noteCongestion(lastSentRequest);
         this.#waiting.push(request);

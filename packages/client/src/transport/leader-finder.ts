@@ -83,12 +83,17 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   /**
    * Picks the node for a range read. Such a read costs as much as a hundred puts, so concurrent ones are shared between
-   * the leader and a follower, the helper. `ranges` counts the range reads in flight on a connection.
+   * the leader and a follower, the helper. `ranges` counts the range reads in flight on a connection, and the
+   * leader takes `lead` more of them than the helper.
    */
-  lessBusy(leader: Connection | null, ranges: (connection: Connection) => number): Connection | null {
+  lessBusy(
+    leader: Connection | null,
+    ranges: (connection: Connection) => number,
+    lead = 0,
+  ): Connection | null {
     if (leader === null || this.#pool.home !== null || leader !== this.#leaderConnection()) return leader;
     const helper = this.#pool.firstOpen((connection) => connection !== leader && canHelp(connection));
-    if (helper === null || ranges(helper) >= ranges(leader)) return leader;
+    if (helper === null || ranges(helper) + lead >= ranges(leader)) return leader;
     this.#watchHelper(helper);
     return helper;
   }

@@ -1,3 +1,5 @@
+import { NO_BYTES } from "./bytes.js";
+
 /** The encoded size of the largest supported number, 2^53 - 1. */
 export const VARINT_BYTES_MAX = 8;
 const MORE = 0x80;
@@ -8,7 +10,7 @@ const BITWISE_MAX = 0x7fff_ffff;
  * the buffer, which callers detect by checking `at`.
  */
 export class VarintReader {
-  bytes: Buffer = Buffer.alloc(0);
+  bytes = NO_BYTES;
   at = 0;
 
   open(bytes: Buffer, at: number): void {

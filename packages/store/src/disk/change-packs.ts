@@ -68,14 +68,29 @@ export function barrierKey(revision: number): Buffer {
   return changeKey(next % PACK_REVISIONS < 2 ? next + 2 : next, NO_KEY);
 }
 
+/** Keys that were written in order are neighbours in a pack, and a range wants them all, so the last pack is kept. */
+export class LastPack {
+  revision = -1;
+  bytes: Buffer = NO_KEY;
+}
+
 /**
  * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. A removal mark does not
  * hide a packed change here, so the result may be a change that was already collected.
  */
-export function getChange(records: Pick<Records, "getSync" | "location">, key: Buffer): Buffer | undefined {
-  const keyOfPack = packKey(revisionOfChange(key));
+export function getChange(
+  records: Pick<Records, "getSync" | "location">,
+  key: Buffer,
+  last = new LastPack(),
+): Buffer | undefined {
+  const revision = firstOfPack(revisionOfChange(key));
+  const known = last.revision === revision ? findPacked(last.bytes, key, records.location) : undefined;
+  if (known !== undefined) return known;
+  const keyOfPack = packKey(revision);
   const pack = records.getSync(keyOfPack);
   if (pack !== undefined && isPack(keyOfPack, pack)) {
+    last.revision = revision;
+    last.bytes = pack;
     const packed = findPacked(pack, key, records.location);
     if (packed !== undefined) return packed;
   }

@@ -1,5 +1,5 @@
 import { CheckedLevel } from "../check/checked-level.js";
-import { expanded, getChange, repacked, unpacked } from "./change-packs.js";
+import { LastPack, expanded, getChange, repacked, unpacked } from "./change-packs.js";
 import type {
   Database,
   DatabaseBatch,
@@ -38,6 +38,7 @@ export class SplitDatabase implements Database {
   readonly #latest: SortedTables;
   /** This shortcut reads a change straight from LevelDB's table files. After a miss, LevelDB itself is asked. */
   readonly #unmapped: UnmappedReads;
+  #lastPack = new LastPack();
 
   constructor(level: GatedLevel, latest: SortedTables, options: DatabaseOptions) {
     this.upkeep = new LevelUpkeep(level);
@@ -57,7 +58,7 @@ export class SplitDatabase implements Database {
 
   getSync(key: Buffer): Buffer | undefined {
     if (!isChange(key)) return this.#databaseOf(key).getSync(key);
-    return this.#unmapped.change(key) ?? getChange(this.#changes, key);
+    return this.#unmapped.change(key) ?? getChange(this.#changes, key, this.#lastPack);
   }
 
   async getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
@@ -136,7 +137,8 @@ export class SplitDatabase implements Database {
 
   async mergeChanges(start: Buffer, end: Buffer): Promise<void> {
     await this.#changes.compactRange(start, end);
-    // Every rollback ends with a merge. Its revisions may be written anew, so the shortcut must drop its old tables.
+    // Every rollback ends with a merge. Its revisions may be written anew, so what was read before is dropped.
+    this.#lastPack = new LastPack();
     await this.#unmapped.forget();
   }
 

@@ -1,7 +1,7 @@
 import { performance } from "../bytes/timers.js";
 import { unsealed } from "../check/checked-level.js";
 import { ALL_CHANGES } from "../record/record-keys.js";
-import { getChange } from "./change-packs.js";
+import { LastPack, getChange } from "./change-packs.js";
 import type { DatabaseOptions, Records } from "./database.js";
 import { LevelTables } from "../leveldb/level-tables.js";
 import type { Runs } from "../leveldb/level-tables.js";
@@ -27,6 +27,7 @@ export class UnmappedReads {
   readonly #reads: TableReads;
   /** The listed tables. While this is empty, as for a small history, every read is left to LevelDB. */
   #runs: Runs = [];
+  #lastPack = new LastPack();
   #renewal: Promise<void> | null = null;
   #renewedMs = -Infinity;
 
@@ -41,7 +42,7 @@ export class UnmappedReads {
   /** Returns the change with this key, or undefined if LevelDB must be asked. */
   change(key: Buffer): Buffer | undefined {
     try {
-      const record = this.#runs.length === 0 ? undefined : getChange(this, key);
+      const record = this.#runs.length === 0 ? undefined : getChange(this, key, this.#lastPack);
       if (record !== undefined) return record;
     } catch {
       // A table may have been merged away, or be damaged.
@@ -59,6 +60,7 @@ export class UnmappedReads {
   async forget(): Promise<void> {
     await this.#renewal;
     this.#runs = [];
+    this.#lastPack = new LastPack();
     this.#renewedMs = -Infinity;
   }
 

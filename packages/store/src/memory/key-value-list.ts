@@ -1,3 +1,4 @@
+import { NO_BYTES } from "../bytes/bytes.js";
 import type { KeyValue } from "../record/key-value.js";
 import type { ScannedKey } from "./latest-scan.js";
 import { copyBytes } from "../tables/entries.js";
@@ -61,7 +62,7 @@ export class KeyValueList {
   /** Per entry: key start, key end, value start, value end, createRevision, modRevision, version and lease. */
   numbers = new Float64Array(ENTRIES_MIN * NUMBERS);
   /** Small keys and values are copied here, so that they do not keep large read buffers alive (C7). */
-  #copies = Buffer.alloc(0);
+  #copies = NO_BYTES;
   #copiesUsed = 0;
   /** The current read buffer, the total size of all retained read buffers, and how much of that total is in use. */
   #readBuffer: Buffer | null = null;

@@ -1,3 +1,4 @@
+import { NO_BYTES } from "../bytes/bytes.js";
 import type { ChangeRef } from "../record/change-ref.js";
 import type { Database, LatestRecords } from "../disk/database.js";
 import type { History } from "../read/history.js";
@@ -41,7 +42,7 @@ export interface ScanOptions {
 
 /** A key and its latest version's record, as adjacent byte ranges. A scan reuses one instance. */
 export class ScannedKey {
-  bytes: Buffer = Buffer.alloc(0);
+  bytes = NO_BYTES;
   keyFrom = 0;
   keyTo = 0;
   to = 0;
@@ -130,7 +131,7 @@ export class LatestScan {
     while (!this.#hasEnded) {
       if (!this.#tableRecords.isLoaded) await this.#tableRecords.load();
       // Without this check, a loop over small in-memory ranges would never yield to the event loop (C5).
-      if (!isTimeLeft()) await this.#wait();
+      if (!isTimeLeft()) await this.nextTurn();
       this.#keysLeft = keysMax;
       this.#checkClockAt = keysMax - KEYS_PER_CLOCK_CHECK;
       this.#moveToNextKey();
@@ -150,7 +151,12 @@ export class LatestScan {
     this.#moveToNextKey();
   }
 
-  async #wait(): Promise<void> {
+  /** Ends the step at this key, which the caller has dealt with. */
+  endStep(): void {
+    this.isAtKey = false;
+  }
+
+  async nextTurn(): Promise<void> {
     const fromMs = performance.now();
     await scanTurn(this.#isForEntry);
     this.waitedMs += performance.now() - fromMs;

@@ -1,3 +1,4 @@
+import { NO_BYTES } from "../bytes/bytes.js";
 import { findChange } from "./history.js";
 import type { ValueRef } from "../memory/key-value-list.js";
 import type { RangeSource } from "./range-values.js";
@@ -9,7 +10,7 @@ import type { EntryFiller } from "../tables/merge-tables.js";
 
 /** Copies values from the history into the sorted tables during a merge, so that later scans need not look them up. */
 export class InlinedValues implements EntryFiller {
-  bytes: Buffer = Buffer.alloc(0);
+  bytes = NO_BYTES;
   readonly offsets = new EntryOffsets();
   readonly #source: RangeSource;
   readonly #header = new RecordHeader();

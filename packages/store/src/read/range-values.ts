@@ -1,4 +1,5 @@
 import { InlinedValues } from "./inlined-values.js";
+import { isTimeLeft } from "./scan-turns.js";
 import type { KeyValueList, ValueRef } from "../memory/key-value-list.js";
 import type { LatestScan, ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
@@ -21,6 +22,8 @@ export class RangeValues {
   /** The memtables' flushed revision when the scan began. */
   readonly #flushedRevision: number;
   #groupStart = 0;
+  /** Whether a value of this group has been read from the history. */
+  #hasRead = false;
   /** The number of fetched values that are small enough for a later merge to copy into the tables. */
   #smallValues = 0;
 
@@ -44,9 +47,11 @@ export class RangeValues {
     }
     latest.prefetch(HASHES, count);
     this.#groupStart = from;
+    this.#hasRead = false;
   }
 
-  fill(at: number): void {
+  /** Returns false if the value needs a read for which this turn has no time. A group's first read always runs (C5). */
+  fill(at: number): boolean {
     const entries = this.#entries;
     const { latest } = this.#source;
     const hash = HASHES[at - this.#groupStart] as number;
@@ -58,9 +63,12 @@ export class RangeValues {
       revision,
       hash,
     );
+    if (cached === null && this.#hasRead && !isTimeLeft()) return false;
+    this.#hasRead ||= cached === null;
     const value = cached ?? this.#read(entries.key(at), revision);
     if (value.valueEnd - value.valueStart <= this.#source.scanValueBytesMax) this.#smallValues += 1;
     entries.setValue(at, value);
+    return true;
   }
 
   /** Reports how many small values were fetched. Many such fetches trigger a merge that copies them into the tables. */

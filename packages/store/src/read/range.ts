@@ -6,6 +6,7 @@ import { LatestScan } from "../memory/latest-scan.js";
 import type { Order, ScanSource, ScannedKey } from "../memory/latest-scan.js";
 import { RangeValues, VALUES_AT_ONCE } from "./range-values.js";
 import type { RangeSource } from "./range-values.js";
+import { isTimeLeft } from "./scan-turns.js";
 import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
@@ -76,7 +77,9 @@ export async function readRange(
     while (await scan.nextStep()) {
       if (query.isWanted?.() === false)
         return { revision, entries, more: true, count: null, cancelledAt: Uint8Array.from(scan.at.key) };
-      if (!reader.step(scan)) return { revision, entries, more: true, count: null };
+      reader.step(scan);
+      while (!reader.complete()) await scan.nextTurn();
+      if (reader.isFull) return { revision, entries, more: true, count: null };
     }
     return { revision, entries, more: false, count: reader.count };
   } finally {
@@ -94,6 +97,8 @@ class RangeReader {
   readonly values: RangeValues;
   readonly limit: number;
   count = 0;
+  /** True once a limit has ended the read. */
+  isFull = false;
   readonly #source: RangeSource;
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
@@ -132,58 +137,55 @@ class RangeReader {
     this.#groupKeysMax = onFound === null && query.skips === undefined ? VALUES_AT_ONCE : 1;
   }
 
-  /** Takes the keys of one scan step. Returns false if a limit was reached. */
-  step(scan: LatestScan): boolean {
-    while (scan.isAtKey && this.#take(scan.at)) scan.advance();
-    return this.#completeEntries() && !scan.isAtKey;
+  /** Takes the keys of one scan step. `complete` must follow. */
+  step(scan: LatestScan): void {
+    while (scan.isAtKey) {
+      const { at } = scan;
+      const hasChangedSince = at.header.modRevision > this.#revision;
+      const isAdded = this.#take(at, hasChangedSince ? aliveAt(this.#source, at, this.#revision) : null);
+      // Sizes are normally checked against `maxBytes` once per group. A past value is checked at once, so that a group
+      // cannot pile up many large values in memory.
+      const endsGroup = hasChangedSince || this.entries.length - this.#completeCount >= this.#groupKeysMax;
+      if ((endsGroup && !this.complete()) || this.isFull) return scan.endStep();
+      if (isAdded) this.#onFound?.(at);
+      // The way back to a past version may have waited for the disk (C5).
+      if (hasChangedSince && !isTimeLeft()) return scan.endStep();
+      scan.advance();
+    }
   }
 
-  /** Adds the key to the result if it existed at the revision and matches. Returns false if the read must stop. */
-  #take(at: ScannedKey): boolean {
-    const revision = this.#revision;
-    const pastVersion = at.header.modRevision > revision ? aliveAt(this.#source, at, revision) : null;
+  /** Adds the key to the result if it existed at the revision, matches and is within the limit. Returns whether it did. */
+  #take(at: ScannedKey, pastVersion: Version | null): boolean {
     const metadata: KeyMetadata = pastVersion ?? at.header;
     // The key was absent at the revision if it changed later and had no live version then, or is a deletion.
-    if (metadata.modRevision > revision || metadata.version === 0) return true;
+    if (metadata.modRevision > this.#revision || metadata.version === 0) return false;
     const isMatch = this.#matches === null || this.#matches(metadata);
     if (isMatch) this.count += 1;
-    if (this.#countOnly || !isMatch) return this.#skip();
     const { entries } = this;
-    if (entries.length === this.limit) return false;
+    const isSkipped = this.#countOnly || !isMatch;
+    this.isFull = isSkipped ? this.#skips !== null && --this.#skips.left < 0 : entries.length === this.limit;
+    if (isSkipped || this.isFull) return false;
     entries.add(at, metadata);
     const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, pastVersion);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // Sizes are normally checked against `maxBytes` once per group. The value of a `pastVersion` is checked at
-    // once, so that a group cannot pile up many large values in memory.
-    if (pastVersion === null && entries.length - this.#completeCount < this.#groupKeysMax) return true;
-    if (!this.#completeEntries()) return false;
-    this.#onFound?.(at);
     return true;
   }
 
-  #skip(): boolean {
-    const skips = this.#skips;
-    if (skips === null) return true;
-    skips.left -= 1;
-    return skips.left >= 0;
-  }
-
-  /** Fetches the missing values. Returns false if entries were dropped to stay within `maxBytes`. */
-  #completeEntries(): boolean {
+  /** Fetches the missing values, and drops the entries beyond `maxBytes`. Returns false if it needs another turn. */
+  complete(): boolean {
     const { entries } = this;
     if (this.#lacksValues) this.values.prepare(this.#completeCount);
-    this.#lacksValues = false;
-    for (let at = this.#completeCount; at < entries.length; at++) {
-      if (!entries.hasValue(at)) this.values.fill(at);
+    for (; this.#completeCount < entries.length; this.#completeCount += 1) {
+      const at = this.#completeCount;
+      if (!entries.hasValue(at) && !this.values.fill(at)) return false;
       this.#bytes += entries.bytesOf(at);
-      if (this.#bytes > this.#maxBytes && at > 0) {
-        entries.truncate(at);
-        this.#completeCount = at;
-        return false;
-      }
+      if (this.#bytes <= this.#maxBytes || at === 0) continue;
+      entries.truncate(at);
+      this.isFull = true;
+      break;
     }
-    this.#completeCount = entries.length;
+    this.#lacksValues = false;
     return true;
   }
 }

@@ -1,3 +1,4 @@
+import { NO_BYTES } from "../bytes/bytes.js";
 import { CHANGE_PREFIX_BYTES, revisionOfChange } from "./record-keys.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
@@ -17,7 +18,7 @@ const HEADER_SHIFT = 8;
 
 /** A reusable view of one change. Its parts are the lengths, record key (ending in the user key), header and value. */
 export class ChangeRef {
-  bytes: Buffer = Buffer.alloc(0);
+  bytes = NO_BYTES;
   from = 0;
   recordKeyFrom = 0;
   keyFrom = 0;

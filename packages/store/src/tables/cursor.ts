@@ -1,3 +1,5 @@
+import { NO_BYTES } from "../bytes/bytes.js";
+import { isTimeLeft } from "../read/scan-turns.js";
 import { EntryOffsets, lowerBound } from "./entries.js";
 import type { EntryView } from "./entries.js";
 import { CRC_BYTES, checkBlock, readStarts } from "./table-format.js";
@@ -22,7 +24,7 @@ export interface Span {
  * both `isAtEntry` and `hasEnded` are false, the caller must await `load`.
  */
 export abstract class EntryCursor {
-  bytes: Buffer = Buffer.alloc(0);
+  bytes = NO_BYTES;
   from = 0;
   readonly offsets = new EntryOffsets();
   isAtEntry = false;
@@ -154,8 +156,10 @@ export class TableCursor extends EntryCursor {
     const bytesMax = this.#nextReadBytes;
     // Each read is four times larger than the last, up to READ_BYTES_MAX.
     this.#nextReadBytes = Math.min(4 * Math.max(bytesMax, table.blockStart(1)), READ_BYTES_MAX);
+    // The thread pool would cost a short range more than its reads. The turn's budget bounds a slow disk's harm (C5).
+    const mayBlock = Math.min(bytesMax, this.#unreadBytes) < READ_BYTES_MAX && isTimeLeft();
     const [first, end] = reverse ? this.#takeLastBlocks(bytesMax) : this.#takeFirstBlocks(bytesMax);
-    const bytes = await table.readBlocks(first, end);
+    const bytes = await table.readBlocks(first, end, mayBlock);
     const starts: number[] = [];
     const start = table.blockStart(first);
     for (let block = first; block < end; block++) {

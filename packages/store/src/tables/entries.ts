@@ -1,3 +1,4 @@
+import { NO_BYTES } from "../bytes/bytes.js";
 import { writeVarint } from "../bytes/varint.js";
 import { compareKeys } from "./key-order.js";
 
@@ -162,7 +163,7 @@ export class ListedEntries implements EntrySource {
 export class EntryList {
   /** True once `put` has been given a value, and not only removals. */
   hasValues = false;
-  #bytes: Buffer = Buffer.alloc(0);
+  #bytes = NO_BYTES;
   #usedBytes = 0;
   #starts: number[] = [];
   #isAscending = true;

@@ -3,12 +3,14 @@ import type { EntryFiller, Filling } from "./merge-tables.js";
 import type { TableSize } from "./table-writer.js";
 
 export const SCAN_STEPS_PER_ENTRY = 3;
+/** Even a cached value costs as much to look up as this many outdated entries cost to skip. */
+const STEPS_PER_VALUE = 3;
 /** A merge is never triggered by fewer wasted steps than this, however small the tables are. */
 const STEPS_MIN = 100_000;
 
 /**
  * Counts the scan work that merging all tables would save. Each outdated entry that a scan skips is one wasted step,
- * and so is each value that a scan must fetch from LevelDB because the table entry lacks it.
+ * and each value that a scan must fetch because the table entry lacks it is three.
  *
  * A merge starts once scans have wasted about as much time as the merge would take. These merges thus never cost more
  * than the scans did, and a store without scans never runs them. LevelDB's seek compaction is similar.
@@ -28,7 +30,7 @@ export class ScanWaste {
   }
 
   lookedUp(values: number, { from, to }: Pick<Span, "from" | "to">, filler: EntryFiller): void {
-    this.#steps += values;
+    this.#steps += STEPS_PER_VALUE * values;
     const before = this.#filling ?? { from, to };
     this.#filling = {
       from: from.compare(before.from) < 0 ? from : before.from,

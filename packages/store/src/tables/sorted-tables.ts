@@ -365,7 +365,7 @@ export class SortedTables implements Records {
       const filling = fillRequest === null ? null : { ...fillRequest, bytesMax: spareBytes * FILLING_SHARE };
       const number = this.#takeNumber();
       const path = tablePath(this.location, number);
-      const pause = (): Promise<boolean> => this.#pause(inputs[0] ?? null);
+      const pause = (): Promise<boolean> => this.#pause(inputs[0] ?? null, isForScans);
       const size = await mergeTables(this.#fileSystem, { tables: inputs, path, isLast, filling, pause });
       if (size === null) await this.#fileSystem.remove(path);
       else await this.#step(() => this.#replace(inputs, { number, ...size }));
@@ -377,9 +377,10 @@ export class SortedTables implements Records {
    * merge takes minutes, and the tables added meanwhile could exceed TABLES_MAX and stall writers. This method
    * therefore also merges the tables that are newer than `newest`, the paused merge's newest input.
    */
-  async #pause(newest: Table | null): Promise<boolean> {
+  async #pause(newest: Table | null, isForScans: boolean): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);
-    await (restMs > 0 ? briefPause(restMs) : nextTurn());
+    // Scans waste more time during a rest than their merge would take.
+    await (restMs > 0 && !isForScans ? briefPause(restMs) : nextTurn());
     if (this.#tables[0] !== newest) await this.#merge(newest);
     return !this.#isStopped;
   }

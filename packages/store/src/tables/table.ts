@@ -124,11 +124,12 @@ export class Table {
     return this.#file.read(target, position);
   }
 
-  /** Reads the blocks [from, to) without verifying them. */
-  async readBlocks(from: number, to: number): Promise<Buffer> {
+  /** Reads the blocks [from, to) without verifying them. With `mayBlock`, it spares the way through the thread pool. */
+  async readBlocks(from: number, to: number, mayBlock = false): Promise<Buffer> {
     const start = this.blockStart(from);
     const bytes = Buffer.allocUnsafeSlow(this.blockStart(to) - start);
-    await this.#file.read(bytes, start);
+    if (mayBlock) this.#file.readSync(bytes, start);
+    else await this.#file.read(bytes, start);
     return bytes;
   }
 
