@@ -277,6 +277,12 @@ describe("LeaderFinder", () => {
       return { finder, superseded, leader, helper, pickForRange };
     }
 
+    it("leaves the leader its lead", () => {
+      const { finder, leader, helper } = setUpHelper();
+      const pickAt = (ranges: number) => finder.lessBusy(leader, (one) => (one === leader ? ranges : 0), 16);
+      expect([pickAt(16), pickAt(17)]).to.have.ordered.members([leader, helper]);
+    });
+
     it("lets a follower help only if it is fit to", () => {
       const flaws = [{ isSuperseded: true }, { isSlow: true }, { isWritable: false }, { congested: true }];
       for (const flaw of flaws) {
