@@ -66,13 +66,12 @@ export class MemberService {
       return members.change(change, requester);
     const refuse = (why: string): void => requester.refused(unavailable(why));
     verifierAwaitedBy(change.name, running).then(
-      (verifier) => {
-        if (verifier === null) members.change(change, requester);
-        else
-          refuse(
-            `${change.name} cannot be spared until ${verifier} has verified its store: wait, or use --force`,
-          );
-      },
+      (verifier) =>
+        verifier === null
+          ? members.change(change, requester)
+          : refuse(
+              `${change.name} cannot be spared until ${verifier} has verified its store: wait, or use --force`,
+            ),
       (error: Error) => refuse(error.message),
     );
   }

@@ -54,7 +54,9 @@ export class CopyReader {
 
   close(): Promise<void> {
     this.#unmade.return();
-    return (this.#closing ??= Promise.allSettled(this.#unreleased.values()).then(this.#options.release));
+    return (this.#closing ??= Promise.allSettled(this.#unreleased.values()).then(() =>
+      this.#options.release(),
+    ));
   }
 }
 

@@ -86,7 +86,13 @@ export class CopyWriter {
     await file.write(piece);
     if (!endsFile) return;
     this.#file = null;
-    const synced = file.sync().finally(() => file.close());
+    const synced = (async () => {
+      try {
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+    })();
     // A later call reports the error.
     synced.catch(() => undefined);
     if (this.#syncs.push(synced) > SYNCS_MAX) await this.#syncs.shift();

@@ -57,7 +57,7 @@ export async function verifyRunningLevel(location: string, rest: () => Promise<v
   await tables.follow();
   for (const { number } of tables.runs().flat()) {
     const file = join(location, levelTableName(number));
-    const table = await readWhole(file, nodeFileSystem.readFile);
+    const table = await readWhole(file, (path) => nodeFileSystem.readFile(path));
     if (table !== null) levelTableBlocks(table, file);
     await rest();
   }

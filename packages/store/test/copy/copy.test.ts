@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { byTier, codeOf, until } from "@raftkv/kit";
 import { installSnapshot, levelTableBlocks } from "@raftkv/store";
 import type { Store } from "@raftkv/store";
-import { CopyWriter } from "@raftkv/store/internal";
-import type { CopyReader } from "@raftkv/store/internal";
 import { expect } from "chai";
 import { encodeCopyChunk } from "../../dist/copy/copy-chunk.js";
+import type { CopyReader } from "../../dist/copy/copy-reader.js";
+import { CopyWriter } from "../../dist/copy/copy-writer.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectContents } from "../support/expect-contents.js";
 import { whenCollected } from "../support/expect-records.js";
@@ -188,7 +188,11 @@ describe("A copy of the store's files (S22)", () => {
       const directory = await installed(await chunksOf(await source.openCopy(durableNow)));
       const verifyCopy = async (): Promise<void> => {
         const copy = await openWithGroup(directory);
-        await copy.verifyFiles(noRest).finally(() => copy.close());
+        try {
+          await copy.verifyFiles(noRest);
+        } finally {
+          await copy.close();
+        }
       };
       expect(await codeOf(verifyCopy())).to.equal("STORE_CORRUPT");
       expect(await codeOf(source.verifyFiles(noRest))).to.equal("STORE_CORRUPT");

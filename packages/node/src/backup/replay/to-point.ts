@@ -127,7 +127,8 @@ async function toRevision(context: ReplayContext, revision: number | null): Prom
   for await (const { frames, object } of unapplied(context, damage)) {
     // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
     // therefore applied in full, and so is an object before it that names no revision.
-    const endsAtRevision = object.revision === target || (object.revision === 0 && object.index <= lastAtTarget);
+    const endsAtRevision =
+      object.revision === target || (object.revision === 0 && object.index <= lastAtTarget);
     if (replay.store.revision === target && !endsAtRevision) break;
     // A switch to a newer log format belongs to no revision, so that this version can restore the one before it.
     const switchAt = frames.findIndex(isOfNewerFormat);

@@ -59,7 +59,7 @@ describe("replayTo", () => {
 
   it("takes the entries that change no key across an object without a revision", async () => {
     const { restore, revisionAt } = await setUp({
-      entries: [PUT, PUT, PUT, PUT, OPENING, OPENING, PUT],
+      entries: [PUT, PUT, PUT, PUT, { kind: "clock" }, { kind: "clock" }, PUT],
       logs: [log(2, 4), log(4, 5, { hasRevision: false }), log(5, 6), log(6, 7)],
     });
     expect(await restore(revisionAt(4))).to.include({ index: 6 });

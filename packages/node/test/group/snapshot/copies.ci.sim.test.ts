@@ -1,6 +1,6 @@
 import { failure, until } from "@raftkv/kit";
-import { DATA_DIR, File, LevelRecords, pause, simulate } from "@raftkv/kit/sim";
-import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { DATA_DIR, File, pause, simulate } from "@raftkv/kit/sim";
+import type { LevelRecords, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { expectEqual, outrunStopped, putMany } from "../../support/simulated.js";
 
