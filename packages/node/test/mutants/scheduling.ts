@@ -22,7 +22,10 @@ export const SCHEDULING: readonly Mutant[] = [
     "    if (this.#flows.length === 0) this.#virtualTime = startAt;\n",
     "",
   ]),
-  anticipation("C5", "a flood yields without spending its credit", ["yields ? nowMs : Infinity", "Infinity"]),
+  anticipation("C5", "a flood yields without spending its credit", [
+    "isYielding ? nowMs : Infinity",
+    "Infinity",
+  ]),
   anticipation("C5", "the last of many writers yields after each of the others", [
     "< WAIT_MS_MAX",
     "< WAIT_MS_MAX * 99",
@@ -32,11 +35,11 @@ export const SCHEDULING: readonly Mutant[] = [
     "nowMs + 0 *",
   ]),
   scheduler("C5", "a yield ends only with the poll that was planned first", [
-    " && this.#poll.atMs < atMs + 1",
+    " && this.#retry.atMs < atMs + 1",
     " && atMs > 0",
   ]),
   scheduler("C5", "the scheduler polls only once whether the smaller clients have fallen silent", [
-    "      this.#poll = null;\n",
+    "      this.#retry = null;\n",
     "",
   ]),
   active("C5", "a client of middling demand hides a light one", [
@@ -51,9 +54,9 @@ export const SCHEDULING: readonly Mutant[] = [
     "this.#limits.requests / clients",
     "this.#limits.requests",
   ]),
-  scheduler("C5", "a long scan is counted out twice, so heavy reads run side by side for ever", [
-    "      counted = 0;\n",
-    "",
+  scheduler("C5", "the reads give way to a light request that waits among them", [
+    "queuedSmallReads > 0",
+    "queuedSmallReads < 0",
   ]),
   scheduler("C5", "a socket's small deliveries add up over the turns, until it is paused", [
     "(socket.turn === this.#turn ? socket.turnBytes : 0) + bytes",

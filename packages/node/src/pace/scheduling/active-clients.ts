@@ -18,39 +18,37 @@ export class Activity {
 }
 
 /**
- * Remembers the clients that are not heavy across their pauses. It must know them all, because a heavy client's first
- * requests look light, and the truly light one must still be known when that client has shown its size.
+ * Remembers the clients that are not heavy across their pauses, and answers two questions: how small is the smallest,
+ * and when is a light one expected? It must know them all, because a heavy client's first requests look light, and the
+ * truly light one must still be known when that client has shown its size.
+ *
+ * Each answer takes a pass over the clients. A request therefore only marks it as outdated, and `refresh` makes the
+ * pass, which the scheduler needs only while there is a heavy client.
  */
 export class ActiveClients {
   readonly #clients = new Set<Activity>();
   /** No active client has less demand than this one, until `#searchAtMs`. */
   #smallest: Activity | null = null;
   #searchAtMs = Infinity;
-  #dueMs: number | null = null;
+  #dueMs = Infinity;
+  #isDueOutdated = false;
   /** The first and the last request of the current run. All clients share it, as some connect anew for each request. */
   #firstMs = 0;
   #lastMs = -Infinity;
 
   /** Is Infinity if no client is active. */
   get leastDemand(): number {
-    if (this.#smallest !== null && performance.now() >= this.#searchAtMs) this.#search();
     return this.#smallest?.demand ?? Infinity;
   }
 
   /** The time at which a light request is expected, or Infinity. It is in the past while one is in progress. */
   get dueMs(): number {
-    if (this.leastDemand > LIGHT_COST) return Infinity;
-    if (this.#dueMs !== null) return this.#dueMs;
-    let dueMs = Infinity;
-    const nowMs = performance.now();
-    for (const { demand, idleSinceMs, thinkTimeMs } of this.#clients) {
-      // A client that has not come back in time is no longer waited for.
-      const hasLapsed = nowMs - (idleSinceMs ?? nowMs) > thinkTimeMs + ACTIVE_MS_MIN;
-      if (demand <= LIGHT_COST && !hasLapsed)
-        dueMs = Math.min(dueMs, (idleSinceMs ?? -Infinity) + thinkTimeMs);
-      if (dueMs <= this.#lastMs) break;
-    }
-    return (this.#dueMs = dueMs);
+    return this.leastDemand > LIGHT_COST ? Infinity : this.#dueMs;
+  }
+
+  refresh(): void {
+    if (this.#smallest !== null && performance.now() >= this.#searchAtMs) this.#findSmallest();
+    if (this.#isDueOutdated && this.leastDemand <= LIGHT_COST) this.#findDue();
   }
 
   asked(client: Activity, demand: number, nowMs: number): void {
@@ -63,33 +61,48 @@ export class ActiveClients {
       client.idleSinceMs = null;
     }
     const hasGrown = demand > client.demand;
-    if (Math.min(demand, client.demand) <= LIGHT_COST) this.#dueMs = null;
+    if (Math.min(demand, client.demand) <= LIGHT_COST) this.#isDueOutdated = true;
     client.demand = demand;
     client.activeUntilMs =
       nowMs + Math.min(Math.max(2 * (nowMs - this.#firstMs), ACTIVE_MS_MIN), ACTIVE_MS_MAX);
     this.#clients.add(client);
-    // The smallest client may grow with each request of a burst, so that search is left to the next reader.
-    if (this.#smallest === null || nowMs > this.#searchAtMs + ACTIVE_MS_MIN) this.#search();
+    // The smallest client may grow with each request of a burst, so that search is left to `refresh`.
+    if (this.#smallest === null || nowMs > this.#searchAtMs + ACTIVE_MS_MIN) this.#findSmallest();
     else if (demand < this.#smallest.demand) this.#smallest = client;
     else if (hasGrown && client === this.#smallest) this.#searchAtMs = Math.min(this.#searchAtMs, nowMs);
   }
 
   idle(client: Activity, sinceMs: number): void {
     client.idleSinceMs = sinceMs;
-    this.#dueMs = null;
+    this.#isDueOutdated = true;
   }
 
   forget(client: Activity): void {
     if (this.#clients.delete(client)) this.#searchAtMs = Math.min(this.#searchAtMs, this.#lastMs);
   }
 
-  #search(): void {
+  #findSmallest(): void {
     const nowMs = performance.now();
-    this.#smallest = this.#dueMs = null;
+    this.#smallest = null;
+    this.#isDueOutdated = true;
     this.#searchAtMs = nowMs + ACTIVE_MS_MIN;
     for (const client of this.#clients) {
       if (nowMs >= client.activeUntilMs) this.#clients.delete(client);
       else if (client.demand < (this.#smallest?.demand ?? Infinity)) this.#smallest = client;
+    }
+  }
+
+  #findDue(): void {
+    const nowMs = performance.now();
+    this.#dueMs = Infinity;
+    this.#isDueOutdated = false;
+    for (const { demand, idleSinceMs, thinkTimeMs } of this.#clients) {
+      // A client that has not come back in time is no longer waited for.
+      const hasLapsed = nowMs - (idleSinceMs ?? nowMs) > thinkTimeMs + ACTIVE_MS_MIN;
+      if (demand > LIGHT_COST || hasLapsed) continue;
+      this.#dueMs = Math.min(this.#dueMs, (idleSinceMs ?? -Infinity) + thinkTimeMs);
+      // One client that is due already settles the question.
+      if (this.#dueMs <= this.#lastMs) return;
     }
   }
 }

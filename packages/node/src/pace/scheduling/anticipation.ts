@@ -12,32 +12,37 @@ const WAIT_MS_MAX = 1_000;
  * once the thread is making it. The jobs earn the credit that the waits spend, so a flood is slowed but never stopped.
  */
 export class Anticipation {
-  readonly #dueMs: () => number;
+  /** The running average of the large jobs' times. */
   #jobMs = 0;
   #creditMs = 0;
-  /** The time up to which the current wait has been paid for, or Infinity if the queue is not yielding. */
-  #paidToMs = Infinity;
+  /** The time since which the queue has been spending its credit, or Infinity if it is not yielding. */
+  #yieldsSinceMs = Infinity;
 
-  /** @param dueMs returns the time at which a light request is expected. */
-  constructor(dueMs: () => number) {
-    this.#dueMs = dueMs;
-  }
-
-  jobEnded(tookMs: number): void {
+  /** `dueMs` is the time at which a light request is expected. Without one, no credit is saved up. */
+  jobEnded(tookMs: number, dueMs: number): void {
+    this.setYielding(this.#yieldsSinceMs < Infinity);
     this.#jobMs = (this.#jobMs + tookMs) / 2;
-    const creditMs = Math.min(this.#creditMs + YIELD_FACTOR * tookMs, CREDIT_MS_MAX);
-    this.#creditMs = this.#dueMs() < Infinity ? creditMs : 0;
+    this.#creditMs = dueMs < Infinity ? Math.min(this.#creditMs + YIELD_FACTOR * tookMs, CREDIT_MS_MAX) : 0;
   }
 
-  /** Returns the longest time for which the queue yields from now on, or 0 if a job may begin. */
-  yieldMs(waitingSinceMs: number): number {
-    if (this.#creditMs <= 0) return 0;
+  /** Pays for the wait so far, and notes whether it goes on. */
+  setYielding(isYielding: boolean): void {
+    if (!isYielding && this.#yieldsSinceMs === Infinity) return;
     const nowMs = performance.now();
-    this.#creditMs = Math.max(0, this.#creditMs - Math.max(0, nowMs - this.#paidToMs));
+    this.#creditMs = this.#creditMsAt(nowMs);
+    this.#yieldsSinceMs = isYielding ? nowMs : Infinity;
+  }
+
+  /** Returns the longest time for which the queue yields from now on, or 0 if its next job may begin. */
+  yieldMs(dueMs: number, waitingSinceMs: number): number {
+    if (this.#creditMs === 0) return 0;
+    const nowMs = performance.now();
     // The same factor serves as the margin, since the stores go on working at a job after its answer.
-    const isInTheWay = this.#dueMs() <= nowMs + YIELD_FACTOR * this.#jobMs;
-    const yields = isInTheWay && this.#creditMs > 0 && nowMs - waitingSinceMs < WAIT_MS_MAX;
-    this.#paidToMs = yields ? nowMs : Infinity;
-    return yields ? this.#creditMs : 0;
+    const isInTheWay = dueMs <= nowMs + YIELD_FACTOR * this.#jobMs;
+    return isInTheWay && nowMs - waitingSinceMs < WAIT_MS_MAX ? this.#creditMsAt(nowMs) : 0;
+  }
+
+  #creditMsAt(nowMs: number): number {
+    return Math.max(0, this.#creditMs - Math.max(0, nowMs - this.#yieldsSinceMs));
   }
 }

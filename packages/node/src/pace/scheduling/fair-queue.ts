@@ -23,20 +23,32 @@ export class Flow {
   }
 }
 
+/** The owner of a queue must call `advance` when `hasCapacity` becomes true. */
+interface Gate {
+  /** This is a query, and changes nothing. */
+  hasCapacity(): boolean;
+  /** These are called around each attempt to begin the waiting jobs. */
+  before?(): void;
+  after?(): void;
+}
+
 /**
  * Begins the jobs of several clients so that each gets an equal share of the cost. This is start-time fair queueing
  * (Goyal, Vin and Cheng, 1996). A client that has been idle is due at once, but has saved nothing up.
  */
 export class FairQueue {
-  readonly #hasCapacity: () => boolean;
+  readonly #gate: Gate;
   /** Exactly the flows that have jobs, each once. The last is due first. */
   readonly #flows: Flow[] = [];
   #virtualTime = 0;
   #isAdvancing = false;
 
-  /** The owner must call `advance` when `hasCapacity` becomes true. */
-  constructor(hasCapacity: () => boolean) {
-    this.#hasCapacity = hasCapacity;
+  constructor(gate: Gate) {
+    this.#gate = gate;
+  }
+
+  get isEmpty(): boolean {
+    return this.#flows.length === 0;
   }
 
   get waiting(): number {
@@ -50,7 +62,7 @@ export class FairQueue {
 
   /** Is true if a new job may begin without joining the queue. Its cost must then be charged. */
   get isOpen(): boolean {
-    return this.#flows.length === 0 && this.#hasCapacity();
+    return this.isEmpty && this.#gate.hasCapacity();
   }
 
   add(flow: Flow, job: Job): void {
@@ -72,14 +84,16 @@ export class FairQueue {
     if (this.#isAdvancing || this.#flows.length === 0) return;
     this.#isAdvancing = true;
     try {
+      this.#gate.before?.();
       for (
         let flow = this.#flows.at(-1);
-        flow !== undefined && this.#hasCapacity();
+        flow !== undefined && this.#gate.hasCapacity();
         flow = this.#flows.at(-1)
       ) {
         this.#virtualTime = Math.max(this.#virtualTime, flow.dueAt);
         this.beginFirst(flow);
       }
+      this.#gate.after?.();
     } finally {
       this.#isAdvancing = false;
     }

@@ -1,3 +1,22 @@
+// The scheduler keeps a flood from delaying a client that asks for little (C5).
+//
+// - *Cost* is counted in bytes. Work of another kind counts as the bytes that take as long.
+// - A client's *demand* is the most cost that it has lately asked for at once. Above `HEAVY_COST` the client is
+//   *heavy*, and up to `LIGHT_COST` it is *light*. Only heavy clients wait to be admitted.
+// - A *turn* is one round of the event loop.
+//
+// Nothing can overtake a write that is in the log, or a reply that the thread is making. The only way to keep a light
+// request quick is therefore to have little in progress when it arrives. Four rules do that:
+//
+// 1. Waiting work begins in fair order: the client that has been served least is next (`FairQueue`).
+// 2. The heavy clients together may have only `bound` in progress. The bound shrinks while a smaller client is active,
+//    and shrinks further just before a light one is expected (`ActiveClients`).
+// 3. A large value or reply waits if an expected light request would run into it (`Anticipation`).
+// 4. One turn reads at most `TURN_COST` from the sockets, and makes as much in replies.
+//
+// Waiting work is looked at again when other work ends, when a turn ends, and on a timer, because no event shows that
+// a client has fallen silent. Queries change nothing: they answer as of the last `refresh`.
+// docs/internals/decisions/0012-scheduler.md says what each rule gains.
 import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { ACTIVE_MS_MIN, ActiveClients, Activity, LIGHT_COST } from "./active-clients.js";
 import { Anticipation } from "./anticipation.js";
@@ -6,31 +25,27 @@ import { FairQueue, Flow } from "./fair-queue.js";
 
 /** The fixed part of a request's cost. A small put takes as long as this many bytes of a large one. */
 export const REQUEST_COST = 1024;
-/** A client is heavy if it has lately asked for more than this at once. */
 export const HEAVY_COST = 64 * REQUEST_COST;
-/** A job is large if it takes every node milliseconds. */
+/** A value or reply is large if it takes every node milliseconds. */
 export const LARGE_COST = 128 * 1024;
 /** Beside a smaller client, the heavy ones together may have this many times its demand in progress. */
-const TIMES_THE_SMALLEST = 16;
+const HEAVY_TO_SMALLEST_RATIO = 16;
 /** From this long before a light request is expected, they may have only `HEAVY_COST`, so that the log drains. */
 const DRAIN_MS = 40;
-/** These bounds suit commits of up to this time. Where even the quickest takes longer, they grow in proportion. */
+/** The bounds assume a commit of 3 ms. They grow in proportion where even the quickest commit takes longer. */
 const NEAR_COMMIT_MS = 3;
 /** While all clients are heavy, the node has this much capacity for each, whatever its limits are. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
-/** One turn of the event loop reads this much from sockets, and makes as much in replies. Each takes about 0.5 ms. */
+/** This much input takes about 0.5 ms, and so does this much in replies. */
 const TURN_COST = 512 * 1024;
 /** Each running read holds its result in memory (C7). */
 const READS_MAX = 8;
-/** One step of a scan costs this much, and a scan that takes `LONG_SCAN_STEPS` lets others begin beside it. */
-const STEP_COST = 4 * 1024;
-const LONG_SCAN_STEPS = 256;
 /** A socket that delivers at most this much in a turn is never paused. A resumed one is expected to deliver as much. */
 const SMALL_INPUT_BYTES = 32 * 1024;
 
 export interface ThrottledSocket {
-  /** The last event-loop turn in which the socket delivered data. The node maintains this and `turnBytes`. */
+  /** The last turn in which the socket delivered data. The scheduler maintains this and `turnBytes`. */
   turn: number;
   turnBytes: number;
   /** Pauses or resumes reading from the socket. */
@@ -39,38 +54,34 @@ export interface ThrottledSocket {
 
 /** A large read that the scheduler has let run. */
 export interface RunningRead {
-  /** The estimate that was charged for it, and the cost of the keys that it has visited so far. */
+  /** The estimate that was charged for the read. */
   readonly paid: number;
-  scanCost: number;
   readonly beganMs: number;
-  countScanStep(): void;
+  /** The reader counts the steps of its scan here, because a small reply can take a long scan. */
+  scanSteps: number;
 }
 
-type YieldingQueue = "input" | "payloads" | "reads";
+type YieldingQueue = "payloads" | "reads";
 
 interface Limits {
   readonly requests: number;
   readonly bytes: number;
 }
 
-/**
- * Decides how much of the clients' work may run, and whose is next (C5). docs/internals/waiting.md describes it.
- * Work waits in one of four queues, and begins when other work ends or when the event loop turns. A *turn* is
- * always one of the event loop. `Counters` has the invariants.
- */
 export class Scheduler {
   /** A heavy client's request waits here if the client has its share in progress, and the node has no spare capacity. */
-  readonly requests: FairQueue = new FairQueue(
-    () =>
-      this.#totals.heavyRequests < Math.min(this.#limits.requests, this.bound / REQUEST_COST) ||
-      this.#noCapacity(),
-  );
+  readonly requests: FairQueue = new FairQueue({
+    before: () => this.refresh(),
+    hasCapacity: () =>
+      this.#totals.heavyRequests < Math.min(this.#limits.requests, this.bound / REQUEST_COST),
+    after: () => this.#retryLater(this.requests, 0),
+  });
   /** It then waits here for capacity for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
-  readonly payloads: FairQueue = new FairQueue(() => this.#hasCapacityForPayload());
+  readonly payloads: FairQueue = this.#yieldingQueue("payloads", () => this.#hasRoomForPayload);
   /** Large reads wait here for the thread, once they are confirmed. */
-  readonly reads: FairQueue = new FairQueue(() => this.#hasCapacityForQueuedRead());
+  readonly reads: FairQueue = this.#yieldingQueue("reads", () => this.hasCapacityForRead);
   /** Paused sockets and HTTP pages wait here for the thread. */
-  readonly input: FairQueue = new FairQueue(() => this.#inputCost < TURN_COST && !this.#yields("input"));
+  readonly input: FairQueue = new FairQueue({ hasCapacity: () => this.#inputCost < TURN_COST });
   readonly counters = new Counters();
   readonly #totals = this.counters.totals;
   readonly #limits: Limits;
@@ -79,23 +90,15 @@ export class Scheduler {
   readonly #sockets = new Flow();
   readonly #pages = new Flow();
   readonly #clients = new ActiveClients();
-  /** This stands for the light clients of all other members. */
+  /** This stands for the light clients of all other members, since all writes share the leader's log. */
   readonly #remoteClient = new Activity();
-  /** A follower cannot see who writes, so its large reads treat the leader's entries as a light client's requests. */
-  readonly #leaders = new ActiveClients();
-  readonly #leader = new Activity();
-  readonly #anticipations = {
-    input: new Anticipation(() => this.#clients.dueMs),
-    payloads: new Anticipation(() => this.#clients.dueMs),
-    reads: new Anticipation(() => Math.min(this.#clients.dueMs, this.#leaders.dueMs)),
-  };
-  /** The number of this event-loop turn, and what it has cost so far. */
+  readonly #anticipations = { payloads: new Anticipation(), reads: new Anticipation() };
+  /** The number of this turn, and what it has cost so far. */
   #turn = 1;
   #inputCost = 0;
-  #inputBeganMs = 0;
   #readsCost = 0;
   #isTurnEndWanted = false;
-  #poll: { readonly timer: Timer; readonly atMs: number } | null = null;
+  #retry: { readonly timer: Timer; readonly atMs: number } | null = null;
 
   /** @param commitMs returns the least time that a write spends on distance and not on work. */
   constructor(limits: Limits, commitMs = (): number => 0, hasOverdueWork = (): boolean => false) {
@@ -104,12 +107,12 @@ export class Scheduler {
     this.#limits = limits;
   }
 
-  /** Heavy clients may have this cost in progress, in requests and again in bytes. A smaller client waits behind it. */
+  /** The cost that the heavy clients may have in progress, in requests and again in bytes (rule 2). */
   get bound(): number {
     const near =
       this.hasLightClients || this.#hasOverdueWork()
         ? HEAVY_COST
-        : TIMES_THE_SMALLEST * this.#clients.leastDemand;
+        : HEAVY_TO_SMALLEST_RATIO * this.#clients.leastDemand;
     return near * Math.max(1, this.#commitMs() / NEAR_COMMIT_MS);
   }
 
@@ -122,7 +125,7 @@ export class Scheduler {
     );
   }
 
-  /** Is true if a light request is in progress or near. Other members are told, since all writes share the leader's log. */
+  /** Is true if a light request is in progress or near. The leader tells the other members. */
   get hasLightClients(): boolean {
     const { dueMs } = this.#clients;
     return dueMs < Infinity && dueMs <= performance.now() + DRAIN_MS;
@@ -132,10 +135,16 @@ export class Scheduler {
     return this.#totals.reads < READS_MAX && this.#readsCost < TURN_COST;
   }
 
+  /** Brings what the queries say of the smaller clients up to date. */
+  refresh(): void {
+    this.#clients.refresh();
+  }
+
   /** Notes a request of a client that has lately asked for `demand` at once. */
   asked(client: Activity, demand: number, nowMs: number): void {
-    if (demand > HEAVY_COST) this.#clients.forget(client);
-    else this.#clients.asked(client, Math.max(demand, LIGHT_COST), nowMs);
+    if (demand <= HEAVY_COST) return this.#clients.asked(client, Math.max(demand, LIGHT_COST), nowMs);
+    this.#clients.forget(client);
+    this.refresh();
   }
 
   /** Notes that a client has nothing in progress any more. */
@@ -156,39 +165,20 @@ export class Scheduler {
     else this.#clients.idle(this.#remoteClient, Infinity);
   }
 
-  /** Notes that this follower has applied entries. */
-  followed(): void {
-    const nowMs = performance.now();
-    this.#leaders.asked(this.#leader, LIGHT_COST, nowMs);
-    this.#leaders.idle(this.#leader, nowMs);
-    if (this.reads.waiting > 0) this.#wantTurnEnd();
-  }
-
-  /** Notes the end of a large job, after which its queue may have to wait for light clients. */
-  yieldToLightClients(queue: YieldingQueue, beganMs: number): void {
+  /** Notes the end of a large job, which earns its queue the right to wait for light clients (rule 3). */
+  largeJobEnded(queue: YieldingQueue, beganMs: number): void {
+    this.refresh();
     const idleMs = queue === "payloads" ? this.#commitMs() : 0;
-    this.#anticipations[queue].jobEnded(Math.max(0, performance.now() - beganMs - idleMs));
+    const tookMs = Math.max(0, performance.now() - beganMs - idleMs);
+    this.#anticipations[queue].jobEnded(tookMs, this.#clients.dueMs);
   }
 
   /** Runs a large read, which must not reject. */
-  async read(paid: number, isHeavy: boolean, run: (read: RunningRead) => Promise<void>): Promise<void> {
-    let counted = Number(isHeavy);
-    const leave = (): void => {
-      this.counters.addReads("heavyReads", -counted);
-      counted = 0;
-      this.#wantTurnEnd();
-    };
-    const countScanStep = (): void => {
-      read.scanCost += STEP_COST;
-      if (read.scanCost === LONG_SCAN_STEPS * STEP_COST) leave();
-    };
-    const read: RunningRead = { paid, scanCost: 0, beganMs: performance.now(), countScanStep };
-    this.counters.addReads("reads", 1);
-    this.counters.addReads("heavyReads", counted);
+  async read(paid: number, run: (read: RunningRead) => Promise<void>): Promise<void> {
+    this.counters.addReads(1);
     this.replied(paid);
-    await run(read);
-    leave();
-    this.counters.addReads("reads", -1);
+    await run({ paid, beganMs: performance.now(), scanSteps: 0 });
+    this.counters.addReads(-1);
     this.reads.advance();
   }
 
@@ -224,59 +214,55 @@ export class Scheduler {
     this.input.add(this.#pages, { cost: TURN_COST, begin });
   }
 
-  #hasCapacityForPayload(): boolean {
-    const { heavyBytes: bytes, heavyClients: clients } = this.#totals;
-    // Background work takes one step for each commit, however long that takes, so less in each lets it gain (C29).
+  get #hasRoomForPayload(): boolean {
+    const { heavyBytes, heavyClients } = this.#totals;
+    // Background work advances once per commit, so smaller commits let it catch up (C29).
     const bound = this.#hasOverdueWork() ? HEAVY_COST : this.bound;
-    const bytesMax = Math.min(Math.max(this.#limits.bytes, clients * BYTES_MIN), bound);
-    return bytes < bytesMax ? !this.#yields("payloads") : this.#noCapacity();
+    return heavyBytes < Math.min(Math.max(this.#limits.bytes, heavyClients * BYTES_MIN), bound);
   }
 
-  /** Beside a smaller client, heavy reads run one by one, so that a light request can run between two of them. */
-  #hasCapacityForQueuedRead(): boolean {
-    if (!this.hasCapacityForRead) return false;
-    if (this.#totals.queuedSmallReads > 0) return true;
-    return this.#totals.heavyReads > 0 && this.#hasSmallerClients
-      ? this.#noCapacity()
-      : !this.#yields("reads");
+  /** Returns a queue whose jobs wait for room, and then for the light request that they would be in the way of. */
+  #yieldingQueue(name: YieldingQueue, hasRoom: () => boolean): FairQueue {
+    const yieldMs = (): number =>
+      // The expected request may itself be waiting among the reads.
+      name === "reads" && this.#totals.queuedSmallReads > 0
+        ? 0
+        : this.#anticipations[name].yieldMs(this.#clients.dueMs, queue.dueSinceMs);
+    const queue: FairQueue = new FairQueue({
+      before: () => this.refresh(),
+      hasCapacity: () => hasRoom() && yieldMs() === 0,
+      after: () => {
+        const isYielding = !queue.isEmpty && hasRoom();
+        this.#anticipations[name].setYielding(isYielding);
+        // The yield may have run out since `hasCapacity` saw it, and then the timer is needed all the more.
+        this.#retryLater(queue, isYielding ? Math.max(yieldMs(), 1) : 0);
+      },
+    });
+    return queue;
   }
 
-  get #hasSmallerClients(): boolean {
-    return Math.min(this.#clients.leastDemand, this.#leaders.leastDemand) < Infinity;
-  }
-
-  #yields(queue: YieldingQueue): boolean {
-    const yieldMs = this.#anticipations[queue].yieldMs(this[queue].dueSinceMs);
-    if (yieldMs > 0) this.#pollWithin(Math.min(yieldMs, ACTIVE_MS_MIN));
-    return yieldMs > 0;
-  }
-
-  /** Returns false. The capacity grows when the smaller clients fall silent, which no event shows, so a timer polls. */
-  #noCapacity(): false {
-    if (this.#poll === null && this.#hasSmallerClients) this.#pollWithin(ACTIVE_MS_MIN);
-    return false;
-  }
-
-  #pollWithin(waitMs: number): void {
+  /** Sets the timer for a queue that waits for a yield to end, or for the smaller clients to fall silent. */
+  #retryLater(queue: FairQueue, yieldMs: number): void {
+    if (queue.isEmpty) return;
+    if (yieldMs === 0 && (this.#retry !== null || this.#clients.leastDemand === Infinity)) return;
+    const waitMs = Math.min(yieldMs || Infinity, ACTIVE_MS_MIN);
     const atMs = performance.now() + waitMs;
-    if (this.#poll !== null && this.#poll.atMs < atMs + 1) return;
-    if (this.#poll !== null) clearTimeout(this.#poll.timer);
-    const poll = (): void => {
-      this.#poll = null;
+    if (this.#retry !== null && this.#retry.atMs < atMs + 1) return;
+    if (this.#retry !== null) clearTimeout(this.#retry.timer);
+    const retry = (): void => {
+      this.#retry = null;
       this.#advance();
     };
-    this.#poll = { timer: setTimeout(poll, Math.ceil(waitMs)).unref(), atMs };
+    this.#retry = { timer: setTimeout(retry, Math.ceil(waitMs)).unref(), atMs };
   }
 
   #advance(): void {
     this.payloads.advance();
     this.requests.advance();
-    this.input.advance();
     this.reads.advance();
   }
 
   #countInput(cost: number): void {
-    if (this.#inputCost === 0) this.#inputBeganMs = performance.now();
     this.#inputCost += cost;
     this.#wantTurnEnd();
   }
@@ -289,7 +275,6 @@ export class Scheduler {
 
   readonly #endTurn = (): void => {
     this.#isTurnEndWanted = false;
-    if (this.#inputCost >= TURN_COST) this.yieldToLightClients("input", this.#inputBeganMs);
     this.#turn += 1;
     this.#inputCost = 0;
     this.#readsCost = 0;

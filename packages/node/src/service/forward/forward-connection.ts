@@ -110,7 +110,8 @@ export class ForwardConnection implements ForwardingMember {
 
   /** `hasLightClients` tells the member that a light client is active, so that it bounds its heavy ones. */
   #send(results: Buffer, replies: readonly Buffer[]): void {
-    const hasLightClients = this.#options.scheduler.hasLightClients;
+    this.#options.scheduler.refresh();
+    const { hasLightClients } = this.#options.scheduler;
     this.#replyChannel.send(encodeForwardAnswers({ hasLightClients, results, replies }));
   }
 

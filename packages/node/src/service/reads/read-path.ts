@@ -226,7 +226,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 
   countScanStep(): void {
-    this.running?.countScanStep();
+    if (this.running !== null) this.running.scanSteps += 1;
   }
 
   isWanted(): boolean {

@@ -13,6 +13,8 @@ const HALF_LIFE_MS = 250;
 const DEMAND_MAX = 4 * HEAVY_COST;
 /** After a reply of `HEAVY_COST`, all of the client's reads count as large for this long. */
 const LARGE_REPLIES_MS = 1_000;
+/** The cost of one step of a scan. */
+const STEP_COST = 4 * 1024;
 
 /** A request that may have to wait. */
 export interface Applicant {
@@ -146,7 +148,7 @@ export class ClientAdmission {
     this.#count(-requests, -bytes);
     const { payloads, requests: queue } = this.#scheduler;
     if (bytes >= LARGE_COST * requests && bytes > 0)
-      this.#scheduler.yieldToLightClients("payloads", this.#largeBeganMs);
+      this.#scheduler.largeJobEnded("payloads", this.#largeBeganMs);
     if (this.#account.requests === 0 && this.isLight) this.#scheduler.idle(this.#activity);
     payloads.advance();
     queue.advance();
@@ -164,10 +166,10 @@ export class ClientAdmission {
     const cost = REQUEST_COST + this.#readCost;
     const isHeavy = this.#demand > HEAVY_COST;
     if (!isHeavy && this.#readFlow.length === 0 && scheduler.hasCapacityForRead)
-      return void scheduler.read(cost, false, run);
+      return void scheduler.read(cost, run);
     const begin = (): void => {
       if (!isHeavy) scheduler.counters.addQueuedReads(this.#account, -1);
-      void scheduler.read(cost, isHeavy, run);
+      void scheduler.read(cost, run);
     };
     if (!isHeavy) scheduler.counters.addQueuedReads(this.#account, 1);
     scheduler.reads.add(this.#readFlow, { cost, begin });
@@ -179,13 +181,13 @@ export class ClientAdmission {
     if (bytes < HEAVY_COST && read === null) return;
     const nowMs = performance.now();
     if (bytes >= HEAVY_COST) this.#largeRepliesUntilMs = nowMs + LARGE_REPLIES_MS;
-    const cost = Math.max(bytes, read?.scanCost ?? 0);
+    const cost = Math.max(bytes, (read?.scanSteps ?? 0) * STEP_COST);
     const unpaid = cost - (read?.paid ?? 0);
     this.#readCost = cost;
     // A light reply follows the end of its request, and must not look like the beginning of another.
     const demand = cost * Math.max(1, this.#account.requests);
     if (demand > LIGHT_COST) this.#asks(demand, nowMs);
-    if (cost >= LARGE_COST) this.#scheduler.yieldToLightClients("reads", read?.beganMs ?? nowMs);
+    if (cost >= LARGE_COST) this.#scheduler.largeJobEnded("reads", read?.beganMs ?? nowMs);
     if (unpaid <= 0) return;
     this.#scheduler.replied(unpaid);
     this.#scheduler.reads.charge(this.#readFlow, unpaid);

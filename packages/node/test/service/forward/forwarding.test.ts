@@ -94,6 +94,7 @@ describe("Forwarding", () => {
       if (hasOtherClients) leaderScheduler.askedElsewhere(0);
       await forward();
       applyAll();
+      followerScheduler.refresh();
       expect(followerScheduler.hasLightClients).to.equal(hasOtherClients);
     }
   });

@@ -242,7 +242,9 @@ describe("a client's admission (C5, C7)", () => {
 
   it("follows the leader's word on whether a light request is near", () => {
     const { scheduler } = node();
-    const bounds = [false, true, false].map((isNear) => (scheduler.heardFromLeader(isNear), scheduler.bound));
+    const bounds = [false, true, false].map(
+      (isNear) => (scheduler.heardFromLeader(isNear), scheduler.refresh(), scheduler.bound),
+    );
     expect(bounds).to.deep.equal([Infinity, 64 * KIB, 256 * KIB]);
   });
 
@@ -330,15 +332,6 @@ describe("a client's admission (C5, C7)", () => {
       return clients;
     }
 
-    /** Returns how many of the poller's next three reads run at once while `light` is active. */
-    async function readsBesideLight(light: Client, poller: Client): Promise<number> {
-      light.send(1).answer();
-      clock.pass(20);
-      poller.read(3);
-      for (let turns = 0; turns < 3; turns += 1) await nextTurn();
-      return poller.reads.length;
-    }
-
     it("begins one in each turn, and takes the clients in turn", async () => {
       const [one, other] = (await pollers(node().client, 2)) as [Client, Client];
       one.read(5);
@@ -348,53 +341,44 @@ describe("a client's admission (C5, C7)", () => {
       expect([one.reads.length, other.reads.length]).to.deep.equal([4, 4]);
     });
 
-    it("runs one at a time beside a light client, whose own read passes, but not behind a long scan", async () => {
-      const { client } = node();
+    /** Returns a poller whose next read yields for 35 ms to a light request that is in progress. */
+    async function yielding(client: () => Client): Promise<Client> {
       const [poller] = (await pollers(client, 1)) as [Client];
-      const light = client().send(1).answer();
-      clock.pass(20);
-      poller.read(3);
-      await nextTurn();
-      expect([poller.reads.length, light.read().reads.length]).to.deep.equal([1, 1]);
-      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.read.countScanStep();
-      await nextTurn();
-      expect(poller.reads).to.have.length(2);
-    });
-
-    it("runs one at a time beside a light client after a long scan has ended", async () => {
-      const { client } = node();
-      const [poller] = (await pollers(client, 1)) as [Client];
+      client().send(1);
       poller.read();
-      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.read.countScanStep();
-      await poller.reply(10);
-      expect(await readsBesideLight(client(), poller)).to.equal(1);
+      clock.pass(20);
+      await poller.reply(1024 * KIB);
+      return poller.read();
+    }
+
+    it("gives way to a light request for as long as its credit lasts, while a light client's read passes", async () => {
+      const { client } = node();
+      const poller = await yielding(client);
+      expect(client().read().reads).to.have.length(1);
+      expect([34, 1].map((ms) => (clock.pass(ms), poller.reads.length))).to.deep.equal([0, 1]);
     });
 
-    it("runs one at a time beside a light client after another has left with reads waiting", async () => {
+    it("does not give way while a light client's read waits in the same queue", async () => {
       const { client } = node();
-      const [poller] = (await pollers(client, 1)) as [Client];
+      await yielding(client);
+      const light = client().read(9);
+      expect(light.admission.waitingReads).to.equal(1);
+      for (let replies = 0; replies < 2; replies += 1) await light.reply(10);
+      expect(light.admission.waitingReads).to.equal(0);
+    });
+
+    it("gives way again after a light client has left with reads waiting", async () => {
+      const { client } = node();
       const leaver = client().read(10);
       expect(leaver.admission.waitingReads).to.equal(2);
       leaver.admission.close();
       while (leaver.reads.length > 0) await leaver.reply(10);
-      expect(await readsBesideLight(client(), poller)).to.equal(1);
-    });
-
-    it("gives way on a follower while entries keep arriving, although it sees no light client", async () => {
-      const { client, scheduler } = node();
-      const [poller] = (await pollers(client, 1)) as [Client];
-      clock.pass(200);
-      poller.read(2);
-      for (let entries = 0; entries < 2; entries += 1, clock.pass(1)) scheduler.followed();
-      await poller.reply(1024 * KIB);
-      expect(poller.reads).to.have.length(0);
-      clock.pass(4);
-      expect(poller.reads).to.have.length(1);
+      expect((await yielding(client)).reads).to.have.length(0);
     });
 
     it("takes a client for heavy by the keys that it visits, however small its replies are", async () => {
       const counter = node().client().read();
-      for (let steps = 0; steps < 40; steps += 1) counter.reads[0]?.read.countScanStep();
+      for (const { read } of counter.reads) read.scanSteps = 40;
       await counter.reply(10);
       expect(counter.admission.isLight).to.equal(false);
     });
