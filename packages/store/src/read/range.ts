@@ -148,8 +148,8 @@ class RangeReader {
       const endsGroup = hasChangedSince || this.entries.length - this.#completeCount >= this.#groupKeysMax;
       if ((endsGroup && !this.complete()) || this.isFull) return scan.endStep();
       if (isAdded) this.#onFound?.(at);
-      // The way back to a past version may have waited for the disk (C5).
-      if (hasChangedSince && !isTimeLeft()) return scan.endStep();
+      // The group's values, or the way back to a past version, may have waited for the disk (C5).
+      if (endsGroup && !isTimeLeft()) return scan.endStep();
       scan.advance();
     }
   }

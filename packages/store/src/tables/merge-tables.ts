@@ -11,11 +11,7 @@ import type { TableSize } from "./table-writer.js";
 
 /** Merging this many entries blocks the event loop for about a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
-/**
- * A merge with an `EntryFiller` may read LevelDB for each entry, which is slow. Such a merge checks the clock after
- * this many entries, and yields to the event loop once TURN_MS has passed.
- */
-const ENTRIES_PER_CLOCK_CHECK = 16;
+/** A merge with an `EntryFiller` may wait for the disk at each entry, so it also yields once this time has passed. */
 const TURN_MS = 1;
 /** This key sorts after every stored key. */
 const END = Buffer.from([0xff]);
@@ -74,10 +70,8 @@ export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise
   };
 
   let turnEndMs = performance.now() + TURN_MS;
-  const isTurnOver = (entries: number): boolean => {
-    const checksClock = filling !== null && entries % ENTRIES_PER_CLOCK_CHECK === 0;
-    return (checksClock && performance.now() > turnEndMs) || entries % ENTRIES_PER_TURN === 0;
-  };
+  const isTurnOver = (entries: number): boolean =>
+    (filling !== null && performance.now() > turnEndMs) || entries % ENTRIES_PER_TURN === 0;
 
   try {
     for (let entries = 1; ; entries++) {

@@ -373,9 +373,9 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Pauses a merge, so that it uses about a twentieth of the event loop's time, or more if tables pile up. A large
-   * merge takes minutes, and the tables added meanwhile could exceed TABLES_MAX and stall writers. This method
-   * therefore also merges the tables that are newer than `newest`, the paused merge's newest input.
+   * Pauses a merge, so that it uses about a twentieth of the event loop's time, or more if tables pile up or scans
+   * wait for it. A large merge takes minutes, and the tables added meanwhile could exceed TABLES_MAX and stall writers.
+   * This method therefore also merges the tables that are newer than `newest`, the paused merge's newest input.
    */
   async #pause(newest: Table | null, isForScans: boolean): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);

@@ -17,7 +17,15 @@ describe("Ranges on a disk that takes 10 ms for a read (C5)", () => {
   it("hold the thread for a few reads at a time, in every shape, and give the model's answers", async () => {
     const disk = { onRead: (): void => undefined };
     const slowDisk: StoreDisk = {
-      ...REAL_DISK,
+      fileSystem: {
+        ...REAL_DISK.fileSystem,
+        async openFile(path) {
+          const file = await REAL_DISK.fileSystem.openFile(path);
+          const readSync = file.readSync.bind(file);
+          file.readSync = (target, position) => (disk.onRead(), readSync(target, position));
+          return file;
+        },
+      },
       async openDatabase(...args) {
         const database = await REAL_DISK.openDatabase(...args);
         const getSync = database.getSync.bind(database);
@@ -29,8 +37,11 @@ describe("Ranges on a disk that takes 10 ms for a read (C5)", () => {
     const puts = Array.from({ length: 2 * KEYS }, (_, at): Operation => {
       return { kind: "put", key: Buffer.of(at % KEYS), value: Buffer.alloc(2_000, at), lease: 0 };
     });
-    await applyTo(store, puts, puts.length);
-    await store.checkpoint(durableNow);
+    // Each checkpoint leaves a table, and a range reads from all of them.
+    for (let from = 0; from < puts.length; from += 25) {
+      await applyTo(store, puts, from + 25);
+      await store.checkpoint(durableNow);
+    }
 
     let clockMs = now();
     performance.now = () => clockMs;
@@ -44,9 +55,17 @@ describe("Ranges on a disk that takes 10 ms for a read (C5)", () => {
       for (; !reads.areOver; reads.inTurn = 0) await nextTurn();
     })();
     const [model, range] = [modelOf(puts), { start: Buffer.alloc(0), end: null }];
-    const shapes = [{}, { order: "descending" }, { limit: 40 }, { revision: store.revision - KEYS }] as const;
+    const shapes = [
+      {},
+      { order: "descending" },
+      { limit: 40 },
+      { skips: { left: Infinity } },
+      { revision: store.revision - KEYS },
+    ] as const;
     const queries = shapes.map((shape) => ({ range, revision: store.revision, ...shape }));
     const results = await Promise.all(queries.map((query) => store.range(query)));
+    // These need no values, so all of their reads are those of the tables.
+    await Promise.all(Array.from({ length: 20 }, () => store.range({ range, keysOnly: true })));
     const capped = await store.range({ range, maxBytes: 100_100 });
     reads.areOver = true;
     await turns;

@@ -23,16 +23,19 @@ export class Activity {
  * truly light one must still be known when that client has shown its size.
  *
  * Each answer takes a pass over the clients. A request therefore only marks it as outdated, and `refresh` makes the
- * pass, which the scheduler needs only while there is a heavy client.
+ * pass when somebody needs the answer.
  */
 export class ActiveClients {
   readonly #clients = new Set<Activity>();
-  /** No active client has less demand than this one, until `#searchAtMs`. */
+  /** No active client has less demand than this one. `#searchAtMs` says when that may have stopped being true. */
   #smallest: Activity | null = null;
   #searchAtMs = Infinity;
   #dueMs = Infinity;
   #isDueOutdated = false;
-  /** The first and the last request of the current run. All clients share it, as some connect anew for each request. */
+  /**
+   * The first and the last request of the current *run*, which ends with a silence of `ACTIVE_MS_MAX`. All clients
+   * share it, because some connect anew for each request.
+   */
   #firstMs = 0;
   #lastMs = -Infinity;
 
@@ -66,7 +69,8 @@ export class ActiveClients {
     client.activeUntilMs =
       nowMs + Math.min(Math.max(2 * (nowMs - this.#firstMs), ACTIVE_MS_MIN), ACTIVE_MS_MAX);
     this.#clients.add(client);
-    // The smallest client may grow with each request of a burst, so that search is left to `refresh`.
+    // The smallest client may grow with each request of a burst, so that search is left to `refresh`. A node without
+    // heavy clients never refreshes, so an overdue search is made here, and forgets the clients that have left.
     if (this.#smallest === null || nowMs > this.#searchAtMs + ACTIVE_MS_MIN) this.#findSmallest();
     else if (demand < this.#smallest.demand) this.#smallest = client;
     else if (hasGrown && client === this.#smallest) this.#searchAtMs = Math.min(this.#searchAtMs, nowMs);

@@ -9,14 +9,15 @@
 // request quick is therefore to have little in progress when it arrives. Four rules do that:
 //
 // 1. Waiting work begins in fair order: the client that has been served least is next (`FairQueue`).
-// 2. The heavy clients together may have only `bound` in progress. The bound shrinks while a smaller client is active,
-//    and shrinks further just before a light one is expected (`ActiveClients`).
+// 2. The heavy clients together may have the operator's limits in progress, and at most `bound`, though each may always
+//    fill its `share` of the requests. The bound shrinks while a smaller client is active. It shrinks further just
+//    before a light one is expected (`ActiveClients`), and while background work is overdue.
 // 3. A large value or reply waits if an expected light request would run into it (`Anticipation`).
-// 4. One turn reads at most `TURN_COST` from the sockets, and makes as much in replies.
+// 4. A turn that has read `TURN_COST` pauses the fast sockets. One that has made as much in replies begins no large read.
 //
 // Waiting work is looked at again when other work ends, when a turn ends, and on a timer, because no event shows that
 // a client has fallen silent. Queries change nothing: they answer as of the last `refresh`.
-// docs/internals/decisions/0012-scheduler.md says what each rule gains.
+// docs/internals/decisions/0012-scheduler.md says what rules 2 and 3 gain.
 import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { ACTIVE_MS_MIN, ActiveClients, Activity, LIGHT_COST } from "./active-clients.js";
 import { Anticipation } from "./anticipation.js";
@@ -162,6 +163,7 @@ export class Scheduler {
   /** Notes the leader's `hasLightClients`, which holds until its next answer. */
   heardFromLeader(hasLightClients: boolean): void {
     if (hasLightClients) this.#clients.asked(this.#remoteClient, LIGHT_COST, performance.now());
+    // A pause that begins in the infinite future makes the remote client never due.
     else this.#clients.idle(this.#remoteClient, Infinity);
   }
 
@@ -241,7 +243,7 @@ export class Scheduler {
     return queue;
   }
 
-  /** Sets the timer for a queue that waits for a yield to end, or for the smaller clients to fall silent. */
+  /** Sets the timer for the end of a yield. If `yieldMs` is 0, the queue waits for the smaller clients to fall silent. */
   #retryLater(queue: FairQueue, yieldMs: number): void {
     if (queue.isEmpty) return;
     if (yieldMs === 0 && (this.#retry !== null || this.#clients.leastDemand === Infinity)) return;

@@ -36,7 +36,8 @@ export interface RatedApplicant extends Applicant {
 /**
  * Admits one client's requests in order, in every protocol (C5, C7). A request first waits for its user's rate, if
  * there is one, and then for the scheduler, if the client is heavy. `onFull` tells the protocol to stop reading while
- * a request waits for the scheduler.
+ * a request waits for the scheduler. An admitted read that may be large waits once more, in `read`, and `replied`
+ * reports what it has really cost.
  *
  * The client's *demand* is the most cost that it has lately asked for at once. It is remembered, because a client
  * whose requests are all answered together would otherwise look light each time.
@@ -61,7 +62,7 @@ export class ClientAdmission {
   #isResuming = false;
   /** The cost of the last large read, which is the estimate for the next. */
   #readCost = 0;
-  /** A new client's first read counts as large, as a precaution. */
+  /** Is Infinity until the first reply, so a new client's first read counts as large, and 0 if no reply was large. */
   #largeRepliesUntilMs = Infinity;
 
   constructor(scheduler: Scheduler, onFull: (isFull: boolean) => void) {
@@ -147,8 +148,8 @@ export class ClientAdmission {
   #release(requests: number, bytes: number): void {
     this.#count(-requests, -bytes);
     const { payloads, requests: queue } = this.#scheduler;
-    if (bytes >= LARGE_COST * requests && bytes > 0)
-      this.#scheduler.largeJobEnded("payloads", this.#largeBeganMs);
+    const wereLarge = bytes > 0 && bytes >= LARGE_COST * requests;
+    if (wereLarge) this.#scheduler.largeJobEnded("payloads", this.#largeBeganMs);
     if (this.#account.requests === 0 && this.isLight) this.#scheduler.idle(this.#activity);
     payloads.advance();
     queue.advance();
