@@ -58,7 +58,7 @@ describe(`the backup of a cluster that has left the log format of ${RELEASE.vers
     const { revision } = await client.put("last", "before the switch");
     await upgrade(others[1] ?? "");
     // The switch is shipped while the revision is still the same, which is what misled that version.
-    const { appliedIndex } = await nodes.leader(({ logFormat }) => logFormat > RELEASE.logFormat);
+    const { appliedIndex } = await nodes.leader(({ logFormat }) => (logFormat ?? 0) > RELEASE.logFormat);
     await until("the switch is in the backup", () => lastOf("log") >= appliedIndex);
     const after = await client.put("first", "after the switch");
     await nodes.leader(({ backup }) => (backup?.revision ?? 0) >= after.revision);
