@@ -94,6 +94,7 @@ export function assemble(
     formation,
     logger,
     forwarding: () => frontend.forwarding,
+    onSocket: parts.onPeerSocket,
     onRelayed: (...upgrade) => frontend.native.relayed(...upgrade),
     onFrame: (frame) => {
       ticker()?.heard();

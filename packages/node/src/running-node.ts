@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import type { FileSystem } from "raft-ts";
 import type { FileSystemSpace } from "./data-dir/disk-space.js";
 import type { NodeStatus } from "./service/status.js";
@@ -36,6 +37,8 @@ export interface NodeParts {
   readonly isEmbedded?: boolean;
   /** @internal The node's arguments, quoted for a shell, for the commands that it suggests. */
   readonly settingsText?: string;
+  /** @internal Sees each connection that a member has dialled, and may destroy it. A test cluster cuts links with this. */
+  readonly onPeerSocket?: (caller: string | null, socket: Socket) => void;
   /** @deprecated Use `protocols`. */
   readonly lendTo?: (node: Service) => Borrower;
 }

@@ -73,6 +73,8 @@ export interface AcceptorOptions {
   readonly onFrame: (peer: PeerHello, bytes: Buffer, back: ReplyChannel) => void;
   /** Takes over the upgrade of a client whose connection a member relays (C13). */
   readonly onRelayed: (request: IncomingMessage, socket: Socket, head: Buffer, client: ClientOrigin) => void;
+  /** Sees each connection of a member before it is accepted, and may destroy it. */
+  readonly onSocket?: ((caller: string | null, socket: Socket) => void) | undefined;
   readonly onPing: (peer: PeerHello, data: Buffer) => void;
   /** Called when this peer's last connection of one kind ("lane", such as control or bulk) has closed. */
   readonly onLost: (peer: PeerHello) => void;
@@ -179,6 +181,8 @@ export class PeerAcceptor {
     } else if (claimedName !== null && !isMemberName(claimedName)) {
       refuseWithStatus(socket, "400 Bad Request");
     } else {
+      this.#options.onSocket?.(claimedName, socket);
+      if (socket.destroyed) return;
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) =>
         this.#connected(webSocket, socket, claimedName),
       );
@@ -189,11 +193,14 @@ export class PeerAcceptor {
   #acceptRelayed(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const relayed = decodeRelayed(request.headers[RELAYED_HEADER]?.toString() ?? "");
     const { clusterId, members } = this.#options.identity();
-    if (relayed?.clusterId !== clusterId || !members.some(({ serverId }) => serverId === relayed.serverId)) {
+    const member = members.find(({ serverId }) => serverId === relayed?.serverId);
+    if (relayed?.clusterId !== clusterId || member === undefined) {
       this.#refused += 1;
       refuseWithStatus(socket, "502 the leader does not know the relaying node as a member");
       return;
     }
+    this.#options.onSocket?.(member.name, socket);
+    if (socket.destroyed) return;
     this.#gate.admitted(socket);
     socket.once("close", () => this.#relayedSockets.delete(socket));
     this.#relayedSockets.add(socket);

@@ -13,6 +13,7 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly formation: Formation;
   readonly logger: Logger;
   readonly forwarding: () => ForwardEnds;
+  readonly onSocket?: AcceptorOptions["onSocket"];
   readonly onRelayed: AcceptorOptions["onRelayed"];
   readonly onFrame: (frame: PeerFrame) => void;
   readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;

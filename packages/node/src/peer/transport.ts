@@ -118,6 +118,7 @@ export class PeerTransport {
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
       },
+      onSocket: transportOptions.onSocket,
       onRelayed: transportOptions.onRelayed,
       onPing: (peer, data) => this.#pinged(peer, data),
       onLost: (peer) => this.#incomingLost(peer),

@@ -33,6 +33,13 @@ export interface TestCluster {
   stop(name: string): Promise<void>;
   /** Restarts a running or stopped node with its address and data. @throws {RangeError} for an unknown name. */
   restart(name: string): Promise<void>;
+  /**
+   * Cuts the node off from the other nodes until `heal()`, even across a restart. Clients still reach it.
+   * @throws {RangeError} if there is no such node.
+   */
+  isolate(name: string): Promise<void>;
+  /** Lets all isolated nodes reach the others again. They reconnect by themselves shortly afterwards. */
+  heal(): Promise<void>;
   /** Stops all nodes and deletes their data. Idempotent. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -92,6 +99,8 @@ function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
       await nodes.stop(checkedName(name));
       await nodes.start(name);
     },
+    isolate: async (name) => nodes.isolate(checkedName(name)),
+    heal: async () => nodes.heal(),
     close,
     [Symbol.asyncDispose]: close,
   };

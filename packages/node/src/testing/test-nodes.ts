@@ -1,4 +1,5 @@
 import { mkdtempSync, rmSync } from "node:fs";
+import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { delay, keepSocketsGoing, performance } from "@raftkv/protocol/timers";
@@ -37,6 +38,9 @@ export class TestNodes {
   /** The errors of the failed nodes in `running`, by name. Removal from the cluster does not count as a failure. */
   readonly failures = new Map<string, NodeFailedError>();
   onFailed: ((failure: NodeFailedError) => void) | null = null;
+  readonly #isolated = new Set<string>();
+  /** The open connections between nodes, each with the names of its two ends. */
+  readonly #links = new Map<Socket, readonly string[]>();
 
   /**
    * Configures the members n1, n2, … of a new cluster on free ports, without starting them.
@@ -108,7 +112,12 @@ export class TestNodes {
   /** Starts a node. `keepSocketsGoing` lets its sockets work even if the test has faked `process.nextTick`. */
   async start(name: string, options: NodeOptions = this.option(name)): Promise<RunningNode> {
     keepSocketsGoing();
-    const node = await startNode(options, this.parts.get(name));
+    const onPeerSocket = (caller: string | null, socket: Socket): void => {
+      this.#links.set(socket, [name, caller ?? name]);
+      socket.once("close", () => this.#links.delete(socket));
+      this.#cutLinks();
+    };
+    const node = await startNode(options, { ...this.parts.get(name), onPeerSocket });
     this.running.set(name, node);
     this.failures.delete(name);
     node.ended.catch((cause: unknown) => {
@@ -134,6 +143,17 @@ export class TestNodes {
     await this.#removeFromRunning(name)?.kill();
   }
 
+  /** Breaks the node's connections with the other nodes, and every new one until `heal`. */
+  isolate(name: string): void {
+    keepSocketsGoing();
+    this.#isolated.add(name);
+    this.#cutLinks();
+  }
+
+  heal(): void {
+    this.#isolated.clear();
+  }
+
   statuses(options: { readonly hash?: boolean } = {}): Promise<NodeStatus[]> {
     return Promise.all([...this.running.values()].map((node) => node.status(options)));
   }
@@ -146,7 +166,10 @@ export class TestNodes {
   async leader({ timeoutMs = 30_000, knownBy = 1 }: LeaderWait = {}): Promise<NodeStatus> {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
-      const statuses = await this.statuses({ hash: false });
+      // An isolated node may still believe in a leader that the others have left.
+      const statuses = (await this.statuses({ hash: false })).filter(
+        ({ name }) => !this.#isolated.has(name) || this.names.length === 1,
+      );
       const [leader] = statuses.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
       const agreeingNodes = statuses.filter((status) => status.leader === leader?.name);
       if (leader !== undefined && agreeingNodes.length >= knownBy) return leader;
@@ -164,6 +187,11 @@ export class TestNodes {
     } finally {
       rmSync(this.dir, { recursive: true, force: true });
     }
+  }
+
+  #cutLinks(): void {
+    for (const [socket, ends] of this.#links)
+      if (ends.some((end) => this.#isolated.has(end))) socket.destroy();
   }
 
   #configure(name: string, settings: RawNodeOptions): NodeOptions {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { ConfigurationError, startNode, startTestCluster } from "@raftkv/node";
 import type { TestCluster, TestClusterOptions } from "@raftkv/node";
 import { ask } from "../support/http.js";
@@ -47,6 +47,17 @@ describe("startTestCluster()", () => {
     expect((await own.get("a"))?.text()).to.equal("1");
     expect((await own.get("b"))?.text()).to.equal("2");
     await own.close();
+  });
+
+  it("cuts the leader off, which misses the later writes until it is healed", async () => {
+    const old = await cluster.leader();
+    const revision = async () => (await cluster.node(old)?.status({ hash: false }))?.revision ?? 0;
+    await cluster.isolate(old);
+    expect(await cluster.leader()).not.to.equal(old);
+    const put = await client.put("c", "3");
+    expect(await revision()).to.be.below(put.revision);
+    await cluster.heal();
+    await until("it catches up", async () => (await revision()) >= put.revision);
   });
 
   it("keeps what was acknowledged when all nodes are killed at once", async () => {
