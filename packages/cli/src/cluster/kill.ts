@@ -33,6 +33,13 @@ export function findPaused(directory: string): string | null {
   return names[0] ?? null;
 }
 
+/** Returns the nodes that `all` means. @throws {CliError} NOT_RUNNING or NO_CLUSTER. */
+export function findRunning(directory: string): string[] {
+  const names = runningNodes(directory, requireCluster(directory)).map(({ name }) => name);
+  if (names.length === 0) throw new CliError("NOT_RUNNING", EXIT.refused, "no node is running");
+  return names;
+}
+
 /** Returns the leader's name, and waits for an election if there is none. @throws {CliError} NOT_RUNNING or NO_CLUSTER. */
 export async function findLeader(directory: string, env: Environment): Promise<string> {
   const state = requireCluster(directory);

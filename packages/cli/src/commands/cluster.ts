@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { Argv } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import { DEFAULT_DIRECTORY, findCluster, requireCluster } from "../cluster-dir/directory.js";
-import { findLeader, findPaused, killNode, parseSignal } from "../cluster/kill.js";
+import { findLeader, findPaused, findRunning, killNode, parseSignal } from "../cluster/kill.js";
 import { isRunning } from "../cluster-dir/running.js";
 import { isPaused } from "../cluster-dir/process.js";
 import { stopNodes } from "../cluster/stop.js";
@@ -187,10 +187,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "kill <node>",
-      "send a node a signal",
+      "send a node, or all nodes, a signal",
       (command) =>
         command
-          .positional("node", { ...NODE_ARGUMENT, describe: `${NODE_ARGUMENT.describe}, or "leader"` })
+          .positional("node", { ...NODE_ARGUMENT, describe: `${NODE_ARGUMENT.describe}, "leader" or "all"` })
           .option("signal", {
             type: "string",
             requiresArg: true,
@@ -200,6 +200,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("dir", directoryOption)
           .option("json", jsonOption)
           .example("$0 cluster kill leader", "simulate a crash, and wait for the process to exit")
+          .example("$0 cluster kill all", "crash all nodes at once; `cluster start` brings them back")
           .example("$0 cluster kill n2 --signal SIGSTOP", "pause the node; SIGCONT resumes it"),
       chosen.runs(async (context, argv) => {
         const signal = parseSignal(unescapeText(argv.signal));
@@ -209,9 +210,16 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           name =
             (signal === "SIGCONT" ? findPaused(directory) : null) ??
             (await findLeader(directory, context.env));
-        const pid = await killNode(directory, name, signal);
-        if (argv.json) sayJson(context, { name, pid, signal });
-        else say(context, `sent ${signal} to ${name}, pid ${pid}`);
+        // All signals are sent before the first wait, so the nodes get them at once.
+        const kills = (name === "all" ? findRunning(directory) : [name]).map(async (one) => ({
+          name: one,
+          pid: await killNode(directory, one, signal),
+          signal,
+        }));
+        for (const kill of await Promise.all(kills)) {
+          if (argv.json) sayJson(context, kill);
+          else say(context, `sent ${signal} to ${kill.name}, pid ${kill.pid}`);
+        }
         return EXIT.done;
       }),
     )

@@ -117,7 +117,11 @@ describe("a new cluster of real processes", () => {
   });
 
   it("`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one", async () => {
-    for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
+    expect(String((await here.must("cluster kill all")).out).match(/^sent SIGKILL to n\d/gm)).to.have.length(
+      3,
+    );
+    expect(await here.runningNames()).to.deep.equal([]);
+    expect((await here.run("cluster kill all")).code).to.equal(5);
     await here.must("cluster start-node n2");
     const { code, err } = await here.run("kv get greeting --timeout 1s");
     expect(err).to.match(/^error: /);
