@@ -204,9 +204,6 @@ importers:
         specifier: ^8.23.0
         version: 8.23.0
     devDependencies:
-      '@raftkv/jepsen-lite':
-        specifier: workspace:*
-        version: link:../tests/jepsen-lite
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../tests/kit
@@ -504,6 +501,9 @@ importers:
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../../packages/checker
+      '@raftkv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@raftkv/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -584,6 +584,9 @@ importers:
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../../packages/checker
+      '@raftkv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@raftkv/client':
         specifier: workspace:*
         version: link:../../packages/client

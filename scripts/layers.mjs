@@ -34,7 +34,7 @@ const LAYERS = {
   cli: [
     ".",
     "commands",
-    "config server",
+    "chaos config server",
     "embed formats lock migration setup top txn",
     "child cluster export",
     "connect",

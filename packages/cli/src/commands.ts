@@ -100,6 +100,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     "measure the cluster, and check that it loses no write",
     () => import("./commands/bench.js"),
   ),
+  chaos: single(
+    "chaos",
+    "kill, pause and partition a scratch cluster, under a load or your program",
+    () => import("./commands/chaos.js"),
+  ),
   admin: group("admin", "run maintenance and disaster recovery tasks", () => import("./commands/admin.js")),
   snapshot: group("snapshot", "save, inspect and restore backups", () => import("./commands/snapshot.js")),
   backup: group(

@@ -5,12 +5,14 @@ import { ProgramError } from "@raftkv/kit";
 import { NodeFailure } from "@raftkv/kit/cluster";
 import { addCheckCommand, check } from "./check/command.js";
 import { RUN_EXIT, run } from "./run/command.js";
-import { addRunCommand } from "./run/options.js";
+import { addRunCommand, takenByNpm } from "./run/options.js";
+import { Hopeless } from "./run/run.js";
 import { runRounds } from "./run/rounds/command.js";
 
 const EXIT_USAGE = 2;
 const LEFT_MS_MAX = 10_000;
 const HELP_COLUMNS_MAX = 110;
+const TWO_DASHES = "npm passes options on only after two dashes, as in: npm run jepsen -- --time 1m";
 const OUTPUT = {
   out: (line: string) => process.stdout.write(`${line}\n`),
   error: (line: string) => process.stderr.write(`${line}\n`),
@@ -45,6 +47,8 @@ addCheckCommand(parser, (arguments_) => {
   });
 
 try {
+  const taken = takenByNpm(process.env);
+  if (taken !== undefined) throw new Error(`npm has kept --${taken} for itself. ${TWO_DASHES}`);
   await parser.parseAsync(process.argv.slice(2));
 } catch (error) {
   OUTPUT.error(`error: ${(error as Error).message}`);
@@ -52,13 +56,14 @@ try {
     (error as Error).message.startsWith("Unknown argument") &&
     !process.argv.some((word) => word.startsWith("-"))
   )
-    OUTPUT.error("npm passes options on only after two dashes, as in: npm run jepsen -- --time 1m");
+    OUTPUT.error(TWO_DASHES);
   process.exitCode = EXIT_USAGE;
 }
 try {
   if (chosen !== null) process.exitCode = await chosen();
 } catch (error) {
-  if (error instanceof NodeFailure) OUTPUT.out(`FAIL: the cluster did not start: ${error.message}`);
+  if (error instanceof Hopeless) OUTPUT.out(`UNDECIDED: ${error.message}`);
+  else if (error instanceof NodeFailure) OUTPUT.out(`FAIL: the cluster did not start: ${error.message}`);
   else if (error instanceof ProgramError) OUTPUT.error(`error: ${error.message}`);
   else throw error;
   process.exitCode = error instanceof ProgramError ? error.exitCode : RUN_EXIT.broken;

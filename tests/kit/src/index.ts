@@ -12,7 +12,7 @@ export { closeEverything, closeWithTest } from "./open-things.js";
 export { ProgramError, UsageError, among, numberIn, option, readOptions } from "./options.js";
 export type { Option, Options, Values } from "./options.js";
 export { commandOf, log, runProgram, skipped } from "./program.js";
-export { Random } from "./random.js";
+export { Random } from "@raftkv/node/internal/random";
 export { seed, seeds } from "./seed.js";
 export { runSeedPool } from "./seed-pool.js";
 export type { SeedPoolOptions } from "./seed-pool.js";

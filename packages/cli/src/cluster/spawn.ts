@@ -10,7 +10,7 @@ import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal/light";
 import { tuning } from "./node-environment.js";
 import type { Environment } from "./node-environment.js";
 
-const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
+export const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 
 export interface StartedNode {
   readonly name: string;

@@ -21,13 +21,15 @@ export type Log = (level: keyof EmbedLogger, fields: object, message: string) =>
 export interface NodeProcess {
   /** Resolves when the process is gone and its output has been logged. `reason` is its last error message. */
   readonly ended: Promise<Ending & { readonly reason: string | null }>;
+  /** Undefined if the process could not be spawned. */
+  readonly pid: number | undefined;
   stop(): void;
 }
 
 export interface Launch {
   /** The path of the `raftkv` command. */
   readonly program: string;
-  readonly plan: Plan;
+  readonly plan: Pick<Plan, "dataDir" | "variables">;
   readonly env: Environment;
   /** The locked file. The process inherits it, and so holds the lock for exactly as long as it lives. */
   readonly lock: number | null;
@@ -56,7 +58,7 @@ export function startProcess({ env, lock, log, onListening, plan, program }: Lau
     });
   });
   // A failed spawn may have no streams, and reports its error a moment later.
-  if (child.pid === undefined) return { ended, stop: () => undefined };
+  if (child.pid === undefined) return { ended, pid: undefined, stop: () => undefined };
   const channel = child.stdio[CHANNEL_FD] as Socket;
   // An error of the channel means that the process is gone, which `ended` reports.
   channel.on("error", () => undefined).once("data", onListening);
@@ -69,7 +71,7 @@ export function startProcess({ env, lock, log, onListening, plan, program }: Lau
     channel.end();
     killer ??= setTimeout(() => child.kill("SIGKILL"), STOP_MS).unref();
   };
-  return { ended, stop };
+  return { ended, pid: child.pid, stop };
 }
 
 function eachLine(input: Readable | null, onLine: (line: string) => void): void {

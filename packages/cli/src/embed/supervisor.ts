@@ -9,6 +9,7 @@ import { EXIT } from "../base/exit-codes.js";
 import { EmbedError } from "./errors.js";
 import { startProcess } from "./node-process.js";
 import type { Launch, NodeProcess } from "./node-process.js";
+import type { Plan } from "./options.js";
 import { readOwnNode } from "./own-node.js";
 import type { EmbedState } from "./types.js";
 import { Workers } from "./workers.js";
@@ -23,6 +24,7 @@ const STEADY_MS = 60_000;
 const FINAL_CODES: ReadonlySet<number | null> = new Set([EXIT.usage, EXIT.dataDamaged, EXIT.removed]);
 
 export interface SupervisorOptions extends Omit<Launch, "lock" | "onListening"> {
+  readonly plan: Plan;
   /** Called at each change of the state. It must not throw. */
   readonly onState: (state: EmbedState) => void;
 }

@@ -1,6 +1,6 @@
 /** The top-level commands by the heading under which `raftkv --help` lists them. */
 const GROUPS = {
-  "Try it:": ["cluster", "completion"],
+  "Try it:": ["cluster", "chaos", "completion"],
   "Work with data:": [
     "kv",
     "config",

@@ -36,6 +36,7 @@ const COMMANDS = [
   "health",
   "top",
   "bench",
+  "chaos",
   "admin checkpoint",
   "admin compact",
   "admin hash",

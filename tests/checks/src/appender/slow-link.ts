@@ -1,5 +1,4 @@
-import { Door } from "@raftkv/jepsen-lite/run/network/door";
-import { Link } from "@raftkv/jepsen-lite/run/network/link";
+import { Door, Link } from "@raftkv/cli/internal/chaos";
 
 /** Opens a proxy that adds `delayMs` of latency in each direction. While `hold` is on, it queues all traffic. */
 export async function slowLink(target: string, delayMs: number) {

@@ -41,6 +41,16 @@ describe("the page of a run", () => {
     assert.notInclude(page, "What is wrong");
   });
 
+  it("shades a fault until writes have resumed", () => {
+    const widthOf = (resumed: number | null): number => {
+      const faults = [{ kind: "kill", label: "killed n1", start: 1, end: 2, resumed }];
+      return Number(/class="fault"[^>]* width="([\d.]+)"/.exec(renderReport({ ...report(), faults }))?.[1]);
+    };
+    assert.equal(widthOf(1.5), widthOf(2));
+    assert.isAbove(widthOf(30), widthOf(2));
+    assert.isAbove(widthOf(null), widthOf(30));
+  });
+
   it("has three pictures with the faults as bands in each, and needs nothing from outside", () => {
     const page = renderReport(report());
     assert.equal(count(page, 'role="img"'), 3);

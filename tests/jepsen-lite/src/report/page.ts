@@ -9,7 +9,7 @@ body{font:14px/1.45 system-ui,sans-serif;margin:24px auto;max-width:1140px;paddi
 h1{font-size:20px;margin:0 0 8px}h2{font-size:15px;margin:12px 0 6px}h2 .key{font-weight:400;margin:0 0 0 16px}
 summary{font-weight:600;margin:10px 0;cursor:pointer}.wrong{max-height:105px;margin:0;white-space:pre-wrap}
 .verdict{padding:9px 14px;border-radius:6px;font-weight:600;color:#fff}
-.good{background:#2f7d53}.bad{background:#b3261e}.undecided{background:#8a6100}
+.checked{margin:8px 0;font-size:13px}.good{background:#2f7d53}.bad{background:#b3261e}.undecided{background:#8a6100}
 table{border-collapse:collapse;margin:14px 0}td{padding:2px 18px 2px 0;vertical-align:top}td:first-child{color:#5b6775}
 pre{background:#f3f5f7;padding:10px 12px;border-radius:6px;overflow-x:auto;font-size:12px}
 svg{width:100%;height:auto;display:block}svg text{font:11px system-ui,sans-serif;fill:#5b6775}svg .label{fill:#10202c}
@@ -36,7 +36,7 @@ export function renderReport(report: RunReport): string {
     verdictOf(report),
     explanation === ""
       ? ""
-      : `<h2>What is wrong</h2><pre${charts.length > 0 ? ' class="wrong"' : ""}>${escapeHtml(explanation)}</pre>`,
+      : `<h2>${ok === null ? "Why there is no verdict" : "What is wrong"}</h2><pre${charts.length > 0 ? ' class="wrong"' : ""}>${escapeHtml(explanation)}</pre>`,
     ...charts,
     report.command === null ? "" : `<h2>Run it again</h2><pre>${escapeHtml(report.command)}</pre>`,
     folded("What each fault did", story === "" ? "" : `<pre>${escapeHtml(story)}</pre>`),
@@ -56,7 +56,12 @@ ${parts.filter((part) => part !== "").join("\n")}
 
 function verdictOf({ verdict }: RunReport): string {
   const look = verdict.ok === null ? "undecided" : verdict.ok ? "good" : "bad";
-  return `<div class="verdict ${look}">${escapeHtml(verdict.headline)}</div>`;
+  const checked = (verdict.checked ?? []).map(
+    ([name, property]) => `<b>${escapeHtml(name)}</b> ${escapeHtml(property)}`,
+  );
+  const list =
+    checked.length === 0 ? "" : `\n<p class="checked">Checked and found true: ${checked.join(" · ")}</p>`;
+  return `<div class="verdict ${look}">${escapeHtml(verdict.headline)}</div>${list}`;
 }
 
 function factsOf({ facts, seed }: RunReport): string {

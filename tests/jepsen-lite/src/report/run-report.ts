@@ -22,12 +22,16 @@ export interface ReportFault {
   readonly start: number;
   /** Null if the fault lasted until the end of the run. */
   readonly end: number | null;
+  /** When the first later write was acknowledged, or null if none was. The fault is shaded at least until then. */
+  readonly resumed?: number | null;
 }
 
 export interface ReportVerdict {
   /** Null means undecided, which does not count as a pass. */
   readonly ok: boolean | null;
   readonly headline: string;
+  /** Each workload whose check has passed, with the property that was checked. */
+  readonly checked?: readonly (readonly [workload: string, property: string])[];
   /** The description of the problem that is also printed to the terminal. It is empty for a pass. */
   readonly explanation: string;
 }

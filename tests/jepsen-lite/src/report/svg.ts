@@ -58,13 +58,13 @@ export function faultColours(faults: readonly ReportFault[]): ReadonlyMap<string
   return new Map(kinds.map((kind, at) => [kind, FAULT_COLOURS[at % FAULT_COLOURS.length] as string]));
 }
 
-/** Draws each fault as a vertical band. */
+/** Draws each fault as a vertical band, which lasts until writes have resumed. */
 export function faultBands(faults: readonly ReportFault[], axis: TimeAxis, height: number): string {
   const colours = faultColours(faults);
   return faults
-    .map(({ end, kind, label, start }) => {
+    .map(({ end, kind, label, start, resumed = start }) => {
       const from = axis.x(start);
-      const width = Math.max(axis.x(end ?? axis.to) - from, 1.5);
+      const width = Math.max(axis.x(Math.max(end ?? axis.to, resumed ?? axis.to)) - from, 1.5);
       const title = `${label}, ${timeText(start, axis)} to ${end === null ? "the end" : timeText(end, axis)}`;
       return `<rect class="fault" x="${px(from)}" y="0" width="${px(width)}" height="${px(height)}" fill="${colours.get(kind)}"><title>${escapeHtml(title)}</title></rect>`;
     })

@@ -39,7 +39,8 @@ export async function run(arguments_: RunArguments, tell: (line: string) => void
   return { exitCode: verdict.ok ? RUN_EXIT.kept : RUN_EXIT.broken, verdict, dir };
 }
 
-function headline({ longestPauseMs, lostWrites, ok, operations }: RunVerdict): string {
+function headline({ longestPauseMs, lostWrites, ok, operations, undecided }: RunVerdict): string {
+  if (undecided !== null) return `UNDECIDED: ${undecided}`;
   const lost =
     lostWrites === null
       ? "lost writes could not be counted"
@@ -70,13 +71,13 @@ function told(verdict: RunVerdict): string[] {
 function judgedBeside({ effects, latestMs, notices, refusals }: RunVerdict): (readonly [string, string])[] {
   return [
     ["faults with an effect", describeEffects(effects)],
-    ["errors without a fault", describeRefusals(refusals)],
+    ["errors after a fault had ended", describeRefusals(refusals)],
     ["longest beyond a deadline", `${latestMs} ms`],
     ["lost locks and long waits that the clients reported", String(notices.length)],
   ];
 }
 
-function page({ faults, load, story }: Recorded, { history, offending, verdict }: Judged): string {
+function page({ faults, load, story, workloads }: Recorded, { history, offending, verdict }: Judged): string {
   const hashes = Object.entries(verdict.hashes).map(([name, hash]) => [name, hash] as const);
   // A workload's finding is only the first line of its explanation.
   const explanations = verdict.workloads.map(({ explanation, name }) => `${name}: ${explanation}`);
@@ -84,8 +85,16 @@ function page({ faults, load, story }: Recorded, { history, offending, verdict }
     title: `Chaos run: ${verdict.nodes} nodes, ${faults.length} ${faults.length === 1 ? "fault" : "faults"} in ${verdict.seconds} s, FSM_SYNC_MODE=${verdict.settings["FSM_SYNC_MODE"]}`,
     story,
     verdict: {
-      ok: verdict.ok,
+      ok: verdict.undecided === null ? verdict.ok : null,
       headline: headline(verdict),
+      checked:
+        verdict.undecided !== null
+          ? []
+          : workloads.flatMap(({ about, name }, at) =>
+              verdict.workloads[at]?.ok === true
+                ? [[name, about.replace(/^[^:]*: | \(.*/g, "")] as const]
+                : [],
+            ),
       explanation: verdict.findings
         .map((finding) => explanations.find((text) => text.startsWith(finding)) ?? finding)
         .join("\n"),

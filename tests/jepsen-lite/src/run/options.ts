@@ -114,6 +114,12 @@ export function commandOf(run: RunArguments): string {
   );
 }
 
+/** Returns an option that was typed without the two dashes before it, which npm turns into a variable. */
+export function takenByNpm(env: NodeJS.ProcessEnv): string | undefined {
+  const others = ["seed", "one-address", "released", "rounds", "mode", "control", "unordered"];
+  return [...Object.keys(TIMED), ...others].find((name) => `npm_config_${name.replace("-", "_")}` in env);
+}
+
 function listOf(all: readonly { readonly name: string; readonly about: string }[]): string {
   return all.map(({ about, name }) => `  ${name.padEnd(10)} ${about}`).join("\n");
 }
@@ -170,7 +176,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
         .conflicts("rounds", [...Object.keys(TIMED), "one-address", "released"])
         .epilogue(
           `Workloads:\n${listOf(WORKLOADS)}\n\nNemeses:\n${listOf(NEMESES)}\n  ${CHURN.padEnd(10)} small segments, caches and limits\n\n` +
-            "Exit code 0: PASS. 1: FAIL, also if the run could show nothing. 2: a wrong option.\n" +
+            "Exit code 0: PASS. 1: FAIL, or UNDECIDED if the run could not judge. 2: a wrong option.\n" +
             "With --rounds, 3: the control does not fit the source. 77: this machine cannot run them.",
         ),
     (given) => {

@@ -42,7 +42,12 @@ describe("a run against real processes", function () {
     );
     const page = readFileSync(join(dir, "report.html"), "utf8");
     assert.include(page, verdict.command);
-    for (const name of ["faults with an effect", "errors without a fault", "longest beyond a deadline"]) {
+    assert.match(page, /Checked and found true: <b>register<\/b> [^<]*linearizable/);
+    for (const name of [
+      "faults with an effect",
+      "errors after a fault had ended",
+      "longest beyond a deadline",
+    ]) {
       assert.include(told, `${name}: `);
       assert.include(page, `<td>${name}</td>`);
     }

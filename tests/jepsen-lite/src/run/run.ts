@@ -1,7 +1,10 @@
 import { cpSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { playFaults, LOOK_EVERY_MS, Pauses, at } from "@raftkv/cli/internal/chaos";
+import type { StruckFault } from "@raftkv/cli/internal/chaos";
 import { Random, until } from "@raftkv/kit";
+import type { ReportFault } from "../report/run-report.js";
 import { Testbed } from "./testbed/testbed.js";
 import { compileShim } from "@raftkv/power-loss/compile";
 import { mountSmallFileSystem } from "@raftkv/kit/harness/small-file-system";
@@ -10,21 +13,18 @@ import { corrupt, replace } from "./nemeses/corrupt.js";
 import { diskFull } from "./nemeses/disk-full.js";
 import { powerLoss } from "./nemeses/power-loss.js";
 import { wipe } from "./nemeses/wipe.js";
-import type { StruckFault } from "./faults/effects.js";
-import { playFaults } from "./faults/faults.js";
 import { DEFAULTS, nodeSettings } from "./testbed/knobs.js";
 import { RunLimit, within } from "./limit.js";
 import type { Library } from "./load.js";
 import { Load } from "./load.js";
 import { twoLeaders } from "./verdict/logs.js";
 import { collectNotices } from "./verdict/notices.js";
-import { measureStarvation } from "./verdict/overload.js";
-import { LOOK_EVERY_MS, Pauses } from "./verdict/pauses.js";
+import { measureStarvation, whyHopeless } from "./verdict/overload.js";
 import { CHURN, syncMode } from "./options.js";
 import type { RunArguments } from "./options.js";
 import { GRACE_MS } from "./verdict/refusals.js";
 import type { Trouble } from "./verdict/refusals.js";
-import { planFaults } from "./faults/schedule.js";
+import { planRun } from "./faults/schedule.js";
 import { Standstills } from "./verdict/standstills.js";
 import type { Standstill } from "./verdict/standstills.js";
 import { releasedClient } from "./testbed/released.js";
@@ -49,6 +49,8 @@ const DISK_MIB_A_MINUTE = 16;
 const LATE_MS_MAX = 300_000;
 /** Closing needs its own limit, because a hung client or node may never close. */
 const CLOSE_MS_MAX = 30_000;
+/** A run that cannot judge is given up at this multiple of `--time`, which leaves room to end within twice that time. */
+const OVERDUE = { times: 1.5, msMin: 45_000, closeMs: 3_000 } as const;
 /** The subdirectory of a run that holds the nodes' data and logs. */
 export const NODES = "nodes";
 
@@ -59,7 +61,9 @@ export interface Recorded {
   readonly workloads: readonly Workload[];
   /** The kinds of fault that were selected. */
   readonly nemeses: readonly string[];
-  readonly faults: readonly StruckFault[];
+  readonly faults: readonly (StruckFault & Pick<ReportFault, "resumed">)[];
+  /** Why the run was given up before it could judge, or null. */
+  readonly hopeless: string | null;
   /** The periods in which nodes start, and the final healing. Errors in them are excused, as they are during faults. */
   readonly unrest: readonly Trouble[];
   readonly standstills: readonly Standstill[];
@@ -77,6 +81,9 @@ export interface Recorded {
   readonly findings: readonly string[];
   readonly hashes: Readonly<Record<string, string>>;
 }
+
+/** The run was given up before its cluster had started. */
+export class Hopeless extends Error {}
 
 /** Prints a progress line. */
 export type Tell = (line: string) => void;
@@ -102,7 +109,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   };
   const planned = isBusy
     ? [{ nemesis: absence, startMs: 2_000, lastsMs: 0, random: random.fork() }]
-    : planFaults(nemeses, timeMs - afterMs, random.fork());
+    : planRun(nemeses, timeMs - afterMs, random.fork());
   tell(
     `seed ${seed}, ${nodes} nodes, ${planned.length > 1 ? "up to " : ""}${planned.length} ${planned.length === 1 ? "fault" : "faults"} planned; everything is kept in ${dir}`,
   );
@@ -111,6 +118,14 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const originMs = performance.now();
   // The length of a busy run is counted in entries, and each of its steps has a limit.
   const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
+  const faults: StruckFault[] = [];
+  const starvedShare = measureStarvation();
+  const overdue = setInterval(() => {
+    const elapsedMs = performance.now() - originMs;
+    if (isBusy || elapsedMs < Math.max(OVERDUE.times * timeMs, OVERDUE.msMin)) return;
+    const why = whyHopeless(starvedShare(), planned.length > 0 && faults.length === 0, elapsedMs);
+    if (why !== null) limit.giveUp(why);
+  }, 1_000).unref();
   const starting = Testbed.start({
     dir: join(dir, NODES),
     disk,
@@ -124,8 +139,9 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const cluster = await limit
     .wait(() => "the cluster", starting)
     .catch((error: unknown) => {
+      clearInterval(overdue);
       disk?.remove();
-      throw error;
+      throw limit.hopeless === null ? error : new Hopeless(limit.hopeless);
     });
   const workloads = WORKLOADS.filter(({ name }) => arguments_.workloads.includes(name));
   const load = new Load(() => cluster.endpoints, originMs);
@@ -135,9 +151,9 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   });
   const findings: string[] = [];
   let hashes: Readonly<Record<string, string>> = {};
-  const faults: StruckFault[] = [];
   const story: string[] = [];
-  const pauses = new Pauses(load, ({ label, start }, outcome) => {
+  const pauses = new Pauses(load, (fault, outcome, resumed) => {
+    const { label, start } = Object.assign(fault, { resumed });
     const line = `${at(start)} ${label}; ${outcome}`;
     story.push(line);
     tell(line);
@@ -153,7 +169,6 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   // If the run is aborted, the whole run counts as unrest, so no client error is reported as unexplained.
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
   const standstills = new Standstills(() => load.nowMs());
-  const starvedShare = measureStarvation();
   try {
     const stage: Stage = {
       load,
@@ -208,14 +223,17 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     }
     hashes = await wait(() => "the replicas' hashes", compare(cluster, findings));
   } catch (error) {
-    findings.push(...tellError(error as Error));
+    if ((error as Error).message !== limit.hopeless) findings.push(...tellError(error as Error));
   } finally {
+    clearInterval(overdue);
     clearInterval(looking);
     pauses.close();
     standstills.close();
     findings.unshift(...cluster.findings);
     const tellIt = (error: unknown): void => void findings.push(...tellError(error as Error));
-    await within(CLOSE_MS_MAX, () => "the clients to close", load.close()).catch(tellIt);
+    if (limit.hopeless === null)
+      await within(CLOSE_MS_MAX, () => "the clients to close", load.close()).catch(tellIt);
+    else await Promise.race([load.close(), pause(OVERDUE.closeMs)]).catch(tellIt);
     await within(CLOSE_MS_MAX, () => "the nodes to end", cluster.close()).catch(tellIt);
     endNotices?.();
     findings.push(...twoLeaders(join(dir, NODES)));
@@ -232,6 +250,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     workloads,
     nemeses: isBusy ? [absence.name] : nemeses.filter((name) => name !== CHURN),
     faults: faults.toSorted((a, b) => a.start - b.start),
+    hopeless: limit.hopeless,
     longestPauseMs: Math.round(pauses.longestMs),
     story,
     notices,
@@ -273,10 +292,6 @@ function newDirectory({ out, seed }: RunArguments): string {
 
 async function lastLook(workload: Workload, stage: Stage): Promise<void> {
   await workload.finish?.(stage, await stage.load.client({ timeoutMs: LAST_LOOK_MS }));
-}
-
-function at(ms: number): string {
-  return `${(ms / 1000).toFixed(1).padStart(6)} s`;
 }
 
 async function progress(load: Load, workloads: readonly Workload[], broken: AbortSignal): Promise<void> {

@@ -1,9 +1,9 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import { Network } from "@raftkv/cli/internal/chaos";
 import { closeWithTest, until } from "@raftkv/kit";
 import { RAFTKV, planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { Network } from "./network/network.js";
 
 const VOTERS = ["n1", "n2", "n3"];
 /** This is the distance between two continents, in each direction. */

@@ -24,11 +24,15 @@ export interface Load {
   readonly timeoutMs: number;
 }
 
-/** Runs the load until its time is over, `signal` fires or a request fails, and then checks every key once more. */
+/**
+ * Runs the load until its time is over, `over` fires, `signal` interrupts it or a request fails, and then checks every
+ * key once more.
+ */
 export async function runLoad(
   { callers, putBytes, rate, timeMs, timeoutMs }: Load,
-  { budget, meter, registers }: { budget: DiskBudget; meter: Meter; registers: Registers },
+  { budget, meter, registers }: { budget: Pick<DiskBudget, "spend">; meter: Meter; registers: Registers },
   signal: AbortSignal,
+  over?: AbortSignal,
 ) {
   const failures: Error[] = [];
   const ending = new AbortController();
@@ -77,7 +81,7 @@ export async function runLoad(
     Promise.all(Array.from({ length: callers }, (_, caller) => act(caller).catch(fail)));
 
   const timer = setTimeout(end, signal.aborted ? 0 : timeMs);
-  signal.addEventListener("abort", end);
+  for (const one of [signal, over]) one?.addEventListener("abort", end);
   const calling = inAllCallers(call);
   await ended;
   clearTimeout(timer);

@@ -23,11 +23,14 @@ export interface Register {
 export class Registers {
   readonly all: readonly Register[];
   readonly #client: Client;
-  readonly #options: { readonly lease: number; readonly valueBytes: number };
+  readonly #options: { readonly lease: number | null; readonly valueBytes: number };
   readonly #pool: Buffer;
   #acknowledgedRevision = 0;
 
-  constructor(client: Client, options: { prefix: string; count: number; lease: number; valueBytes: number }) {
+  constructor(
+    client: Client,
+    options: { prefix: string; count: number; lease: number | null; valueBytes: number },
+  ) {
     const { count, prefix, valueBytes } = options;
     this.all = Array.from({ length: count }, (_, index) => ({
       key: prefix + index,
@@ -42,8 +45,9 @@ export class Registers {
 
   async put(register: Register, timeoutMs: number): Promise<void> {
     const version = ++register.sent;
+    const { lease } = this.#options;
     const { revision } = await this.#client.put(register.key, this.#valueOf(register, version), {
-      lease: this.#options.lease,
+      ...(lease !== null && { lease }),
       timeoutMs,
     });
     register.seen = version;
@@ -69,7 +73,8 @@ export class Registers {
     const version = found?.version ?? 0;
     if (version < seen) {
       // A key is rightly gone if its lease has expired, and this call fails then.
-      if (found === null) await this.#client.leaseStatus(this.#options.lease, { timeoutMs });
+      const { lease } = this.#options;
+      if (found === null && lease !== null) await this.#client.leaseStatus(lease, { timeoutMs });
       throw new Violation(
         `a write was lost or a read was stale: ${key} had version ${version} after put ${seen} was confirmed`,
       );

@@ -1,10 +1,10 @@
 import { assert } from "chai";
 import { rmSync } from "node:fs";
+import type { StruckFault } from "@raftkv/cli/internal/chaos";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { Random, temporaryDirectory, until } from "@raftkv/kit";
 import { Testbed } from "../testbed/testbed.js";
 import { describeEffects, effectsOf, untested } from "./effects.js";
-import type { StruckFault } from "./effects.js";
 import { partition } from "../nemeses/links.js";
 import type { Fault, Nemesis } from "../nemeses/nemesis.js";
 import { kill, stop } from "../nemeses/processes.js";

@@ -1,10 +1,4 @@
-import type { ReportFault } from "../../report/run-report.js";
-
-/** A fault that has struck. */
-export interface StruckFault extends ReportFault {
-  /** Whether the fault hit anything, such as a running process or a message in transit. */
-  readonly hadEffect: boolean;
-}
+import type { StruckFault } from "@raftkv/cli/internal/chaos";
 
 /** The totals for one kind of fault. */
 export interface Effect {

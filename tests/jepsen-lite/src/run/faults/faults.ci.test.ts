@@ -2,9 +2,9 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { playFaults } from "@raftkv/cli/internal/chaos";
 import { Random } from "@raftkv/kit";
 import type { Testbed } from "../testbed/testbed.js";
-import { playFaults } from "./faults.js";
 import { untilOver } from "../nemeses/nemesis.js";
 import type { Nemesis } from "../nemeses/nemesis.js";
 

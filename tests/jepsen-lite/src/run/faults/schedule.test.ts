@@ -1,16 +1,14 @@
 import { assert } from "chai";
+import { FAULTS, planRound, sharesGroup } from "@raftkv/cli/internal/chaos";
 import { Random } from "@raftkv/kit";
 import { NEMESES } from "../nemeses/all.js";
-import { sharesGroup } from "../nemeses/nemesis.js";
-import { OPENING } from "../nemeses/opening.js";
-import { planFaults } from "./schedule.js";
-import type { PlannedFault } from "./schedule.js";
+import { OPENING, planRun } from "./schedule.js";
 
 const ALL = NEMESES.map(({ name }) => name);
 const TOTAL_MS = 300_000;
 
 /** Returns the random choices of a schedule, including the first choice within each fault. */
-function drawn(faults: readonly PlannedFault[]): unknown[] {
+function drawn(faults: ReturnType<typeof planRun>): unknown[] {
   return faults.map(({ lastsMs, nemesis, random, startMs }) => [
     nemesis.name,
     startMs,
@@ -21,7 +19,7 @@ function drawn(faults: readonly PlannedFault[]): unknown[] {
 
 describe("the schedule of faults", () => {
   it("is the same for the same seed, and another for another", () => {
-    const plan = (seed: number): unknown[] => drawn(planFaults(ALL, TOTAL_MS, new Random(seed)));
+    const plan = (seed: number): unknown[] => drawn(planRun(ALL, TOTAL_MS, new Random(seed)));
     assert.deepEqual(plan(7), plan(7));
     assert.notDeepEqual(plan(7), plan(8));
   });
@@ -29,7 +27,7 @@ describe("the schedule of faults", () => {
   it("has every kind that was chosen, none else, and ends in time", () => {
     for (let seed = 1; seed <= 50; seed += 1) {
       const chosen = ALL.filter((_, at) => at % 2 === seed % 2);
-      const faults = planFaults(chosen, TOTAL_MS, new Random(seed));
+      const faults = planRun(chosen, TOTAL_MS, new Random(seed));
       assert.sameMembers([...new Set(faults.map(({ nemesis }) => nemesis.name))], chosen);
       for (const { lastsMs, startMs } of faults) assert.isAtMost(startMs + lastsMs, TOTAL_MS);
     }
@@ -38,7 +36,7 @@ describe("the schedule of faults", () => {
   it("lets faults overlap, but none with another of its group", () => {
     let overlaps = 0;
     for (let seed = 1; seed <= 50; seed += 1) {
-      const faults = planFaults(ALL, TOTAL_MS, new Random(seed));
+      const faults = planRun(ALL, TOTAL_MS, new Random(seed));
       for (const [at, fault] of faults.entries()) {
         const meanwhile = faults
           .slice(at + 1)
@@ -52,14 +50,26 @@ describe("the schedule of faults", () => {
 
   it("opens a run of one minute with the README's four faults, and goes on with others, for 2,000 seeds", () => {
     for (let seed = 1; seed <= 2_000; seed += 1) {
-      const planned = planFaults(ALL, 52_800, new Random(seed)).map(({ nemesis }) => nemesis);
+      const planned = planRun(ALL, 52_800, new Random(seed)).map(({ nemesis }) => nemesis);
       assert.sameOrderedMembers(planned.slice(0, 4), [...OPENING], `seed ${seed}`);
       assert.isAbove(planned.length, 4, `seed ${seed}`);
     }
   });
 
+  it("has each fault of `raftkv chaos` once in every round, within 25 seconds, for 2,000 seeds", () => {
+    for (let seed = 1; seed <= 2_000; seed += 1) {
+      const round = planRound(FAULTS, new Random(seed));
+      assert.sameMembers(
+        round.map(({ nemesis }) => nemesis),
+        [...FAULTS],
+        `seed ${seed}`,
+      );
+      for (const { lastsMs, startMs } of round) assert.isBelow(startMs + lastsMs, 25_000, `seed ${seed}`);
+    }
+  });
+
   it("is empty without a nemesis, or without time", () => {
-    assert.deepEqual(planFaults([], TOTAL_MS, new Random(1)), []);
-    assert.deepEqual(planFaults(ALL, 100, new Random(1)), []);
+    assert.deepEqual(planRun([], TOTAL_MS, new Random(1)), []);
+    assert.deepEqual(planRun(ALL, 100, new Random(1)), []);
   });
 });

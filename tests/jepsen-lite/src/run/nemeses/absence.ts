@@ -1,7 +1,8 @@
 import { metricOf } from "@raftkv/kit";
+import { killed } from "@raftkv/cli/internal/chaos";
 import { follower } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
-import { kill, killed } from "./processes.js";
+import { kill } from "./processes.js";
 
 /** This exceeds the default tail of the log, plus the entries of a checkpoint and of a segment. */
 const MISSED_ENTRIES = 300_000;

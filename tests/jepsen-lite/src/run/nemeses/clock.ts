@@ -1,4 +1,5 @@
-import { leaderOrAny, listed, majorityOf, shuffled } from "./nemesis.js";
+import { listed } from "@raftkv/cli/internal/chaos";
+import { leaderOrAny, majorityOf } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
 const YEAR_MS = 365 * 86_400_000;
@@ -11,7 +12,7 @@ export const clock: Nemesis = {
   lastsMs: [2_000, 8_000],
   async strike(scene) {
     const { cluster, random } = scene;
-    const others = shuffled(cluster.staying, random);
+    const others = random.shuffled(cluster.staying);
     const hitsLeader = random.chance(0.7);
     const years = random.between(1, 20) * (random.chance(0.5) ? 1 : -1);
     const leader = await leaderOrAny(scene);

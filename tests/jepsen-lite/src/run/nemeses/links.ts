@@ -1,46 +1,8 @@
 import type { Random } from "@raftkv/kit";
-import type { Held } from "../network/link.js";
-import type { Network } from "../network/network.js";
-import { leaderOrAny, listed, shuffled } from "./nemesis.js";
-import type { Fault, Nemesis, Scene } from "./nemesis.js";
-
-/** One blocked direction between two nodes. */
-type Cut = readonly [from: string, to: string];
-
-export function both(one: readonly string[], other: readonly string[]): Cut[] {
-  return one.flatMap((a) =>
-    other.flatMap((b): Cut[] => [
-      [a, b],
-      [b, a],
-    ]),
-  );
-}
-
-/** Returns a function that heals the network and reports whether the fault delayed any traffic. */
-function healing(network: Network, why: keyof Held, dropHeld: boolean): Fault["end"] {
-  const before = network.held(why);
-  return () => {
-    const hadEffect = network.held(why) > before;
-    network.heal({ dropHeld });
-    return hadEffect;
-  };
-}
-
-/** Applies the cuts, and cuts clients off from `noClients`. On healing, held data is either delivered or dropped. */
-export function cut(
-  { cluster, random }: Scene,
-  label: string,
-  cuts: readonly Cut[],
-  noClients: readonly string[],
-): Fault {
-  const { network } = cluster;
-  const end = healing(network, "cut", random.chance(0.5));
-  for (const [from, to] of cuts) network.setPeer(from, to, { cut: true });
-  for (const name of noClients)
-    for (const direction of ["there", "back"] as const) network.setClient(name, direction, { cut: true });
-  const clients = noClients.length === 0 ? "" : `, and the clients from ${listed(noClients)}`;
-  return { label: label + clients, end };
-}
+import { both, cut, healing, listed } from "@raftkv/cli/internal/chaos";
+import type { Cut, Network } from "@raftkv/cli/internal/chaos";
+import { leaderOrAny } from "./nemesis.js";
+import type { Nemesis } from "./nemesis.js";
 
 export const partition: Nemesis = {
   name: "partition",
@@ -49,7 +11,7 @@ export const partition: Nemesis = {
   lastsMs: [500, 8_000],
   async strike(scene) {
     const { cluster, random } = scene;
-    const order = shuffled(cluster.names, random);
+    const order = random.shuffled(cluster.names);
     const kind = random.pick(["halves", "leader", "bridge", "ring", "one way out", "one way in"] as const);
     const isForClients = random.chance(0.3);
     const reach = (names: readonly string[]): readonly string[] => (isForClients ? names : []);
@@ -161,6 +123,6 @@ export const flaky: Nemesis = {
 /** Returns the number of connections broken. */
 function breakOne(network: Network, names: readonly string[], random: Random): number {
   if (random.chance(0.4)) return network.dropClient(random.pick(names));
-  const [one, other] = shuffled(names, random) as [string, string];
+  const [one, other] = random.shuffled(names) as [string, string];
   return network.dropPeer(one, other);
 }

@@ -1,4 +1,5 @@
-import { listed, majorityOf, shuffled } from "./nemesis.js";
+import { listed } from "@raftkv/cli/internal/chaos";
+import { majorityOf } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
 /** Kills nodes and discards all or part of their unsynced data (power-loss/disk.ts). */
@@ -9,7 +10,7 @@ export const powerLoss: Nemesis = {
   lastsMs: [200, 3_000],
   async strike({ cluster, random }) {
     const count = random.pick([1, majorityOf(cluster.names.length), cluster.names.length]);
-    const names = shuffled(cluster.names, random).slice(0, count);
+    const names = random.shuffled(cluster.names).slice(0, count);
     await cluster.kill(names);
     const losses = names.map((name) => cluster.losePower(name, random.chance(0.3) ? null : random.fork()));
     const lost = losses.reduce((sum, loss) => sum + loss.files + loss.names, 0);

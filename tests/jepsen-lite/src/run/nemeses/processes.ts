@@ -1,23 +1,9 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { follower, leaderOrAny, listed, majorityOf, shuffled } from "./nemesis.js";
-import type { Fault, Nemesis, Scene } from "./nemesis.js";
+import { killed, paused } from "@raftkv/cli/internal/chaos";
+import { follower, leaderOrAny, majorityOf } from "./nemesis.js";
+import type { Nemesis } from "./nemesis.js";
 
 const LOOK_EVERY_MS = 100;
-
-export async function killed(
-  { cluster }: Scene,
-  names: readonly string[],
-  who = listed(names),
-): Promise<Fault> {
-  const ran = await cluster.kill(names);
-  return {
-    label: `killed ${who}`,
-    end() {
-      for (const name of names) cluster.start(name);
-      return ran.length > 0;
-    },
-  };
-}
 
 export const kill: Nemesis = {
   name: "kill",
@@ -33,23 +19,12 @@ export const kill: Nemesis = {
       case "follower":
         return killed(scene, [await follower(scene)]);
       case "majority":
-        return killed(scene, shuffled(cluster.names, random).slice(0, majorityOf(cluster.names.length)));
+        return killed(scene, random.shuffled(cluster.names).slice(0, majorityOf(cluster.names.length)));
       case "all":
         return killed(scene, cluster.names, "all nodes");
     }
   },
 };
-
-export function paused({ cluster }: Scene, names: readonly string[], who = listed(names)): Fault {
-  const ran = names.filter((name) => cluster.pause(name));
-  return {
-    label: `paused ${who}`,
-    end() {
-      for (const name of names) cluster.resume(name);
-      return ran.length > 0;
-    },
-  };
-}
 
 export const stop: Nemesis = {
   name: "pause",
@@ -59,7 +34,7 @@ export const stop: Nemesis = {
   async strike(scene) {
     const { cluster, random } = scene;
     const isLeader = random.chance(0.6);
-    const others = shuffled(cluster.names, random).slice(0, random.between(1, cluster.names.length));
+    const others = random.shuffled(cluster.names).slice(0, random.between(1, cluster.names.length));
     return paused(scene, isLeader ? [await leaderOrAny(scene)] : others);
   },
 };
@@ -71,7 +46,7 @@ export const restart: Nemesis = {
   about: "rolling restarts: each node is asked to end, and started again",
   lastsMs: [4_000, 12_000],
   async strike({ cluster, random, signal }) {
-    const order = shuffled(cluster.names, random);
+    const order = random.shuffled(cluster.names);
     const restMs = random.between(0, 1_500);
     const done = (async () => {
       let hasEnded = false;

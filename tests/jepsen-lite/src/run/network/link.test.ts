@@ -2,9 +2,8 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
+import { Door, Link } from "@raftkv/cli/internal/chaos";
 import { until } from "@raftkv/kit";
-import { Door } from "./door.js";
-import { Link } from "./link.js";
 
 /** Records the data that one end of a connection receives. */
 class Heard {

@@ -2,8 +2,8 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
+import { Network } from "@raftkv/cli/internal/chaos";
 import { until } from "@raftkv/kit";
-import { Network } from "./network.js";
 
 /** A fake node that records the data it receives. */
 class Listener {

@@ -5,9 +5,9 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { join } from "node:path";
+import { Door } from "@raftkv/cli/internal/chaos";
 import { until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
-import { Door } from "./door.js";
 
 export function hasHaproxy(): boolean {
   return spawnSync("haproxy", ["-v"]).status === 0;

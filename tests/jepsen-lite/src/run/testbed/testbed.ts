@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { Network } from "@raftkv/cli/internal/chaos";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { AS_DEPLOYED, NodeFailure, describeEnd, leaderAmong, planCluster } from "@raftkv/kit/cluster";
@@ -11,7 +12,6 @@ import type { SmallFileSystem } from "@raftkv/kit/harness/small-file-system";
 import type { CutOptions, Loss } from "@raftkv/power-loss/disk";
 import { MemberChanges } from "./member-changes.js";
 import { WallClocks } from "./wall-clocks.js";
-import { Network } from "../network/network.js";
 import { OneAddress } from "../network/one-address.js";
 
 export interface TestbedOptions {
@@ -342,6 +342,10 @@ export class Testbed {
   async leader(): Promise<string | null> {
     const statuses = await Promise.all(this.names.map((name) => this.processes.look(name)));
     return leaderAmong(statuses)?.name ?? null;
+  }
+
+  async awaitLeader(): Promise<string> {
+    return (await this.processes.leader()).name;
   }
 
   /** Heals the network and starts all members. It does not wait for the cluster to recover. */

@@ -21,3 +21,15 @@ export function overload(starvedShare: number): string[] {
     `this machine was overloaded: the run's clients and proxies could not run for ${Math.round(100 * starvedShare)}% of the time. That can explain few, refused and late answers, but nothing else`,
   ];
 }
+
+/** Returns why a run that is overdue cannot judge, or null if it should go on. */
+export function whyHopeless(starvedShare: number, lacksFaults: boolean, elapsedMs: number): string | null {
+  if (!lacksFaults && starvedShare < OVERLOADED_SHARE) return null;
+  const state = lacksFaults ? "no fault had struck" : "the run was not over";
+  const starved = `the clients could not run for ${Math.max(Math.round(100 * starvedShare), 0)}% of that time`;
+  const cause =
+    starvedShare < OVERLOADED_SHARE
+      ? "the cluster or the load was slow to start"
+      : "this machine is overloaded";
+  return `${cause}: ${state} after ${Math.round(elapsedMs / 1000)} s, and ${starved}`;
+}

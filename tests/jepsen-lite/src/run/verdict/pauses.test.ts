@@ -1,7 +1,7 @@
 import { assert } from "chai";
+import { Pauses } from "@raftkv/cli/internal/chaos";
 import { RaftKvError } from "@raftkv/client";
 import { Load } from "../load.js";
-import { Pauses } from "./pauses.js";
 
 function watched(isGradual = false) {
   let nowMs = 0;

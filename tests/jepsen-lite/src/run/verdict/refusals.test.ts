@@ -43,9 +43,9 @@ describe("refusals", () => {
 
   it("are told by their code", () => {
     const refusals = [...judged(20_500), ...judged(22_500), ...judged(21_000, { error: "TIMEOUT" })];
-    assert.equal(
+    assert.include(
       describeRefusals(refusals),
-      "UNAVAILABLE 2, up to 2.5 s after one; TIMEOUT 1, up to 1.0 s after one",
+      "UNAVAILABLE 2, up to 2.5 s after it; TIMEOUT 1, up to 1.0 s after it (requests may fail for ",
     );
     assert.equal(describeRefusals([]), "none");
   });

@@ -68,9 +68,10 @@ export function describeRefusals(refusals: readonly Refusal[]): string {
   const codes = new Map<string, number[]>();
   for (const { code, sinceMs } of refusals) codes.set(code, [...(codes.get(code) ?? []), sinceMs]);
   const told = [...codes].map(
-    ([code, since]) => `${code} ${since.length}, up to ${seconds(Math.max(...since))} after one`,
+    ([code, since]) => `${code} ${since.length}, up to ${seconds(Math.max(...since))} after it`,
   );
-  return told.join("; ") || "none";
+  if (told.length === 0) return "none";
+  return `${told.join("; ")} (requests may fail for ${seconds(GRACE_MS)}, while nodes start, elect a leader and are found again)`;
 }
 
 function seconds(ms: number): string {

@@ -3,6 +3,7 @@ import { RaftKvError } from "@raftkv/client";
 import { Load } from "../load.js";
 import type { Recorded } from "../run.js";
 import { set } from "../workloads/set.js";
+import { whyHopeless } from "./overload.js";
 import { judgeRun } from "./verdict.js";
 
 const KILL = { kind: "kill", label: "kill -9 of n1", start: 5_000, end: 6_000, hadEffect: true };
@@ -20,6 +21,7 @@ async function recorded(wasRefused: boolean, changes: Partial<Recorded> = {}): P
     workloads: [],
     nemeses: ["kill"],
     faults: [KILL],
+    hopeless: null,
     unrest: [],
     standstills: [],
     starvedShare: 0,
@@ -61,6 +63,19 @@ describe("the verdict of a run", () => {
     assert.deepEqual(findingsOf(await recorded(false, starved)), []);
     const findings = ["the replicas differ"];
     assert.deepEqual(findingsOf(await recorded(false, { ...starved, findings })), findings);
+  });
+
+  it("is undecided, with the cause, if the run was given up or starved, unless something was broken", async () => {
+    const undecided = async (wasRefused: boolean, changes: Partial<Recorded>) =>
+      verdictOf(await recorded(wasRefused, changes)).undecided;
+    const hopeless = whyHopeless(0.9, true, 90_000) ?? "";
+    assert.match(hopeless, /^this machine is overloaded: no fault had struck after 90 s/);
+    assert.isNull(whyHopeless(0.1, false, 90_000));
+    assert.deepEqual(findingsOf(await recorded(false, { hopeless, faults: [] })), [hopeless]);
+    assert.equal(await undecided(false, { hopeless }), hopeless);
+    assert.match((await undecided(true, { starvedShare: 0.8 })) ?? "", /overloaded/);
+    assert.isNull(await undecided(true, {}));
+    assert.isNull(await undecided(false, { hopeless, findings: ["the replicas differ"] }));
   });
 
   it("is none when a kind of fault never met anything, unless the run was broken off", async () => {

@@ -26,6 +26,8 @@ export interface WorkloadVerdict {
 /** The contents of `results.json`. */
 export interface RunVerdict {
   readonly ok: boolean;
+  /** Why the run could not judge, or null. Such a run is not `ok`, although it saw no guarantee broken. */
+  readonly undecided: string | null;
   readonly seed: number;
   readonly command: string;
   readonly seconds: number;
@@ -80,18 +82,25 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   });
   const effects = effectsOf(run.nemeses, run.faults);
   // An aborted run already has a finding that explains why faults were skipped.
-  if (run.findings.length === 0) findings.push(...untested(effects));
+  const idle = run.findings.length === 0 && run.hopeless === null ? untested(effects) : [];
+  findings.push(...idle);
   const troubles = [...run.faults, ...run.unrest, ...run.standstills];
   const refusals = refusalsOf(history, run.load.spans, troubles);
   const { overdue } = run.load.deadlines;
   const untimely = [...unexplained(refusals), ...brokenDeadlines(overdue, run.standstills)];
   if (untimely.length > 0) findings.push(...untimely, ...overload(run.starvedShare));
+  if (run.hopeless !== null) findings.unshift(run.hopeless);
+  // Nothing excuses a broken guarantee, or a finding such as a node's exit.
+  const isBroken = run.findings.length > 0 || workloads.some(({ ok }) => ok === false);
+  const cause =
+    run.hopeless ?? overload(run.starvedShare)[0] ?? (findings.length === idle.length ? idle[0] : null);
   const faults: Record<string, number> = {};
   for (const { kind } of run.faults) faults[kind] = (faults[kind] ?? 0) + 1;
   // The hashes are taken after the final reads.
   const isChecked = Object.keys(run.hashes).length > 0 && workloads.every(({ ok }) => ok === true);
   const verdict: RunVerdict = {
     ok: findings.length === 0,
+    undecided: isBroken || findings.length === 0 ? null : (cause ?? null),
     seed: arguments_.seed,
     command: commandOf(arguments_),
     seconds: Math.round(run.loadedMs / 1000),

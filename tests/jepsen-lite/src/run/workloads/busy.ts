@@ -14,7 +14,7 @@ const TIMEOUT_MS = 60_000;
 /** Each operation is a burst of puts, whose last one adds an element to a set. Its fault is in nemeses/absence.ts. */
 export const busy: Workload = {
   name: NAME,
-  about: "a flood of puts with default settings, during which a killed follower returns and must catch up",
+  about: "a flood of puts with default settings: a killed follower returns and catches up",
   isHeavy: true,
   async start({ load, random }) {
     const client = await load.client({ timeoutMs: TIMEOUT_MS });

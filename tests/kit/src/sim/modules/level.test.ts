@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { expect } from "chai";
 import { Level as RealLevel } from "level";
 import { temporaryDirectory } from "../../directory.js";
-import { Random } from "../../random.js";
+import { Random } from "@raftkv/node/internal/random";
 import { seed } from "../../seed.js";
 import { outcomeOf, runAlone } from "../alone.js";
 import { Level } from "./level.js";

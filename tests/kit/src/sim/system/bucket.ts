@@ -1,6 +1,6 @@
 // Stands in for a backup's location, and keeps the contract in packages/node/src/backup/location/location.ts.
 import type { Location } from "@raftkv/node/internal/light";
-import type { Random } from "../../random.js";
+import type { Random } from "@raftkv/node/internal/random";
 import type { Machine } from "./machine.js";
 import type { Process } from "./process.js";
 import type { World } from "./world.js";

@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { basename, dirname } from "node:path/posix";
-import type { Random } from "../../random.js";
+import type { Random } from "@raftkv/node/internal/random";
 import { systemError } from "./errors.js";
 import { Directory, File } from "./inodes.js";
 import type { Inode } from "./inodes.js";

@@ -1,5 +1,5 @@
 // The files and directories of a simulated disk. Each knows what a power loss may take from it.
-import type { Random } from "../../random.js";
+import type { Random } from "@raftkv/node/internal/random";
 
 const SECTOR_BYTES = 512;
 

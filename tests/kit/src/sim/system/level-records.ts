@@ -1,4 +1,4 @@
-import type { Random } from "../../random.js";
+import type { Random } from "@raftkv/node/internal/random";
 import type { Attachment } from "./inodes.js";
 
 /** The probability that LevelDB starts a new log file before a batch. In reality it does so when its memtable is full. */

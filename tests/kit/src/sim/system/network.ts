@@ -1,4 +1,4 @@
-import type { Random } from "../../random.js";
+import type { Random } from "@raftkv/node/internal/random";
 import type { Machine } from "./machine.js";
 import { NameServers } from "./name-servers.js";
 import type { Socket } from "./socket.js";

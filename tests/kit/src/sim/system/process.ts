@@ -1,4 +1,4 @@
-import type { Random } from "../../random.js";
+import type { Random } from "@raftkv/node/internal/random";
 import { Heap } from "../../heap.js";
 import type { Timed } from "../../heap.js";
 import type { Machine } from "./machine.js";

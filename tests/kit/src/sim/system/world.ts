@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { Random } from "../../random.js";
+import { Random } from "@raftkv/node/internal/random";
 import { Bucket } from "./bucket.js";
 import { Heap } from "../../heap.js";
 import type { Timed } from "../../heap.js";

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
-import { PEER_NAME_HEADER } from "@raftkv/protocol";
+import { PEER_NAME_HEADER } from "@raftkv/node/internal/light";
 
 /** A real upgrade request is far shorter than this. */
 const HEAD_BYTES_MAX = 8 * 1024;

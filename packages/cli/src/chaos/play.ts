@@ -1,13 +1,12 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Testbed } from "../testbed/testbed.js";
-import type { StruckFault } from "./effects.js";
+import type { StruckFault } from "./nemesis.js";
 import type { PlannedFault } from "./schedule.js";
 
 /** Injects the faults at their scheduled times, and resolves when the last one is over. */
-export async function playFaults(
-  planned: readonly PlannedFault[],
-  cluster: Testbed,
+export async function playFaults<Cluster>(
+  planned: readonly PlannedFault<Cluster>[],
+  cluster: Cluster,
   {
     nowMs,
     onFault,
@@ -33,7 +32,7 @@ export async function playFaults(
   const rest = (ms: number): Promise<void> => pause(Math.max(ms, 0), undefined, { signal }).catch(() => {});
   // A fault may overrun on a slow machine, so each fault waits for the previous one in its groups.
   const turns = new Map<string, Promise<void>>();
-  const inTurn = (fault: PlannedFault): Promise<void> => {
+  const inTurn = (fault: PlannedFault<Cluster>): Promise<void> => {
     const { groups } = fault.nemesis;
     const turn = Promise.all(groups.map((group) => turns.get(group) ?? Promise.resolve())).then(() =>
       play(fault),
@@ -41,7 +40,7 @@ export async function playFaults(
     for (const group of groups) turns.set(group, turn);
     return turn;
   };
-  const play = async (fault: PlannedFault): Promise<void> => {
+  const play = async (fault: PlannedFault<Cluster>): Promise<void> => {
     const { lastsMs, nemesis, random, startMs } = fault;
     const dueMs = Math.max(originMs + startMs, nowMs());
     // The first fault always runs, however late, because a run without faults proves nothing.

@@ -1,5 +1,16 @@
-import type { StruckFault } from "../faults/effects.js";
-import type { Load } from "../load.js";
+import type { StruckFault } from "./nemesis.js";
+
+/** What a load knows about its writes. */
+export interface Load {
+  /** The acknowledged writes, in the order of their answers. Each ended a gap that began at `sinceMs`. */
+  readonly writes: { readonly startMs: number; readonly sinceMs: number; readonly endMs: number }[];
+  /** The time since which writes have been tried in vain. */
+  readonly waitingSinceMs: number;
+  nowMs(): number;
+}
+
+/** Gets a fault with what it cost, and the time at which writes resumed, or null if they never did. */
+type Tell = (fault: StruckFault, outcome: string, resumedMs: number | null) => void;
 
 export const LOOK_EVERY_MS = 10;
 /** A write may take this long without any fault. */
@@ -14,12 +25,12 @@ export class Pauses {
   /** The longest time without an acknowledged write throughout which the cluster could have committed one. */
   longestMs = 0;
   readonly #load: Load;
-  readonly #tell: (fault: StruckFault, outcome: string) => void;
+  readonly #tell: Tell;
   #untold: { readonly fault: StruckFault; readonly actedMs: () => number | null }[] = [];
   #seen: number;
   #ableSinceMs: number;
 
-  constructor(load: Load, tell: (fault: StruckFault, outcome: string) => void) {
+  constructor(load: Load, tell: Tell) {
     this.#load = load;
     this.#tell = tell;
     this.#seen = load.writes.length;
@@ -46,18 +57,31 @@ export class Pauses {
     if (!canCommit) this.#ableSinceMs = open.endMs;
     // An answer may have been on its way when the fault struck, so only a later write proves anything.
     this.#untold = this.#untold.filter(({ actedMs, fault }) => {
-      if (!fresh.some(({ startMs }) => startMs > (actedMs() ?? Infinity))) return true;
+      const proof = fresh.find(({ startMs }) => startMs > (actedMs() ?? Infinity));
+      if (proof === undefined) return true;
       const gapMs = longest(this.#load.writes, fault.start);
       this.#tell(
         fault,
         gapMs < UNNOTICED_MS ? "writes went on" : `writes resumed after ${Math.round(gapMs)} ms`,
+        proof.endMs,
       );
       return false;
     });
   }
 
+  /** Drops the writes that have been looked at, so that a long run does not grow. No fault may be untold. */
+  forget(): void {
+    this.#load.writes.splice(0, this.#seen);
+    this.#seen = 0;
+  }
+
   close(): void {
     for (const { actedMs, fault } of this.#untold.splice(0))
-      this.#tell(fault, actedMs() === null ? "the run ended first" : "no later write was acknowledged");
+      this.#tell(fault, actedMs() === null ? "the run ended first" : "no later write was acknowledged", null);
   }
+}
+
+/** Formats the time at the start of a line that tells what happened. */
+export function at(ms: number): string {
+  return `${(ms / 1000).toFixed(1).padStart(6)} s`;
 }

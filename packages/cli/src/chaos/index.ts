@@ -1,0 +1,12 @@
+// Jepsen-lite shares the faults, the schedule and the proxies of `raftkv chaos`. They are not part of the public API.
+export { Door } from "./door.js";
+export { FAULTS, both, cut, healing, killed, listed, paused } from "./faults.js";
+export type { Cut } from "./faults.js";
+export { Link } from "./link.js";
+export { sharesGroup } from "./nemesis.js";
+export type { Fault, Nemesis, Scene, StruckFault } from "./nemesis.js";
+export { Network } from "./network.js";
+export { LOOK_EVERY_MS, Pauses, at } from "./pauses.js";
+export { playFaults } from "./play.js";
+export { planFaults, planRound } from "./schedule.js";
+export type { PlannedFault } from "./schedule.js";
