@@ -2,12 +2,14 @@
 //
 //     raftkv chaos -- node examples/dist/tally.js careless
 //     raftkv chaos -- node examples/dist/tally.js
+import { setTimeout as sleep } from "node:timers/promises";
 import { RaftKvError, compare, connect, put } from "raftkv";
 
 const endpoints = (process.env["RAFTKV_ENDPOINTS"] ?? "127.0.0.1:7401").split(",");
 const isCareless = process.argv[2] === "careless";
 const endMs = Date.now() + 25_000;
-const client = await connect({ endpoints, timeoutMs: 300 });
+// The timeout is shorter than a failover. With a longer one, the client would hide most faults by itself.
+const client = await retried(() => connect({ endpoints, timeoutMs: 100 }));
 
 async function retried<T>(act: () => Promise<T>): Promise<T> {
   for (;;) {
@@ -37,12 +39,15 @@ async function add(key: string): Promise<void> {
 
 async function count(key: string): Promise<void> {
   let added = 0;
-  for (; Date.now() < endMs; added += 1) await (isCareless ? addCarelessly(key) : add(key));
+  for (; Date.now() < endMs; added += 1) {
+    await (isCareless ? addCarelessly(key) : add(key));
+    await sleep(Math.random() * 20);
+  }
   const stored = await retried(() => read(key));
   if (stored === added) return;
   console.error(`${key} is ${stored} after ${added} additions`);
   process.exitCode = 1;
 }
 
-await Promise.all(Array.from({ length: 8 }, (_, at) => count(`tally/${at}`)));
+await Promise.all(Array.from({ length: 32 }, (_, at) => count(`tally/${at}`)));
 await client.close();

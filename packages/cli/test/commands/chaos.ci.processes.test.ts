@@ -90,8 +90,8 @@ describe("raftkv chaos", function () {
 
   it("blames the cluster and keeps the logs if the nodes drop an acknowledged write @long", async () => {
     const folder = temporaryDirectory();
-    const original = "batch.put(key, value, lease),\n\t\tprevious";
-    const url = new URL("../../../fsm/dist/apply/evaluate.js", import.meta.url).href;
+    const original = "batch.putPlaced(placed, 0)";
+    const url = new URL("../../../fsm/dist/state-machine.js", import.meta.url).href;
     const replacement = `(globalThis.calls = (globalThis.calls ?? 0) + 1) === 20 ? 1 : ${original}`;
     const patched = patchedEnv([{ url, original, replacement }], join(folder, "patches.json"));
     // The nodes do not inherit NODE_OPTIONS, so the patch is added as they are spawned.
