@@ -10,7 +10,7 @@ import { Hopeless } from "./run/run.js";
 import { runRounds } from "./run/rounds/command.js";
 
 const EXIT_USAGE = 2;
-const LEFT_MS_MAX = 10_000;
+const LEFT_MS_MAX = 1_000;
 const HELP_COLUMNS_MAX = 110;
 const TWO_DASHES = "npm passes options on only after two dashes, as in: npm run jepsen -- --time 1m";
 const OUTPUT = {

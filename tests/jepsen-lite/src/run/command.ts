@@ -59,7 +59,9 @@ function told(verdict: RunVerdict): string[] {
     ...verdict.workloads.map(
       ({ name, ok, summary }) => `${name.padEnd(10)} ${ok === true ? "ok " : "BAD"} ${summary}`,
     ),
-    ...verdict.workloads.flatMap(({ explanation, ok }) => (ok === true ? [] : [explanation])),
+    ...verdict.workloads.flatMap(({ explanation, ok }) =>
+      ok === true || verdict.undecided !== null ? [] : [explanation],
+    ),
     `${operations} operations: ${answered} answered, ${failed} failed, ${unknown} of unknown outcome`,
     `faults: ${list(faults)}; errors: ${list(errors)}`,
     ...judgedBeside(verdict).map(([name, text]) => `${name}: ${text}`),

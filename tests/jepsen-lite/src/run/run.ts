@@ -50,7 +50,7 @@ const LATE_MS_MAX = 300_000;
 /** Closing needs its own limit, because a hung client or node may never close. */
 const CLOSE_MS_MAX = 30_000;
 /** A run that cannot judge is given up at this multiple of `--time`, which leaves room to end within twice that time. */
-const OVERDUE = { times: 1.5, msMin: 45_000, closeMs: 3_000 } as const;
+const OVERDUE = { times: 1.2, msMin: 36_000, closeMs: 2_000 } as const;
 /** The subdirectory of a run that holds the nodes' data and logs. */
 export const NODES = "nodes";
 

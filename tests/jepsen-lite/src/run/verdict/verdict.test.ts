@@ -74,6 +74,11 @@ describe("the verdict of a run", () => {
     assert.deepEqual(findingsOf(await recorded(false, { hopeless, faults: [] })), [hopeless]);
     assert.equal(await undecided(false, { hopeless }), hopeless);
     assert.match((await undecided(true, { starvedShare: 0.8 })) ?? "", /overloaded/);
+    assert.equal(
+      await undecided(false, { hopeless, workloads: [set] }),
+      hopeless,
+      "a workload without answers",
+    );
     assert.isNull(await undecided(true, {}));
     assert.isNull(await undecided(false, { hopeless, findings: ["the replicas differ"] }));
   });

@@ -8,6 +8,7 @@ import type { RunArguments } from "../options.js";
 import { overload } from "./overload.js";
 import { refusalsOf, unexplained } from "./refusals.js";
 import type { Refusal } from "./refusals.js";
+import { NOTHING_TO_JUDGE } from "../workloads/workload.js";
 import type { Recorded } from "../run.js";
 
 export interface WorkloadVerdict {
@@ -76,7 +77,7 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
     if (judged.ok !== true) findings.push(`${workload.name}: ${judged.explanation.split("\n")[0]}`);
     const verdict = verdictOf(workload.name, judged, own, run);
     const floor = (arguments_.floor * run.loadedMs) / 60_000;
-    if (verdict.answered < floor)
+    if (verdict.answered < floor && run.hopeless === null)
       findings.push(`${workload.name}: ${verdict.answered} answers, and the floor is ${Math.ceil(floor)}`);
     return verdict;
   });
@@ -91,7 +92,9 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   if (untimely.length > 0) findings.push(...untimely, ...overload(run.starvedShare));
   if (run.hopeless !== null) findings.unshift(run.hopeless);
   // Nothing excuses a broken guarantee, or a finding such as a node's exit.
-  const isBroken = run.findings.length > 0 || workloads.some(({ ok }) => ok === false);
+  const isBroken =
+    run.findings.length > 0 ||
+    workloads.some(({ explanation, ok }) => ok === false && explanation.trim() !== NOTHING_TO_JUDGE);
   const cause =
     run.hopeless ?? overload(run.starvedShare)[0] ?? (findings.length === idle.length ? idle[0] : null);
   const faults: Record<string, number> = {};

@@ -5,6 +5,9 @@ import type { Judgement } from "../../check/judge.js";
 import type { Library, Load } from "../load.js";
 import type { WorkerPlan } from "./queue-worker.js";
 
+/** The explanation of a workload that has had too few answers to pass, but has seen nothing wrong. */
+export const NOTHING_TO_JUDGE = "there was nothing to judge";
+
 export interface Stage {
   readonly load: Load;
   readonly random: Random;
@@ -84,7 +87,7 @@ export function judgement(
   const SHOWN_MAX = 10;
   const told = findings.slice(0, SHOWN_MAX).map(({ kind, reason }) => `${kind}: ${reason}`);
   const more = findings.length > SHOWN_MAX ? [`and ${findings.length - SHOWN_MAX} more`] : [];
-  const nothing = !ok && findings.length === 0 ? ["there was nothing to judge"] : [];
+  const nothing = !ok && findings.length === 0 ? [NOTHING_TO_JUDGE] : [];
   // Several reads may miss the same write.
   const lost = findings
     .filter(({ kind }) => kind === "lost")
