@@ -80,12 +80,15 @@ export class ScratchCluster implements Target {
       onListening: () => this.#created.add(name),
     });
     this.#running.set(name, node);
-    void node.ended.then((ending) => {
-      if (this.#running.get(name) !== node) return;
-      this.#running.delete(name);
-      const reason = ending.reason === null ? "" : `: ${ending.reason}`;
-      this.#onExit(`${name} ended by itself (${describeEnding(ending)})${reason}`);
-    });
+    void this.#watch(name, node);
+  }
+
+  async #watch(name: string, node: NodeProcess): Promise<void> {
+    const ending = await node.ended;
+    if (this.#running.get(name) !== node) return;
+    this.#running.delete(name);
+    const reason = ending.reason === null ? "" : `: ${ending.reason}`;
+    this.#onExit(`${name} ended by itself (${describeEnding(ending)})${reason}`);
   }
 
   async kill(names: readonly string[]): Promise<string[]> {

@@ -94,7 +94,7 @@ export class Run {
       if (failure === null) return;
       this.#faultsOver.abort();
       if (!(await this.#hasProgramDeleted(client))) return this.#abandon(failure.message);
-      this.#abandon(`the program deleted keys under ${PREFIX}, which the checks need`, null);
+      return this.#abandon(`the program deleted keys under ${PREFIX}, which the checks need`, null);
     });
     if (this.#plan.program.length > 0) this.#startProgram();
     await this.#injectFaults(load, tell);
@@ -125,7 +125,7 @@ export class Run {
     const ended = child.run().then(
       (code) => {
         if (code !== 0) this.failure ??= { of: "program", reason: `it exited with ${code}` };
-        this.#faultsOver.abort();
+        return this.#faultsOver.abort();
       },
       (error: Error) => this.#abandon(`${child.program} cannot be run: ${error.message}`, null),
     );

@@ -23,7 +23,7 @@ export function inOrderOfLastLooks<T extends { readonly name: string }>(workload
 /** Checks that a lease that is never renewed lives for its full TTL, then expires and never returns. */
 export const lease: Workload = {
   name: "lease",
-  about: "leases that run out: not before their time, and for good",
+  about: "leases that run out: none expires early, and none comes back",
   async start(stage) {
     const client = await stage.load.client();
     const names = { next: 0 };

@@ -22,7 +22,7 @@ const IMPATIENT = 0.3;
 /** Uses locks to protect a key that stores the largest fencing token seen and rejects smaller ones. */
 export const lock: Workload = {
   name: "lock",
-  about: "locks with fencing tokens: each holder has a larger one, late ones are refused",
+  about: "locks with fencing tokens: each holder has a larger token, and late ones are refused",
   async start(stage) {
     const holders = new Map<string, Lock>();
     for (let at = 0; at < PROCESSES; at += 1)
