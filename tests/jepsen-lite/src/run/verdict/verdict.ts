@@ -8,6 +8,7 @@ import type { RunArguments } from "../options.js";
 import { overload } from "./overload.js";
 import { refusalsOf, unexplained } from "./refusals.js";
 import type { Refusal } from "./refusals.js";
+import { NOTHING_TO_JUDGE } from "../workloads/workload.js";
 import type { Recorded } from "../run.js";
 
 export interface WorkloadVerdict {
@@ -26,6 +27,8 @@ export interface WorkloadVerdict {
 /** The contents of `results.json`. */
 export interface RunVerdict {
   readonly ok: boolean;
+  /** Why the run could not judge, or null. Such a run is not `ok`, although it saw no guarantee broken. */
+  readonly undecided: string | null;
   readonly seed: number;
   readonly command: string;
   readonly seconds: number;
@@ -74,24 +77,33 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
     if (judged.ok !== true) findings.push(`${workload.name}: ${judged.explanation.split("\n")[0]}`);
     const verdict = verdictOf(workload.name, judged, own, run);
     const floor = (arguments_.floor * run.loadedMs) / 60_000;
-    if (verdict.answered < floor)
+    if (verdict.answered < floor && run.hopeless === null)
       findings.push(`${workload.name}: ${verdict.answered} answers, and the floor is ${Math.ceil(floor)}`);
     return verdict;
   });
   const effects = effectsOf(run.nemeses, run.faults);
   // An aborted run already has a finding that explains why faults were skipped.
-  if (run.findings.length === 0) findings.push(...untested(effects));
+  const idle = run.findings.length === 0 && run.hopeless === null ? untested(effects) : [];
+  findings.push(...idle);
   const troubles = [...run.faults, ...run.unrest, ...run.standstills];
   const refusals = refusalsOf(history, run.load.spans, troubles);
   const { overdue } = run.load.deadlines;
   const untimely = [...unexplained(refusals), ...brokenDeadlines(overdue, run.standstills)];
   if (untimely.length > 0) findings.push(...untimely, ...overload(run.starvedShare));
+  if (run.hopeless !== null) findings.unshift(run.hopeless);
+  // Nothing excuses a broken guarantee, or a finding such as a node's exit.
+  const isBroken =
+    run.findings.length > 0 ||
+    workloads.some(({ explanation, ok }) => ok === false && explanation.trim() !== NOTHING_TO_JUDGE);
+  const cause =
+    run.hopeless ?? overload(run.starvedShare)[0] ?? (findings.length === idle.length ? idle[0] : null);
   const faults: Record<string, number> = {};
   for (const { kind } of run.faults) faults[kind] = (faults[kind] ?? 0) + 1;
   // The hashes are taken after the final reads.
   const isChecked = Object.keys(run.hashes).length > 0 && workloads.every(({ ok }) => ok === true);
   const verdict: RunVerdict = {
     ok: findings.length === 0,
+    undecided: isBroken || findings.length === 0 ? null : (cause ?? null),
     seed: arguments_.seed,
     command: commandOf(arguments_),
     seconds: Math.round(run.loadedMs / 1000),
