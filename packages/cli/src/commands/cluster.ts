@@ -216,10 +216,13 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           pid: await killNode(directory, one, signal),
           signal,
         }));
-        for (const kill of await Promise.all(kills)) {
-          if (argv.json) sayJson(context, kill);
-          else say(context, `sent ${signal} to ${kill.name}, pid ${kill.pid}`);
+        for (const kill of await Promise.allSettled(kills)) {
+          if (kill.status === "rejected") continue;
+          if (argv.json) sayJson(context, kill.value);
+          else say(context, `sent ${signal} to ${kill.value.name}, pid ${kill.value.pid}`);
         }
+        // The first failure is reported after the signals that were sent.
+        await Promise.all(kills);
         return EXIT.done;
       }),
     )

@@ -90,7 +90,7 @@ function page({ faults, load, story, workloads }: Recorded, { history, offending
       ok: verdict.undecided === null ? verdict.ok : null,
       headline: headline(verdict),
       checked:
-        verdict.undecided !== null
+        verdict.undecided !== null || hashes.length === 0
           ? []
           : workloads.flatMap(({ about, name }, at) =>
               verdict.workloads[at]?.ok === true

@@ -23,6 +23,8 @@ export interface RunArguments {
   readonly oneAddress?: boolean;
   /** Whether the `queue` workload also has producers and workers of 0.3.0. */
   readonly released?: boolean;
+  /** Whether the run goes on even if the machine is overloaded. */
+  readonly isPatient?: boolean;
   readonly pauseMs: number;
   /** The minimum number of answers per minute for each workload. */
   readonly floor: number;

@@ -26,6 +26,7 @@ describe("a run against real processes", function () {
         nemeses: ["kill", "partition", "pause", "stall", "leases", "member", "replace", "churn"],
         seed,
         nodes: 3,
+        isPatient: true,
         pauseMs: 120,
         floor: 0,
         out,

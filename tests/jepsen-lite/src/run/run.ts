@@ -120,11 +120,15 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
   const faults: StruckFault[] = [];
   const starvedShare = measureStarvation();
+  const giveUpIfStarved = (state: string): void => {
+    const why = whyHopeless(starvedShare(), state, performance.now() - originMs);
+    if (why !== null && !isBusy && arguments_.isPatient !== true) limit.giveUp(why);
+  };
   const overdue = setInterval(() => {
-    const elapsedMs = performance.now() - originMs;
-    if (isBusy || elapsedMs < Math.max(OVERDUE.times * timeMs, OVERDUE.msMin)) return;
-    const why = whyHopeless(starvedShare(), planned.length > 0 && faults.length === 0, elapsedMs);
-    if (why !== null) limit.giveUp(why);
+    if (performance.now() - originMs < Math.max(OVERDUE.times * timeMs, OVERDUE.msMin)) return;
+    giveUpIfStarved(
+      planned.length > 0 && faults.length === 0 ? "no fault had struck" : "the run was not over",
+    );
   }, 1_000).unref();
   const starting = Testbed.start({
     dir: join(dir, NODES),
@@ -140,6 +144,8 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     .wait(() => "the cluster", starting)
     .catch((error: unknown) => {
       clearInterval(overdue);
+      giveUpIfStarved("the cluster had not started");
+      starting.then((late) => late.close()).catch(() => undefined);
       disk?.remove();
       throw limit.hopeless === null ? error : new Hopeless(limit.hopeless);
     });
@@ -223,7 +229,9 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     }
     hashes = await wait(() => "the replicas' hashes", compare(cluster, findings));
   } catch (error) {
-    if ((error as Error).message !== limit.hopeless) findings.push(...tellError(error as Error));
+    // A wait that runs out on a starved machine shows nothing. What the nodes and the load did wrong is found below.
+    if (!cluster.broken.aborted) giveUpIfStarved(`the run was broken off (${(error as Error).message})`);
+    if (limit.hopeless === null) findings.push(...tellError(error as Error));
   } finally {
     clearInterval(overdue);
     clearInterval(looking);

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { connect } from "@raftkv/client";
+import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { Random } from "@raftkv/node/internal/random";
 import type { Context } from "../../base/context.js";
@@ -13,8 +13,8 @@ import { waitUntil } from "../../cluster-dir/wait.js";
 import { CheckedLoad, PREFIX } from "./checked-load.js";
 
 const GRACE_MS = 5_000;
-/** The other variables of raftkv could lead a node or the program to another cluster, or to its backup. */
-const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)/;
+/** These variables could lead a node or the program to another cluster, or to its backup. */
+const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)|^ETCDCTL_/;
 
 export interface Plan {
   readonly seed: number;
@@ -94,7 +94,10 @@ export class Run {
       if (failure === null) return;
       this.#faultsOver.abort();
       if (!(await this.#hasProgramDeleted(client))) return this.#abandon(failure.message);
-      return this.#abandon(`the program deleted keys under ${PREFIX}, which the checks need`, null);
+      return this.#abandon(
+        `the program deleted keys under ${PREFIX} or their history, which the checks need`,
+        null,
+      );
     });
     if (this.#plan.program.length > 0) this.#startProgram();
     await this.#injectFaults(load, tell);
@@ -109,8 +112,9 @@ export class Run {
       const signal = AbortSignal.timeout(GRACE_MS);
       for await (const { kind } of client.watch({ prefix: PREFIX }, { fromRevision: 1, signal }))
         if (kind === "delete") return true;
-    } catch {
-      // The watch has found no deletion in time.
+    } catch (error) {
+      // Only the program can have compacted. Any other error means that the watch has found no deletion in time.
+      if (error instanceof RaftKvError && error.code === "COMPACTED") return true;
     }
     return false;
   }

@@ -22,14 +22,9 @@ export function overload(starvedShare: number): string[] {
   ];
 }
 
-/** Returns why a run that is overdue cannot judge, or null if it should go on. */
-export function whyHopeless(starvedShare: number, lacksFaults: boolean, elapsedMs: number): string | null {
-  if (!lacksFaults && starvedShare < OVERLOADED_SHARE) return null;
-  const state = lacksFaults ? "no fault had struck" : "the run was not over";
-  const starved = `the clients could not run for ${Math.max(Math.round(100 * starvedShare), 0)}% of that time`;
-  const cause =
-    starvedShare < OVERLOADED_SHARE
-      ? "the cluster or the load was slow to start"
-      : "this machine is overloaded";
-  return `${cause}: ${state} after ${Math.round(elapsedMs / 1000)} s, and ${starved}`;
+/** Returns why a run that is overdue cannot judge. On a machine that is not overloaded it returns null: a hang is a fault. */
+export function whyHopeless(starvedShare: number, state: string, elapsedMs: number): string | null {
+  if (starvedShare < OVERLOADED_SHARE) return null;
+  const starved = `the clients could not run for ${Math.round(100 * starvedShare)}% of that time`;
+  return `this machine is overloaded: ${state} after ${Math.round(elapsedMs / 1000)} s, and ${starved}`;
 }

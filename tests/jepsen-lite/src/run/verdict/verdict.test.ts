@@ -68,9 +68,9 @@ describe("the verdict of a run", () => {
   it("is undecided, with the cause, if the run was given up or starved, unless something was broken", async () => {
     const undecided = async (wasRefused: boolean, changes: Partial<Recorded>) =>
       verdictOf(await recorded(wasRefused, changes)).undecided;
-    const hopeless = whyHopeless(0.9, true, 90_000) ?? "";
+    const hopeless = whyHopeless(0.9, "no fault had struck", 90_000) ?? "";
     assert.match(hopeless, /^this machine is overloaded: no fault had struck after 90 s/);
-    assert.isNull(whyHopeless(0.1, false, 90_000));
+    assert.isNull(whyHopeless(0.1, "no fault had struck", 90_000));
     assert.deepEqual(findingsOf(await recorded(false, { hopeless, faults: [] })), [hopeless]);
     assert.equal(await undecided(false, { hopeless }), hopeless);
     assert.match((await undecided(true, { starvedShare: 0.8 })) ?? "", /overloaded/);
