@@ -11,21 +11,25 @@ const KEYS = 100;
 
 describe("Ranges on a disk that takes 10 ms for a read (C5)", () => {
   const now = performance.now.bind(performance);
-  afterEach(() => void (performance.now = now));
+  const { fileSystem } = REAL_DISK;
+  const openFile = fileSystem.openFile.bind(fileSystem);
+  afterEach(() => {
+    performance.now = now;
+    fileSystem.openFile = openFile;
+  });
   afterEach(removeDirectories);
 
   it("hold the thread for a few reads at a time, in every shape, and give the model's answers", async () => {
     const disk = { onRead: (): void => undefined };
+    // The sorted tables open their files themselves, and not through the store's disk.
+    fileSystem.openFile = async (path) => {
+      const file = await openFile(path);
+      const readSync = file.readSync.bind(file);
+      file.readSync = (target, position) => (disk.onRead(), readSync(target, position));
+      return file;
+    };
     const slowDisk: StoreDisk = {
-      fileSystem: {
-        ...REAL_DISK.fileSystem,
-        async openFile(path) {
-          const file = await REAL_DISK.fileSystem.openFile(path);
-          const readSync = file.readSync.bind(file);
-          file.readSync = (target, position) => (disk.onRead(), readSync(target, position));
-          return file;
-        },
-      },
+      ...REAL_DISK,
       async openDatabase(...args) {
         const database = await REAL_DISK.openDatabase(...args);
         const getSync = database.getSync.bind(database);
@@ -37,11 +41,8 @@ describe("Ranges on a disk that takes 10 ms for a read (C5)", () => {
     const puts = Array.from({ length: 2 * KEYS }, (_, at): Operation => {
       return { kind: "put", key: Buffer.of(at % KEYS), value: Buffer.alloc(2_000, at), lease: 0 };
     });
-    // Each checkpoint leaves a table, and a range reads from all of them.
-    for (let from = 0; from < puts.length; from += 25) {
-      await applyTo(store, puts, from + 25);
-      await store.checkpoint(durableNow);
-    }
+    await applyTo(store, puts, puts.length);
+    await store.checkpoint(durableNow);
 
     let clockMs = now();
     performance.now = () => clockMs;
