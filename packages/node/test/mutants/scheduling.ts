@@ -54,6 +54,10 @@ export const SCHEDULING: readonly Mutant[] = [
     "this.#limits.requests / clients",
     "this.#limits.requests",
   ]),
+  scheduler("C5", "a long scan is counted out twice, so heavy reads run side by side for ever", [
+    "      counted = 0;\n",
+    "",
+  ]),
   scheduler("C5", "the reads give way to a light request that waits among them", [
     "queuedSmallReads > 0",
     "queuedSmallReads < 0",

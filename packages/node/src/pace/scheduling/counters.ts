@@ -13,8 +13,9 @@ class Totals {
   heavyClients = 0;
   heavyRequests = 0;
   heavyBytes = 0;
-  /** The large reads that run. */
+  /** The large reads that run, and those of them that are a heavy client's and no long scans. */
   reads = 0;
+  heavyReads = 0;
   /** The waiting reads of clients that are not heavy. */
   queuedSmallReads = 0;
 }
@@ -23,6 +24,7 @@ class Totals {
  * Owns the scheduler's counts of work in progress, and asserts after each change:
  * - A client gives back no more than it has taken, and has no bytes without a request.
  * - The same holds for the heavy clients together, each of which has a request.
+ * - 0 <= heavyReads <= reads.
  *
  * Every count is thus zero when nothing is in progress, and none is ever reset.
  */
@@ -52,9 +54,10 @@ export class Counters {
     invariant(account.queuedSmallReads >= 0, "a read leaves its queue once");
   }
 
-  addReads(change: number): void {
-    this.#totals.reads += change;
-    invariant(this.#totals.reads >= 0, "a read ends once");
+  addReads(kind: "reads" | "heavyReads", change: number): void {
+    this.#totals[kind] += change;
+    const { heavyReads, reads } = this.#totals;
+    invariant(heavyReads >= 0 && heavyReads <= reads, "a read ends once");
   }
 
   #addHeavy({ bytes, requests }: Account, sign: 1 | -1): void {

@@ -11,7 +11,8 @@
 // 1. Waiting work begins in fair order: the client that has been served least is next (`FairQueue`).
 // 2. The heavy clients together may have the operator's limits in progress, and at most `bound`, though each may always
 //    fill its `share` of the requests. The bound shrinks while a smaller client is active. It shrinks further just
-//    before a light one is expected (`ActiveClients`), and while background work is overdue.
+//    before a light one is expected (`ActiveClients`), and while background work is overdue. Beside a smaller client,
+//    their large reads also run one by one, long scans apart.
 // 3. A large value or reply waits if an expected light request would run into it (`Anticipation`).
 // 4. A turn that has read `TURN_COST` pauses the fast sockets. One that has made as much in replies begins no large read.
 //
@@ -42,6 +43,8 @@ const BYTES_MIN = 256 * 1024;
 const TURN_COST = 512 * 1024;
 /** Each running read holds its result in memory (C7). */
 const READS_MAX = 8;
+/** A scan that has taken this many steps lets another heavy read begin beside it. */
+const LONG_SCAN_STEPS = 256;
 /** A socket that delivers at most this much in a turn is never paused. A resumed one is expected to deliver as much. */
 const SMALL_INPUT_BYTES = 32 * 1024;
 
@@ -58,8 +61,9 @@ export interface RunningRead {
   /** The estimate that was charged for the read. */
   readonly paid: number;
   readonly beganMs: number;
-  /** The reader counts the steps of its scan here, because a small reply can take a long scan. */
+  /** The steps of its scan so far. They count as cost, because a small reply can take a long scan. */
   scanSteps: number;
+  countScanStep(): void;
 }
 
 type YieldingQueue = "payloads" | "reads";
@@ -80,7 +84,7 @@ export class Scheduler {
   /** It then waits here for capacity for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
   readonly payloads: FairQueue = this.#yieldingQueue("payloads", () => this.#hasRoomForPayload);
   /** Large reads wait here for the thread, once they are confirmed. */
-  readonly reads: FairQueue = this.#yieldingQueue("reads", () => this.hasCapacityForRead);
+  readonly reads: FairQueue = this.#yieldingQueue("reads", () => this.#hasRoomForRead);
   /** Paused sockets and HTTP pages wait here for the thread. */
   readonly input: FairQueue = new FairQueue({ hasCapacity: () => this.#inputCost < TURN_COST });
   readonly counters = new Counters();
@@ -176,11 +180,23 @@ export class Scheduler {
   }
 
   /** Runs a large read, which must not reject. */
-  async read(paid: number, run: (read: RunningRead) => Promise<void>): Promise<void> {
-    this.counters.addReads(1);
+  async read(paid: number, isHeavy: boolean, run: (read: RunningRead) => Promise<void>): Promise<void> {
+    let counted = Number(isHeavy);
+    const letNextBegin = (): void => {
+      this.counters.addReads("heavyReads", -counted);
+      counted = 0;
+      this.#wantTurnEnd();
+    };
+    const countScanStep = (): void => {
+      if (++read.scanSteps === LONG_SCAN_STEPS) letNextBegin();
+    };
+    const read: RunningRead = { paid, beganMs: performance.now(), scanSteps: 0, countScanStep };
+    this.counters.addReads("reads", 1);
+    this.counters.addReads("heavyReads", counted);
     this.replied(paid);
-    await run({ paid, beganMs: performance.now(), scanSteps: 0 });
-    this.counters.addReads(-1);
+    await run(read);
+    letNextBegin();
+    this.counters.addReads("reads", -1);
     this.reads.advance();
   }
 
@@ -221,6 +237,13 @@ export class Scheduler {
     // Background work advances once per commit, so smaller commits let it catch up (C29).
     const bound = this.#hasOverdueWork() ? HEAVY_COST : this.bound;
     return heavyBytes < Math.min(Math.max(this.#limits.bytes, heavyClients * BYTES_MIN), bound);
+  }
+
+  /** Heavy reads that ran side by side would take all places, and a smaller client's read would wait for one to end. */
+  get #hasRoomForRead(): boolean {
+    const { heavyReads, queuedSmallReads } = this.#totals;
+    const isOneByOne = queuedSmallReads === 0 && this.#clients.leastDemand < Infinity;
+    return this.hasCapacityForRead && !(isOneByOne && heavyReads > 0);
   }
 
   /** Returns a queue whose jobs wait for room, and then for the light request that they would be in the way of. */

@@ -226,7 +226,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 
   countScanStep(): void {
-    if (this.running !== null) this.running.scanSteps += 1;
+    this.running?.countScanStep();
   }
 
   isWanted(): boolean {

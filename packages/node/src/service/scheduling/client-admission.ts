@@ -167,10 +167,10 @@ export class ClientAdmission {
     const cost = REQUEST_COST + this.#readCost;
     const isHeavy = this.#demand > HEAVY_COST;
     if (!isHeavy && this.#readFlow.length === 0 && scheduler.hasCapacityForRead)
-      return void scheduler.read(cost, run);
+      return void scheduler.read(cost, false, run);
     const begin = (): void => {
       if (!isHeavy) scheduler.counters.addQueuedReads(this.#account, -1);
-      void scheduler.read(cost, run);
+      void scheduler.read(cost, isHeavy, run);
     };
     if (!isHeavy) scheduler.counters.addQueuedReads(this.#account, 1);
     scheduler.reads.add(this.#readFlow, { cost, begin });

@@ -341,6 +341,37 @@ describe("a client's admission (C5, C7)", () => {
       expect([one.reads.length, other.reads.length]).to.deep.equal([4, 4]);
     });
 
+    /** Returns how many of the poller's next three reads run at once while `light` is active. */
+    async function readsBesideLight(light: Client, poller: Client): Promise<number> {
+      light.send(1).answer();
+      clock.pass(20);
+      poller.read(3);
+      for (let turns = 0; turns < 3; turns += 1) await nextTurn();
+      return poller.reads.length;
+    }
+
+    it("runs one at a time beside a light client, whose own read passes, but not behind a long scan", async () => {
+      const { client } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      const light = client().send(1).answer();
+      clock.pass(20);
+      poller.read(3);
+      await nextTurn();
+      expect([poller.reads.length, light.read().reads.length]).to.deep.equal([1, 1]);
+      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.read.countScanStep();
+      await nextTurn();
+      expect(poller.reads).to.have.length(2);
+    });
+
+    it("runs one at a time beside a light client after a long scan has ended", async () => {
+      const { client } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      poller.read();
+      for (let steps = 0; steps < 256; steps += 1) poller.reads[0]?.read.countScanStep();
+      await poller.reply(10);
+      expect(await readsBesideLight(client(), poller)).to.equal(1);
+    });
+
     /** Returns a poller whose next read yields for 35 ms to a light request that is in progress. */
     async function yielding(client: () => Client): Promise<Client> {
       const [poller] = (await pollers(client, 1)) as [Client];
