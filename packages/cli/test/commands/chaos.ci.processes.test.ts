@@ -114,7 +114,8 @@ describe("raftkv chaos", function () {
   });
 
   it("gives no verdict if the program meets no fault, or deletes the load's keys @long", async () => {
-    await chaos(["--", "true"]).ends(3, /^INCOMPLETE: the program ended before the first fault/m);
+    for (const program of ["true", "no-such-program"])
+      await chaos(["--", program]).ends(3, /^INCOMPLETE: the program ended before the first fault/m);
     const deleting = [
       "sh",
       "-c",

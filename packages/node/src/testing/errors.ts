@@ -18,10 +18,15 @@ export class NoLeaderError extends Error {
   override readonly name = "NoLeaderError";
   readonly code = "NO_LEADER";
 
-  constructor(timeoutMs: number, names: readonly string[], statuses: readonly NodeStatus[]) {
+  constructor(
+    timeoutMs: number,
+    names: readonly string[],
+    statuses: readonly NodeStatus[],
+    isolated: readonly string[] = [],
+  ) {
     const states = names.map((name) => {
       const status = statuses.find((one) => one.name === name);
-      return `${name}: ${status?.failure?.message ?? status?.role ?? "down"}`;
+      return `${name}: ${status?.failure?.message ?? status?.role ?? (isolated.includes(name) ? "isolated" : "down")}`;
     });
     super(`no leader within ${timeoutMs} ms (${states.join(", ")})`);
   }

@@ -175,7 +175,8 @@ export class TestNodes {
       if (leader !== undefined && agreeingNodes.length >= knownBy) return leader;
       const [failure] = this.failures.values();
       if (failure !== undefined && this.running.size - this.failures.size < knownBy) throw failure;
-      if (performance.now() > deadline) throw new NoLeaderError(timeoutMs, this.names, statuses);
+      if (performance.now() > deadline)
+        throw new NoLeaderError(timeoutMs, this.names, statuses, [...this.#isolated]);
       await delay(POLL_MS);
     }
   }

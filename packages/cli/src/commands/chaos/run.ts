@@ -13,6 +13,8 @@ import { waitUntil } from "../../cluster-dir/wait.js";
 import { CheckedLoad, PREFIX } from "./checked-load.js";
 
 const GRACE_MS = 5_000;
+/** Shells and `Child` give these exit codes for a program that is missing or not executable. */
+const CANNOT_RUN = [126, 127];
 /** These variables could lead a node or the program to another cluster, or to its backup. */
 const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)|^ETCDCTL_/;
 
@@ -128,7 +130,8 @@ export class Run {
     });
     const ended = child.run().then(
       (code) => {
-        if (code !== 0) this.failure ??= { of: "program", reason: `it exited with ${code}` };
+        const hasNotRun = CANNOT_RUN.includes(code) && this.met.size === 0;
+        if (code !== 0 && !hasNotRun) this.failure ??= { of: "program", reason: `it exited with ${code}` };
         return this.#faultsOver.abort();
       },
       (error: Error) => this.#abandon(`${child.program} cannot be run: ${error.message}`, null),
