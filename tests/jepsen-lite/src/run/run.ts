@@ -144,7 +144,8 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     .wait(() => "the cluster", starting)
     .catch((error: unknown) => {
       clearInterval(overdue);
-      giveUpIfStarved("the cluster had not started");
+      if (/^not within|^given up/.test((error as Error).message))
+        giveUpIfStarved("the cluster had not started");
       starting.then((late) => late.close()).catch(() => undefined);
       disk?.remove();
       throw limit.hopeless === null ? error : new Hopeless(limit.hopeless);
@@ -175,6 +176,8 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   // If the run is aborted, the whole run counts as unrest, so no client error is reported as unexplained.
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
   const standstills = new Standstills(() => load.nowMs());
+  // The last looks throw for a broken guarantee too, which nothing excuses.
+  let isChecking = false;
   try {
     const stage: Stage = {
       load,
@@ -223,6 +226,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     await wait(() => "the clients' last answers", load.rest());
     // A node that exited by itself would exit again, so skip the final reads and only check the history.
     if (cluster.broken.aborted) throw new Error(cluster.findings[0]);
+    isChecking = true;
     for (const workload of inOrderOfLastLooks(workloads)) {
       const looked = lastLook(workload, stage);
       await wait(() => `the last look of ${workload.name}`, looked);
@@ -230,8 +234,10 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     hashes = await wait(() => "the replicas' hashes", compare(cluster, findings));
   } catch (error) {
     // A wait that runs out on a starved machine shows nothing. What the nodes and the load did wrong is found below.
-    if (!cluster.broken.aborted) giveUpIfStarved(`the run was broken off (${(error as Error).message})`);
-    if (limit.hopeless === null) findings.push(...tellError(error as Error));
+    if (!cluster.broken.aborted && !isChecking)
+      giveUpIfStarved(`the run was broken off (${(error as Error).message})`);
+    if (limit.hopeless === null || (isChecking && (error as Error).message !== limit.hopeless))
+      findings.push(...tellError(error as Error));
   } finally {
     clearInterval(overdue);
     clearInterval(looking);

@@ -95,11 +95,9 @@ export class Run {
     const checked = load.run(client, signal, loadOver.signal).then(async (failure) => {
       if (failure === null) return;
       this.#faultsOver.abort();
-      if (!(await this.#hasProgramDeleted(client))) return this.#abandon(failure.message);
-      return this.#abandon(
-        `the program deleted keys under ${PREFIX} or their history, which the checks need`,
-        null,
-      );
+      const deed = await this.#programsDeed(client);
+      if (deed === null) return this.#abandon(failure.message);
+      return this.#abandon(`the program ${deed}: ${failure.message}`, null);
     });
     if (this.#plan.program.length > 0) this.#startProgram();
     await this.#injectFaults(load, tell);
@@ -108,17 +106,18 @@ export class Run {
   }
 
   /** Tests often delete all keys, which the checks take for a loss. Only a deletion leaves a trace in the history. */
-  async #hasProgramDeleted(client: Client): Promise<boolean> {
-    if (this.#program === null) return false;
+  async #programsDeed(client: Client): Promise<string | null> {
+    if (this.#program === null) return null;
     try {
       const signal = AbortSignal.timeout(GRACE_MS);
       for await (const { kind } of client.watch({ prefix: PREFIX }, { fromRevision: 1, signal }))
-        if (kind === "delete") return true;
+        if (kind === "delete") return `deleted keys under ${PREFIX}, which the checks need`;
     } catch (error) {
       // Only the program can have compacted. Any other error means that the watch has found no deletion in time.
-      if (error instanceof RaftKvError && error.code === "COMPACTED") return true;
+      if (error instanceof RaftKvError && error.code === "COMPACTED")
+        return "compacted the history, and may have deleted keys of the checks";
     }
-    return false;
+    return null;
   }
 
   #startProgram(): void {
