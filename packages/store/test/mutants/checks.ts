@@ -6,8 +6,8 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
   ...noticedBy(
     "disk/unmapped-reads",
     mutant("S3", "a change that a rollback has undone is read from an old table", "disk/split-database.ts", [
-      "drop its old tables.\n    await this.#unmapped.forget();",
-      "drop its old tables.",
+      "new LastPack();\n    await this.#unmapped.forget();",
+      "new LastPack();",
     ]),
   ),
   ...noticedBy(
