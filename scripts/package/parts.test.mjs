@@ -66,7 +66,8 @@ describe("the root's package.json", () => {
   const asLines = (entries) => [...new Set(entries.map((entry) => entry.join("@")))];
 
   it("has the libraries of the parts in their versions, and no others", () => {
-    expect(asLines(Object.entries(libraries))).to.have.members(asLines(outside("dependencies")));
+    const needed = [...outside("dependencies"), ...outside("optionalDependencies")];
+    expect(asLines(Object.entries(libraries))).to.have.members(asLines(needed));
   });
 
   it("bundles a library, and none with dependencies, which npm pack would leave behind", () => {

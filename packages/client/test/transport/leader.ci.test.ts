@@ -39,11 +39,11 @@ describe("finding the leader", () => {
     expect(leader.connected).to.equal(1);
   });
 
-  it("concurrent range reads are shared with a follower, and the leader serves those that it refuses", async () => {
+  it("concurrent long ranges are shared with a follower, and the leader serves those that it refuses", async () => {
     const { leader, followers } = await cluster(1);
     const [helper] = followers as [FakeNode];
-    const nothing = { entries: [], more: false, count: 0 };
-    for (const node of [leader, helper]) node.script = ({ requestId }) => rangeReply(requestId, 1, nothing);
+    const page = { entries: [], more: false, count: 1_000 };
+    for (const node of [leader, helper]) node.script = ({ requestId }) => rangeReply(requestId, 1, page);
     const client = await connected({ endpoints: [leader.address, helper.address] });
     const rangesAt = (node: FakeNode): number => node.requests.filter(({ op }) => op === Op.range).length;
     await until("there are two connections", () => leader.connected + helper.connected === 2);
@@ -57,6 +57,11 @@ describe("finding the leader", () => {
     helper.script = (request) => refusal(request, "UNAVAILABLE");
     await several();
     expect([rangesAt(leader), rangesAt(helper)]).to.deep.equal([10, 6]);
+    // After a short page, the leader keeps them all.
+    page.count = 0;
+    await client.getRange({ prefix: "a" });
+    await several();
+    expect([rangesAt(leader), rangesAt(helper)]).to.deep.equal([17, 6]);
   });
 
   it("the later pages of a range are all read from the leader, even if a follower served the first", async () => {
