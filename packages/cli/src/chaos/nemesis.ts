@@ -1,7 +1,7 @@
 import type { Random } from "@raftkv/node/internal/random";
 import type { Network } from "./network.js";
 
-/** What the faults need of a cluster of processes. */
+/** The faults act on a cluster of processes through this interface. */
 export interface Target {
   readonly names: readonly string[];
   readonly network: Network;

@@ -1,6 +1,6 @@
 import type { StruckFault } from "./nemesis.js";
 
-/** What a load knows about its writes. */
+/** A load reports its writes through this interface, so that their pauses can be measured. */
 export interface Load {
   /** The acknowledged writes, in the order of their answers. Each ended a gap that began at `sinceMs`. */
   readonly writes: { readonly startMs: number; readonly sinceMs: number; readonly endMs: number }[];
