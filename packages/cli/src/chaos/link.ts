@@ -13,6 +13,8 @@ export interface Quality {
   readonly bytesPerSecond: number | null;
 }
 
+export type Dial = (port: number, host?: string) => Socket;
+
 /** Counts how often data had to wait, because of a cut or because the link was slow. */
 export interface Held {
   cut: number;
@@ -136,9 +138,9 @@ export class Link {
   }
 
   /** Proxies an accepted connection to the target. */
-  take(inner: Socket): void {
+  take(inner: Socket, dial: Dial = connect): void {
     const [host, port] = this.#target.split(":");
-    const outer = connect(Number(port), host);
+    const outer = dial(Number(port), host);
     for (const socket of [inner, outer]) {
       socket.setNoDelay(true);
       socket.on("error", () => {});

@@ -1,12 +1,18 @@
 import type { Socket } from "node:net";
 import { Door, readSender } from "./door.js";
 import { CLEAR, Link } from "./link.js";
-import type { Direction, Held, Quality } from "./link.js";
+import type { Dial, Direction, Held, Quality } from "./link.js";
 
 /** A node's real listening addresses. */
 export interface Place {
   readonly client: string;
   readonly peer: string;
+}
+
+/** Ends the members' TLS at the proxy and begins it anew, because only the plain text says who calls. */
+export interface PeerTls {
+  readonly accept: (inner: Socket) => Socket;
+  readonly dial: Dial;
 }
 
 interface Node {
@@ -28,10 +34,12 @@ export class Network {
   /** The links, indexed by "caller callee". */
   readonly #peers = new Map<string, Link>();
   readonly #onStranger: (what: string) => void;
+  readonly #tls: PeerTls | undefined;
 
   /** @param onStranger is called when a peer connection does not identify a known node. */
-  constructor(onStranger: (what: string) => void) {
+  constructor(onStranger: (what: string) => void, tls?: PeerTls) {
     this.#onStranger = onStranger;
+    this.#tls = tls;
   }
 
   /** @param beside an existing node whose current network faults the new node inherits. */
@@ -41,7 +49,7 @@ export class Network {
       place,
       clients,
       clientDoor: await Door.open((inner) => clients.take(inner)),
-      peerDoor: await Door.open((inner) => this.#receive(inner, name)),
+      peerDoor: await Door.open((inner) => this.#receive(this.#tls?.accept(inner) ?? inner, name)),
     });
     if (beside === null) return;
     copy(this.#node(beside).clients, clients);
@@ -126,7 +134,7 @@ export class Network {
     readSender(inner, {
       onSender: (from) => {
         if (from === to || !this.has(from)) onStranger(`is of ${from}`);
-        else this.#peer(from, to).take(inner);
+        else this.#peer(from, to).take(inner, this.#tls?.dial);
       },
       onStranger,
     });

@@ -21,6 +21,8 @@ export interface RunArguments {
   readonly nodes: number;
   /** Whether the clients reach the cluster only through one address of haproxy. */
   readonly oneAddress?: boolean;
+  /** Whether the members use TLS with each other. */
+  readonly tls?: boolean;
   /** Whether the `queue` workload also has producers and workers of 0.3.0. */
   readonly released?: boolean;
   /** Whether the run goes on even if the machine is overloaded. */
@@ -112,13 +114,14 @@ export function commandOf(run: RunArguments): string {
     `FSM_SYNC_MODE=${syncMode()} npm run jepsen -- --time ${run.timeMs / 1000}s --workload ${names(run.workloads, ALL_WORKLOADS)} ` +
     `--nemesis ${names(run.nemeses, ALL_NEMESES)} --nodes ${run.nodes} --pause ${run.pauseMs} --floor ${run.floor} --seed ${run.seed}` +
     (run.oneAddress === true ? " --one-address" : "") +
+    (run.tls === true ? " --tls" : "") +
     (run.released === true ? " --released" : "")
   );
 }
 
 /** Returns an option that was typed without the two dashes before it, which npm turns into a variable. */
 export function takenByNpm(env: NodeJS.ProcessEnv): string | undefined {
-  const others = ["seed", "one-address", "released", "rounds", "mode", "control", "unordered"];
+  const others = ["seed", "one-address", "tls", "released", "rounds", "mode", "control", "unordered"];
   return [...Object.keys(TIMED), ...others].find((name) => `npm_config_${name.replace("-", "_")}` in env);
 }
 
@@ -143,6 +146,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
           type: "boolean",
           describe: "the clients reach the nodes only through haproxy, which deals connections in turn",
         })
+        .option("tls", { type: "boolean", describe: "the members use mutual TLS with each other" })
         .option("released", {
           type: "boolean",
           describe: "the queue and the locks also have clients of 0.3.0, built from git's history",
@@ -175,7 +179,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
           "Rounds of power cuts, which also take --seed:",
         )
         .implies({ mode: "rounds", control: "rounds", unordered: "rounds", dir: "rounds" })
-        .conflicts("rounds", [...Object.keys(TIMED), "one-address", "released"])
+        .conflicts("rounds", [...Object.keys(TIMED), "one-address", "tls", "released"])
         .epilogue(
           `Workloads:\n${listOf(WORKLOADS)}\n\nNemeses:\n${listOf(NEMESES)}\n  ${CHURN.padEnd(10)} small segments, caches and limits\n\n` +
             "Exit code 0: PASS. 1: FAIL, or UNDECIDED if the run could not judge. 2: a wrong option.\n" +
@@ -197,7 +201,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
           dir,
         });
       }
-      const { oneAddress = false, released = false } = given;
+      const { oneAddress = false, released = false, tls = false } = given;
       const valueOf = (name: keyof typeof TIMED): string => given[name] ?? TIMED[name];
       const nodes = parseNumber("nodes", valueOf("nodes"), 3, 5);
       if (nodes === 4) throw new Error("--nodes is 3 or 5");
@@ -217,6 +221,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments | Rou
         nemeses: isBusy ? [] : parseNemeses(valueOf("nemesis")),
         nodes,
         oneAddress,
+        tls,
         released,
         seed,
         pauseMs: parseNumber("pause", valueOf("pause"), 0, 10_000),

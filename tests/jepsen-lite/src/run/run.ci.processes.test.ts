@@ -59,6 +59,17 @@ describe("a run against real processes", function () {
     );
   });
 
+  it("replaces wiped members by copies of files under TLS, kills and compaction @long", async () => {
+    const lines: string[] = [];
+    const chosen = { workloads: ["register", "append"], nemeses: ["wipe", "kill", "churn"], tls: true };
+    const { verdict } = await run(
+      { ...chosen, timeMs: 60_000, seed: drawnSeed(), nodes: 3, isPatient: true, pauseMs: 20, floor: 0, out },
+      (line) => lines.push(line),
+    );
+    assert.isTrue(verdict.ok, lines.join("\n"));
+    assert.include(verdict.command, " --tls");
+  });
+
   it("lets a follower catch up that returns to a busy cluster with default settings @long", async () => {
     const lines: string[] = [];
     const chosen = { timeMs: TIME_MS, workloads: ["busy"], nemeses: [], seed: drawnSeed(), nodes: 3 };

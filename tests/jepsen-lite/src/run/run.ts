@@ -135,6 +135,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     disk,
     nodes,
     oneAddress: arguments_.oneAddress === true,
+    tls: arguments_.tls === true,
     shim,
     auto: withWipes,
     bare: isBusy,

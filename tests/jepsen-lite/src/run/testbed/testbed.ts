@@ -13,6 +13,7 @@ import type { CutOptions, Loss } from "@raftkv/power-loss/disk";
 import { MemberChanges } from "./member-changes.js";
 import { WallClocks } from "./wall-clocks.js";
 import { OneAddress } from "../network/one-address.js";
+import { PEER_TLS_SETTINGS, peerTls } from "../network/peer-tls.js";
 
 export interface TestbedOptions {
   readonly nodes: number;
@@ -21,6 +22,8 @@ export interface TestbedOptions {
   readonly env: NodeJS.ProcessEnv;
   /** Whether `endpoints` has only the address of haproxy. */
   readonly oneAddress?: boolean;
+  /** Whether the members use TLS with each other. */
+  readonly tls?: boolean;
   /** Whether the nodes run with `--auto`. */
   readonly auto?: boolean;
   /**
@@ -48,7 +51,7 @@ const MIB = 1024 * 1024;
  * membership, and reports any unexpected exit as a finding.
  */
 export class Testbed {
-  readonly network = new Network((stranger) => this.find(stranger));
+  readonly network: Network;
   readonly processes: NodeProcesses;
   readonly changes: MemberChanges;
   readonly clocks: WallClocks;
@@ -81,7 +84,8 @@ export class Testbed {
   readonly #small: SmallFileSystem | null;
   readonly #isBare: boolean;
 
-  private constructor({ bare = false, dir, disk, shim }: TestbedOptions, processes: NodeProcesses) {
+  private constructor({ bare = false, dir, disk, shim, tls }: TestbedOptions, processes: NodeProcesses) {
+    this.network = new Network((stranger) => this.find(stranger), tls === true ? peerTls() : undefined);
     this.clocks = new WallClocks(dir);
     this.#isBare = bare;
     this.#shim = shim;
@@ -108,7 +112,7 @@ export class Testbed {
       nodes,
       auto,
       dir: disk === null ? dir : join(disk.path, "nodes"),
-      env,
+      env: options.tls === true ? { ...env, ...PEER_TLS_SETTINGS } : env,
       envOf: (name) => ({
         ...its()
           .#disks.get(name)
