@@ -18,7 +18,7 @@ export interface Headline {
   readonly values: (isSide: IsSide) => readonly number[] | undefined;
 }
 
-function headlines({ failover, heavy, light, returning, sustained }: PageResults): Headline[] {
+function headlines({ failover, heavy, large, light, returning, sustained }: PageResults): Headline[] {
   const under = (load: Load, isSide: IsSide): Measurement[] =>
     sustained?.measurements.filter(({ side, workload }) => workload === load && isSide(side)) ?? [];
   const rateOf = (title: string, load: Load): Headline => ({
@@ -33,19 +33,33 @@ function headlines({ failover, heavy, light, returning, sustained }: PageResults
     better: "lower",
     values,
   });
+  // Our own client is left out, so that one client loads both stores.
+  const byTurns = (name: string, isSide: IsSide): Measurement[] =>
+    heavy?.measurements.filter(
+      ({ side, workload }) => workload === name && side !== "raftkv" && isSide(side),
+    ) ?? [];
   return [
     rateOf("puts of 256 bytes", "small"),
     rateOf("puts of 16 KiB", "large"),
     rateOf("linearizable gets", "gets"),
+    {
+      title: "ranges of 100 keys",
+      unit: "/s",
+      better: "higher",
+      values: (isSide) => byTurns("range-100", isSide).map(({ perSecond }) => perSecond),
+    },
     // The stores are close here, so only rounds by turns can tell them apart.
-    cost("a lone put", " ms", (isSide) =>
-      heavy?.measurements
-        .filter(({ side, workload }) => workload === "put-1" && side !== "raftkv" && isSide(side))
-        .map((one) => percentile(one, 50) / 1_000),
-    ),
+    cost("a lone put", " ms", (isSide) => byTurns("put-1", isSide).map((one) => percentile(one, 50) / 1_000)),
     cost("pause after a killed leader", " ms", (isSide) =>
       failover?.trials.flatMap(({ harm, outage, side }) =>
         harm === "kill" && isSide(side) ? outage.gapMicros / 1_000 : [],
+      ),
+    ),
+    cost("replacing a member with a million keys", " s", (isSide) =>
+      large?.samples.flatMap(({ figures, keys, title }) =>
+        keys === 1_000_000 && isSide(title.startsWith("etcd") ? "etcd" : "raftkv")
+          ? (figures.replace ?? [])
+          : [],
       ),
     ),
     cost("a returned member catches up", " s", (isSide) =>
