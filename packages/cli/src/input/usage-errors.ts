@@ -62,6 +62,7 @@ function hintFor(command: string, unknown: string): string | null {
   const hasPositional = unknown.split(", ").some((argument) => !argument.startsWith("-"));
   if (command === "raftkv lock" && hasPositional)
     return "; COMMAND goes after --: raftkv lock NAME -- COMMAND…";
+  if (command === "raftkv chaos" && hasPositional) return "; COMMAND goes after --: raftkv chaos -- COMMAND…";
   if (command === "raftkv register" && hasPositional)
     return "; COMMAND goes after --: raftkv register KEY VALUE -- COMMAND…";
   if (/^raftkv config (?:watch|run)$/.test(command) && hasPositional)
