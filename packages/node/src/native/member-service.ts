@@ -70,7 +70,7 @@ export class MemberService {
         verifier === null
           ? members.change(change, requester)
           : refuse(
-              `${change.name} cannot be spared until ${verifier} has verified its store: wait, or use --force`,
+              `${change.name} cannot be spared until ${verifier} reports a verified store: wait, or use --force`,
             ),
       (error: Error) => refuse(error.message),
     );

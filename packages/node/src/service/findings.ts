@@ -105,7 +105,7 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
   if (status.unverified)
     yield {
       ...headline(name, "warn", "verifying", "is verifying its store"),
-      reason: "it serves and votes, but is not yet known to hold an intact copy of the data",
+      reason: "it is not yet known to hold an intact copy of the data",
       advice: "Wait for that before you replace or remove another member.",
     };
 }

@@ -26,6 +26,8 @@ import type { MemberVitals, Vitals } from "./vitals.js";
 
 /** How long to wait for a member's response. */
 const ANSWER_TIMEOUT_MS = 400;
+/** A late report refuses a removal, so a distant or busy member gets this long for that one. */
+const REMOVAL_TIMEOUT_MS = 2_000;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
 
@@ -69,14 +71,14 @@ export class VitalsExchange {
   }
 
   /** Returns every member's vitals, this node's first, with the activity of the last `seconds`. */
-  gather(seconds: number): Promise<MemberVitals[]> {
+  gather(seconds: number, timeoutMs = ANSWER_TIMEOUT_MS): Promise<MemberVitals[]> {
     const { members, record } = this.#options.formation;
     const others = members.filter(({ name }) => name !== record.name);
     const wholeSeconds = Math.min(Math.max(0, Math.ceil(seconds) || 0), Number.MAX_SAFE_INTEGER);
     const askedMs = Date.now();
     return Promise.all([
       this.#ownReport(wholeSeconds).then((report) => this.#toMemberVitals(record.name, report, askedMs)),
-      ...others.map((member) => this.#ask(member, wholeSeconds)),
+      ...others.map((member) => this.#ask(member, wholeSeconds, timeoutMs)),
     ]);
   }
 
@@ -99,7 +101,7 @@ export class VitalsExchange {
    * @param running the other members with data that answer the leader. One whose report is late may be verifying.
    */
   async verifierAwaitedBy(name: string, running: readonly string[]): Promise<string | null> {
-    const all = await this.gather(0);
+    const all = await this.gather(0, REMOVAL_TIMEOUT_MS);
     const own = statusesOf(all).find((status) => status.name === name);
     if (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })) return null;
     const answers = all.filter((answer) => answer.name !== name);
@@ -158,7 +160,11 @@ export class VitalsExchange {
       });
   }
 
-  async #ask({ name, serverId: id }: MemberRecord, seconds: number): Promise<MemberVitals> {
+  async #ask(
+    { name, serverId: id }: MemberRecord,
+    seconds: number,
+    timeoutMs?: number,
+  ): Promise<MemberVitals> {
     const { peers } = this.#options;
     const logFormat = id === null ? null : peers.logFormatOf(serverId(id));
     if (id === null || logFormat === null)
@@ -166,7 +172,7 @@ export class VitalsExchange {
     // 0.1.0 and 0.2.0 would close the connection on receiving the request (F10).
     if (logFormat < CALENDAR_FORMAT) return { name, state: "older" };
     const askedMs = Date.now();
-    const report = await this.#poll(serverId(id), { kind: "vitalsRequest", seconds }, parseReport);
+    const report = await this.#poll(serverId(id), { kind: "vitalsRequest", seconds }, parseReport, timeoutMs);
     return report === null ? { name, state: "late" } : this.#toMemberVitals(name, report, askedMs);
   }
 
@@ -177,10 +183,11 @@ export class VitalsExchange {
       | { readonly kind: "vitalsRequest"; readonly seconds: number }
       | { readonly kind: "clientsRequest" | "holdersRequest" },
     parse: (json: string) => Answer,
+    timeoutMs = ANSWER_TIMEOUT_MS,
   ): Promise<Answer | null> {
     const poll = (this.#lastPoll += 1);
     const answer = await new Promise<Answer | null>((resolve) => {
-      const timer = setTimeout(() => resolve(null), ANSWER_TIMEOUT_MS);
+      const timer = setTimeout(() => resolve(null), timeoutMs);
       this.#pendingPolls.set(poll, (json) => {
         resolve(parse(json));
         clearTimeout(timer);

@@ -101,7 +101,7 @@ describe("a snapshot that copies files (S22)", () => {
       await cluster.start(third);
       const client = await cluster.connect();
       const refusal = await failure(client.members.remove(first, { timeoutMs: 1_000 }));
-      expect(refusal.message).to.include(`until ${second} has verified its store`);
+      expect(refusal.message).to.include(`until ${second} reports a verified store`);
       expect(await cluster.metric(third, "raftkv_snapshots_received_total")).to.equal(1);
       expect(senders).to.deep.equal([first]);
       disk.remove = remove;
@@ -109,6 +109,20 @@ describe("a snapshot that copies files (S22)", () => {
       await cluster.start(second);
       await expectWhole(cluster);
       expect(verified).to.deep.equal([second, second]);
+    }));
+
+  it("is reported as unverified without a break, from before its installation until its verification", () =>
+    simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
+      const [receiver = ""] = cluster.others(sender);
+      await leaveBehind(cluster, receiver);
+      const installed = whoSays(cluster, /info: installed a snapshot/);
+      cluster.machine(receiver).disk.syncMs = 100;
+      cluster.launch(receiver);
+      await until("the files have arrived", () => isMarked(cluster, receiver), { everyMs: 20 });
+      expect(installed).to.deep.equal([]);
+      const isOver = async (): Promise<boolean> => (await cluster.status(receiver))?.unverified !== true;
+      await until("the report ends", isOver, { everyMs: 20 });
+      expect([isMarked(cluster, receiver), installed]).to.deep.equal([false, [receiver]]);
     }));
 
   it("makes its damaged sender heal, also if that was down while the receiver healed", () =>
