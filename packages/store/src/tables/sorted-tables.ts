@@ -379,8 +379,8 @@ export class SortedTables implements Records {
    */
   async #pause(newest: Table | null, isForScans: boolean): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);
-    // Scans waste more time during a rest than their merge would take.
-    await (restMs > 0 && !isForScans ? briefPause(restMs) : nextTurn());
+    // Scans waste more time during a long rest than their merge would take. Without any, each turn of a put would wait.
+    await (restMs > 0 ? briefPause(isForScans ? 1 : restMs) : nextTurn());
     if (this.#tables[0] !== newest) await this.#merge(newest);
     return !this.#isStopped;
   }

@@ -13,7 +13,8 @@
 //    fill its `share` of the requests. The bound shrinks while a smaller client is active. It shrinks further just
 //    before a light one is expected (`ActiveClients`), and while background work is overdue. Beside a smaller client,
 //    their large reads also run one by one, long scans apart.
-// 3. A large value or reply waits if an expected light request would run into it (`Anticipation`).
+// 3. A large value or reply waits if an expected light request would run into it (`Anticipation`). For a
+//    follower's reads, the leader's entries count as such requests.
 // 4. A turn that has read `TURN_COST` pauses the fast sockets. One that has made as much in replies begins no large read.
 //
 // Waiting work is looked at again when other work ends, when a turn ends, and on a timer, because no event shows that
@@ -97,6 +98,9 @@ export class Scheduler {
   readonly #clients = new ActiveClients();
   /** This stands for the light clients of all other members, since all writes share the leader's log. */
   readonly #remoteClient = new Activity();
+  /** A follower cannot see who writes, so its large reads treat the leader's entries as a light client's requests. */
+  readonly #leaders = new ActiveClients();
+  readonly #leader = new Activity();
   readonly #anticipations = { payloads: new Anticipation(), reads: new Anticipation() };
   /** The number of this turn, and what it has cost so far. */
   #turn = 1;
@@ -143,6 +147,7 @@ export class Scheduler {
   /** Brings what the queries say of the smaller clients up to date. */
   refresh(): void {
     this.#clients.refresh();
+    this.#leaders.refresh();
   }
 
   /** Notes a request of a client that has lately asked for `demand` at once. */
@@ -171,12 +176,20 @@ export class Scheduler {
     else this.#clients.idle(this.#remoteClient, Infinity);
   }
 
+  /** Notes that this follower has applied entries. */
+  followed(): void {
+    const nowMs = performance.now();
+    this.#leaders.asked(this.#leader, LIGHT_COST, nowMs);
+    this.#leaders.idle(this.#leader, nowMs);
+    if (!this.reads.isEmpty) this.#wantTurnEnd();
+  }
+
   /** Notes the end of a large job, which earns its queue the right to wait for light clients (rule 3). */
   largeJobEnded(queue: YieldingQueue, beganMs: number): void {
     this.refresh();
     const idleMs = queue === "payloads" ? this.#commitMs() : 0;
     const tookMs = Math.max(0, performance.now() - beganMs - idleMs);
-    this.#anticipations[queue].jobEnded(tookMs, this.#clients.dueMs);
+    this.#anticipations[queue].jobEnded(tookMs, this.#dueMsFor(queue));
   }
 
   /** Runs a large read, which must not reject. */
@@ -242,8 +255,16 @@ export class Scheduler {
   /** Heavy reads that ran side by side would take all places, and a smaller client's read would wait for one to end. */
   get #hasRoomForRead(): boolean {
     const { heavyReads, queuedSmallReads } = this.#totals;
-    const isOneByOne = queuedSmallReads === 0 && this.#clients.leastDemand < Infinity;
+    const isOneByOne = queuedSmallReads === 0 && this.#hasSmallerClients;
     return this.hasCapacityForRead && !(isOneByOne && heavyReads > 0);
+  }
+
+  get #hasSmallerClients(): boolean {
+    return Math.min(this.#clients.leastDemand, this.#leaders.leastDemand) < Infinity;
+  }
+
+  #dueMsFor(queue: YieldingQueue): number {
+    return Math.min(this.#clients.dueMs, queue === "reads" ? this.#leaders.dueMs : Infinity);
   }
 
   /** Returns a queue whose jobs wait for room, and then for the light request that they would be in the way of. */
@@ -252,7 +273,7 @@ export class Scheduler {
       // The expected request may itself be waiting among the reads.
       name === "reads" && this.#totals.queuedSmallReads > 0
         ? 0
-        : this.#anticipations[name].yieldMs(this.#clients.dueMs, queue.dueSinceMs);
+        : this.#anticipations[name].yieldMs(this.#dueMsFor(name), queue.dueSinceMs);
     const queue: FairQueue = new FairQueue({
       before: () => this.refresh(),
       hasCapacity: () => hasRoom() && yieldMs() === 0,
@@ -269,7 +290,7 @@ export class Scheduler {
   /** Sets the timer for the end of a yield. If `yieldMs` is 0, the queue waits for the smaller clients to fall silent. */
   #retryLater(queue: FairQueue, yieldMs: number): void {
     if (queue.isEmpty) return;
-    if (yieldMs === 0 && (this.#retry !== null || this.#clients.leastDemand === Infinity)) return;
+    if (yieldMs === 0 && (this.#retry !== null || !this.#hasSmallerClients)) return;
     const waitMs = Math.min(yieldMs || Infinity, ACTIVE_MS_MIN);
     const atMs = performance.now() + waitMs;
     if (this.#retry !== null && this.#retry.atMs < atMs + 1) return;

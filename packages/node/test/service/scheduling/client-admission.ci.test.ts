@@ -407,6 +407,18 @@ describe("a client's admission (C5, C7)", () => {
       expect((await yielding(client)).reads).to.have.length(0);
     });
 
+    it("gives way on a follower while entries keep arriving, although it sees no light client", async () => {
+      const { client, scheduler } = node();
+      const [poller] = (await pollers(client, 1)) as [Client];
+      clock.pass(200);
+      poller.read(2);
+      for (let entries = 0; entries < 2; entries += 1, clock.pass(1)) scheduler.followed();
+      await poller.reply(1024 * KIB);
+      expect(poller.reads).to.have.length(0);
+      clock.pass(4);
+      expect(poller.reads).to.have.length(1);
+    });
+
     it("takes a client for heavy by the keys that it visits, however small its replies are", async () => {
       const counter = node().client().read();
       for (const { read } of counter.reads) read.scanSteps = 40;
