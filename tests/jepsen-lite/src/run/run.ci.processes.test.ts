@@ -1,5 +1,5 @@
 import { assert } from "chai";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { byTier, seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
@@ -61,13 +61,34 @@ describe("a run against real processes", function () {
 
   it("replaces wiped members by copies of files under TLS, kills and compaction @long", async () => {
     const lines: string[] = [];
+    const own = join(out, "tls");
+    let logs = "";
     const chosen = { workloads: ["register", "append"], nemeses: ["wipe", "kill", "churn"], tls: true };
-    const { verdict } = await run(
-      { ...chosen, timeMs: 60_000, seed: drawnSeed(), nodes: 3, isPatient: true, pauseMs: 20, floor: 0, out },
-      (line) => lines.push(line),
+    const { dir, verdict } = await run(
+      {
+        ...chosen,
+        timeMs: 60_000,
+        seed: drawnSeed(),
+        nodes: 3,
+        isPatient: true,
+        pauseMs: 20,
+        floor: 0,
+        out: own,
+      },
+      (line) => {
+        lines.push(line);
+        // A run that passes deletes its logs.
+        if (!line.includes("ending the load")) return;
+        const files = readdirSync(own, { recursive: true, encoding: "utf8" }).filter((file) =>
+          /n\d+\.log$/.test(file),
+        );
+        logs = files.map((file) => readFileSync(join(own, file), "utf8")).join("");
+      },
     );
     assert.isTrue(verdict.ok, lines.join("\n"));
-    assert.include(verdict.command, " --tls");
+    for (const event of [", as files", "verified the store's files", "compacted the log"])
+      assert.isTrue(logs.includes(event), `${event}\n${lines.join("\n")}`);
+    assert.include(readFileSync(join(dir, "results.json"), "utf8"), "RAFTKV_PEER_CERT_FILE");
   });
 
   it("lets a follower catch up that returns to a busy cluster with default settings @long", async () => {

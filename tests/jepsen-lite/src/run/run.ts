@@ -5,6 +5,7 @@ import { playFaults, LOOK_EVERY_MS, Pauses, at } from "@raftkv/cli/internal/chao
 import type { StruckFault } from "@raftkv/cli/internal/chaos";
 import { Random, until } from "@raftkv/kit";
 import type { ReportFault } from "../report/run-report.js";
+import { PEER_TLS_SETTINGS } from "./network/peer-tls.js";
 import { Testbed } from "./testbed/testbed.js";
 import { compileShim } from "@raftkv/power-loss/compile";
 import { mountSmallFileSystem } from "@raftkv/kit/harness/small-file-system";
@@ -17,7 +18,7 @@ import { DEFAULTS, nodeSettings } from "./testbed/knobs.js";
 import { RunLimit, within } from "./limit.js";
 import type { Library } from "./load.js";
 import { Load } from "./load.js";
-import { twoLeaders } from "./verdict/logs.js";
+import { damagedStores, twoLeaders } from "./verdict/logs.js";
 import { collectNotices } from "./verdict/notices.js";
 import { measureStarvation, whyHopeless } from "./verdict/overload.js";
 import { CHURN, syncMode } from "./options.js";
@@ -106,6 +107,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const settings = {
     FSM_SYNC_MODE: syncMode(),
     ...(isBusy ? DEFAULTS : nodeSettings(wanted, settingsRandom)),
+    ...(arguments_.tls === true ? PEER_TLS_SETTINGS : {}),
   };
   const planned = isBusy
     ? [{ nemesis: absence, startMs: 2_000, lastsMs: 0, random: random.fork() }]
@@ -235,10 +237,11 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     hashes = await wait(() => "the replicas' hashes", compare(cluster, findings));
   } catch (error) {
     // A wait that runs out on a starved machine shows nothing. What the nodes and the load did wrong is found below.
-    if (!cluster.broken.aborted && !isChecking)
+    if (!cluster.broken.aborted && !isChecking && load.failure === null)
       giveUpIfStarved(`the run was broken off (${(error as Error).message})`);
     if (limit.hopeless === null || (isChecking && (error as Error).message !== limit.hopeless))
       findings.push(...tellError(error as Error));
+    else if (load.failure !== null) findings.push(...tellError(load.failure));
   } finally {
     clearInterval(overdue);
     clearInterval(looking);
@@ -252,6 +255,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     await within(CLOSE_MS_MAX, () => "the nodes to end", cluster.close()).catch(tellIt);
     endNotices?.();
     findings.push(...twoLeaders(join(dir, NODES)));
+    if (withWipes && !withDamage) findings.push(...damagedStores(join(dir, NODES)));
     if (disk !== null) {
       // Copy the data to its usual place, so that a failure can be investigated.
       cluster.emptyDisk();

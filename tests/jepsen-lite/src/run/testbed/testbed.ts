@@ -13,7 +13,7 @@ import type { CutOptions, Loss } from "@raftkv/power-loss/disk";
 import { MemberChanges } from "./member-changes.js";
 import { WallClocks } from "./wall-clocks.js";
 import { OneAddress } from "../network/one-address.js";
-import { PEER_TLS_SETTINGS, peerTls } from "../network/peer-tls.js";
+import { peerTls } from "../network/peer-tls.js";
 
 export interface TestbedOptions {
   readonly nodes: number;
@@ -22,7 +22,7 @@ export interface TestbedOptions {
   readonly env: NodeJS.ProcessEnv;
   /** Whether `endpoints` has only the address of haproxy. */
   readonly oneAddress?: boolean;
-  /** Whether the members use TLS with each other. */
+  /** Whether `env` makes the members use TLS with each other. */
   readonly tls?: boolean;
   /** Whether the nodes run with `--auto`. */
   readonly auto?: boolean;
@@ -112,7 +112,7 @@ export class Testbed {
       nodes,
       auto,
       dir: disk === null ? dir : join(disk.path, "nodes"),
-      env: options.tls === true ? { ...env, ...PEER_TLS_SETTINGS } : env,
+      env,
       envOf: (name) => ({
         ...its()
           .#disks.get(name)

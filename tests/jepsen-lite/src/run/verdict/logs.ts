@@ -2,6 +2,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
 const LEADS = /"msg":"leader in term (\d+),/g;
+const STOPS = /"msg":"this node has stopped serving: (.*)"}$/m;
 
 /** Searches the nodes' logs for two leaders in one term (R1), which clients might never notice. */
 export function twoLeaders(dir: string): string[] {
@@ -15,4 +16,14 @@ export function twoLeaders(dir: string): string[] {
     }
   }
   return [...findings];
+}
+
+/** Searches the nodes' logs for damaged stores, which a healing hides from the clients (S12). */
+export function damagedStores(dir: string): string[] {
+  return readdirSync(dir)
+    .filter((name) => name.endsWith(".log"))
+    .flatMap((file) => {
+      const reason = STOPS.exec(readFileSync(join(dir, file), "utf8"))?.[1];
+      return reason === undefined ? [] : `${file} reports a damaged store: ${reason}`;
+    });
 }
