@@ -51,8 +51,9 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
   const versions = sides.map((side) => ({ title: side.title, version: side.version() }));
   const path = await saveResults(outDirectory, "returning", { ...origin, sides: versions, runs });
   process.stdout.write(`${plainTable(returningTable(runs))}\n${path} has the puts over time.\n`);
-  // A member of etcd that never catches up is a figure, and no failure of the run.
-  const isBack = ({ caughtUpSeconds, side }: Run): boolean => side === "etcd" || caughtUpSeconds !== null;
+  // etcd copies all of its stored keys, which can outlast that scene. This is a figure, and no failure of the run.
+  const isBack = ({ caughtUpSeconds, scene, side }: Run): boolean =>
+    caughtUpSeconds !== null || (side === "etcd" && scene === "stored");
   return runs.length > 0 && runs.every(isBack) ? 0 : EXIT_FAILED;
 }
 
