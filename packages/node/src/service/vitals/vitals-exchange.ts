@@ -26,7 +26,7 @@ import type { MemberVitals, Vitals } from "./vitals.js";
 
 /** How long to wait for a member's response. */
 const ANSWER_TIMEOUT_MS = 400;
-/** A late report refuses a removal, so a distant or busy member gets this long for that one. */
+/** A late report refuses a removal, so a distant or busy member gets a second poll of this length. */
 const REMOVAL_TIMEOUT_MS = 2_000;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
@@ -101,15 +101,9 @@ export class VitalsExchange {
    * @param running the other members with data that answer the leader. One whose report is late may be verifying.
    */
   async verifierAwaitedBy(name: string, running: readonly string[]): Promise<string | null> {
-    const all = await this.gather(0, REMOVAL_TIMEOUT_MS);
-    const own = statusesOf(all).find((status) => status.name === name);
-    if (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })) return null;
-    const answers = all.filter((answer) => answer.name !== name);
-    const verified = statusesOf(answers).filter(hasVerifiedStore).length;
-    if (verified >= 2) return null;
-    const awaited =
-      statusesOf(answers).find(({ healing, unverified }) => unverified || (healing && verified === 0)) ??
-      answers.find((answer) => answer.state === "late" && running.includes(answer.name));
+    let awaited = verifierAmong(await this.gather(0), name, running);
+    if (awaited?.isLate === true)
+      awaited = verifierAmong(await this.gather(0, REMOVAL_TIMEOUT_MS), name, running);
     return awaited?.name ?? null;
   }
 
@@ -268,6 +262,23 @@ function parseHolders(json: string): HoldersReport | null {
   return Array.isArray(report?.holders) && Array.isArray(report.nearLimits)
     ? (report as HoldersReport)
     : null;
+}
+
+function verifierAmong(
+  all: readonly MemberVitals[],
+  name: string,
+  running: readonly string[],
+): { readonly name: string; readonly isLate: boolean } | null {
+  const own = statusesOf(all).find((status) => status.name === name);
+  if (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })) return null;
+  const answers = all.filter((answer) => answer.name !== name);
+  const statuses = statusesOf(answers);
+  const verified = statuses.filter(hasVerifiedStore).length;
+  if (verified >= 2) return null;
+  const busy = statuses.find(({ healing, unverified }) => unverified || (healing && verified === 0));
+  if (busy !== undefined) return { name: busy.name, isLate: false };
+  const late = answers.find((answer) => answer.state === "late" && running.includes(answer.name));
+  return late === undefined ? null : { name: late.name, isLate: true };
 }
 
 function statusesOf(answers: readonly MemberVitals[]): Vitals["status"][] {

@@ -125,6 +125,20 @@ describe("a snapshot that copies files (S22)", () => {
       expect([isMarked(cluster, receiver), installed]).to.deep.equal([false, [receiver]]);
     }));
 
+  it("keeps no member from leaving because another one's report takes a second", () =>
+    simulate({ settings: SETTINGS }, async (cluster, { name: leader }) => {
+      const [distant = "", leaving = ""] = cluster.others(leader);
+      const client = await cluster.connect();
+      cluster.world.network.impair({
+        from: cluster.machine(distant),
+        to: cluster.machine(leader),
+        lane: "snapshot",
+        delayMs: 1_000,
+      });
+      await client.members.remove(leaving);
+      expect((await client.members.list()).map(({ name }) => name)).to.have.members([leader, distant]);
+    }));
+
   it("makes its damaged sender heal, also if that was down while the receiver healed", () =>
     simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
       const [receiver = ""] = cluster.others(sender);
