@@ -157,7 +157,7 @@ export class Frontend {
     };
     const dispatcher = new NativeDispatcher({
       isDrill: formation.record.isDrill === true,
-      verifierAwaitedBy: (name, running) => this.vitals.verifierAwaitedBy(name, running),
+      verifierAwaitedBy: (name, receivers) => this.vitals.verifierAwaitedBy(name, receivers),
       ...sharedOptions,
       commandLimits: commandLimits(options),
       identity: () => ({

@@ -126,6 +126,14 @@ export class Members {
     return membersOf(this.#view(), raft.status().leader);
   }
 
+  /** Returns the running members with data that need a snapshot. Only the leader knows them. */
+  snapshotReceivers(): string[] {
+    const view = this.#view();
+    return view.directory.members.flatMap(({ id, name, witness }) =>
+      id !== null && !witness && view.isAlive(id) && view.progressOf(id)?.state === "snapshot" ? name : [],
+    );
+  }
+
   /** Lists the members once the leader's configuration is committed. An uncommitted one may be truncated (R21). */
   listCommitted(requester: MembersRequester): void {
     this.#listRequesters.push(requester);

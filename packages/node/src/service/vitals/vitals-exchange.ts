@@ -26,7 +26,7 @@ import type { MemberVitals, Vitals } from "./vitals.js";
 
 /** How long to wait for a member's response. */
 const ANSWER_TIMEOUT_MS = 400;
-/** A late report refuses a removal, so a distant or busy member gets a second poll of this length. */
+/** A late report may show the spare store that a removal needs, so a distant or busy member gets a second poll of this length. */
 const REMOVAL_TIMEOUT_MS = 2_000;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
@@ -98,13 +98,14 @@ export class VitalsExchange {
   /**
    * Returns a member whose store must be verified before `name` is removed, or null (S22). Two verified stores must
    * remain beside a copy, because one of them may be its source, and one beside a store that is healing.
-   * @param running the other members with data that answer the leader. One whose report is late may be verifying.
+   * @param receivers the members that need the leader's snapshot, and may not know yet that it is a copy.
    */
-  async verifierAwaitedBy(name: string, running: readonly string[]): Promise<string | null> {
-    let awaited = verifierAmong(await this.gather(0), name, running);
-    if (awaited?.isLate === true)
-      awaited = verifierAmong(await this.gather(0, REMOVAL_TIMEOUT_MS), name, running);
-    return awaited?.name ?? null;
+  async verifierAwaitedBy(name: string, receivers: readonly string[]): Promise<string | null> {
+    const answers = await this.gather(0);
+    const awaited = verifierAmong(answers, name, receivers);
+    const mayBeSpare = answers.some((answer) => answer.state === "late" && !receivers.includes(answer.name));
+    if (awaited === null || !mayBeSpare) return awaited;
+    return verifierAmong(await this.gather(0, REMOVAL_TIMEOUT_MS), name, receivers);
   }
 
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */
@@ -267,18 +268,15 @@ function parseHolders(json: string): HoldersReport | null {
 function verifierAmong(
   all: readonly MemberVitals[],
   name: string,
-  running: readonly string[],
-): { readonly name: string; readonly isLate: boolean } | null {
+  receivers: readonly string[],
+): string | null {
   const own = statusesOf(all).find((status) => status.name === name);
   if (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })) return null;
-  const answers = all.filter((answer) => answer.name !== name);
-  const statuses = statusesOf(answers);
-  const verified = statuses.filter(hasVerifiedStore).length;
+  const others = statusesOf(all).filter((status) => status.name !== name && !receivers.includes(status.name));
+  const verified = others.filter(hasVerifiedStore).length;
   if (verified >= 2) return null;
-  const busy = statuses.find(({ healing, unverified }) => unverified || (healing && verified === 0));
-  if (busy !== undefined) return { name: busy.name, isLate: false };
-  const late = answers.find((answer) => answer.state === "late" && running.includes(answer.name));
-  return late === undefined ? null : { name: late.name, isLate: true };
+  const busy = others.find(({ healing, unverified }) => unverified || (healing && verified === 0));
+  return busy?.name ?? receivers.find((receiver) => receiver !== name) ?? null;
 }
 
 function statusesOf(answers: readonly MemberVitals[]): Vitals["status"][] {

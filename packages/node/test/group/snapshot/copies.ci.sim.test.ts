@@ -125,19 +125,58 @@ describe("a snapshot that copies files (S22)", () => {
       expect([isMarked(cluster, receiver), installed]).to.deep.equal([false, [receiver]]);
     }));
 
-  it("keeps no member from leaving because another one's report takes a second", () =>
+  it("keeps no member from leaving merely because another one's report is late", () =>
     simulate({ settings: SETTINGS }, async (cluster, { name: leader }) => {
-      const [distant = "", leaving = ""] = cluster.others(leader);
+      const [silent = "", leaving = ""] = cluster.others(leader);
       const client = await cluster.connect();
-      cluster.world.network.impair({
-        from: cluster.machine(distant),
-        to: cluster.machine(leader),
-        lane: "snapshot",
-        delayMs: 1_000,
-      });
+      cluster.cut(silent, leader, "snapshot");
       await client.members.remove(leaving);
-      expect((await client.members.list()).map(({ name }) => name)).to.have.members([leader, distant]);
+      expect((await client.members.list()).map(({ name }) => name)).to.have.members([leader, silent]);
     }));
+
+  it("keeps a member from leaving before its first file, unless a distant one has a spare store", () =>
+    simulate({ nodes: 4, settings: SETTINGS }, async (cluster, { name: leader }) => {
+      const [receiver = "", distant = "", leaving = ""] = cluster.others(leader);
+      await leaveBehind(cluster, receiver);
+      const [from, to] = [cluster.machine(distant), cluster.machine(leader)];
+      cluster.cut(receiver, leader, "snapshot");
+      cluster.world.network.impair({ from, to, lane: "snapshot", delayMs: 1_000 });
+      cluster.launch(receiver);
+      const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
+      await until("the receiver answers the leader", async () =>
+        (await client.members.list()).some(({ alive, name }) => name === receiver && alive),
+      );
+      await client.members.remove(leaving);
+      await failure(client.members.remove(distant, { timeoutMs: 5_000 }));
+      expect((await client.members.list()).map(({ name }) => name)).to.include(distant);
+    }));
+
+  it("is reported while it stands still, until appends have made it needless", () => {
+    const settings = { ...SETTINGS, snapshotBytesPerSecond: 65_536, snapshotIdleMs: 3_000 };
+    return simulate({ settings }, async (cluster, { name: sender }) => {
+      const [receiver = "", other = ""] = cluster.others(sender);
+      cluster.configure(other, { logKeepEntries: 100_000 });
+      await cluster.stop(other);
+      await cluster.start(other);
+      const { lastIndex } = await cluster.settled();
+      await cluster.stop(receiver);
+      await until("the sender's log begins after the receiver's", async () => {
+        await putMany(cluster, 100, 1_200);
+        return (await cluster.metric(sender, "raftkv_raft_first_index")) > lastIndex + 1;
+      });
+      cluster.launch(receiver);
+      const isReported = async () => (await cluster.status(receiver))?.unverified === true;
+      await until("the files are on their way", isReported, { everyMs: 1 });
+      cluster.cut(sender, receiver, "snapshot");
+      await pause(4_000);
+      expect(await isReported()).to.equal(true);
+      await (await cluster.connect()).members.transferLeadership({ to: other });
+      const revision = await putMany(cluster, 1);
+      await until("it has caught up", async () => (await cluster.status(receiver)).revision === revision);
+      expect(await isReported()).to.equal(false);
+      expect(await cluster.metric(receiver, "raftkv_snapshots_received_total")).to.equal(0);
+    });
+  });
 
   it("makes its damaged sender heal, also if that was down while the receiver healed", () =>
     simulate({ settings: SETTINGS }, async (cluster, { name: sender }) => {
