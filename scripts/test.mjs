@@ -70,7 +70,9 @@ function progressOf(files) {
   const startMs = performance.now();
   let [shownMs, told] = [startMs, 0];
   return (done, { passed, failed }) => {
-    while (told < failed.length) console.log(`  FAILED: ${failed[told++].title}`);
+    for (const { title, error } of failed.slice(told))
+      console.log(`  FAILED: ${title}\n    ${error.split("\n")[0]}`);
+    told = failed.length;
     if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
     shownMs = performance.now();
     const seconds = Math.round((shownMs - startMs) / 1000);
