@@ -149,11 +149,13 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     const found = await readValues(good);
     const wrongKeys = [...ALL_KEYS, "shop/k/mended"].filter((key) => found.get(key) !== wanted.get(key));
     expect(wrongKeys.slice(0, 10)).to.deep.equal([]);
-    await until(
-      "each job has counted once",
-      async () => (await good.get("shop/sent"))?.text() === `${rounds}`,
-    );
+    // The worker's backlog grows with the time that the revert took, so each job gets a wait of its own.
+    const sent = async (): Promise<number> => Number((await good.get("shop/sent"))?.text() ?? 0);
+    for (let count = await sent(); count < rounds; count = await sent())
+      await until(`more than ${count} of ${rounds} jobs have counted`, async () => (await sent()) > count);
     await traffic.worker.close();
+    expect(await sent()).to.equal(rounds);
+    expect(await good.namespace("shop/").queue("mail").counts()).to.include({ waiting: 0, active: 0 });
     expect((await good.namespace("shop/").queue("idle").counts()).waiting).to.equal(rounds);
 
     // A revert beyond the user's permissions changes nothing and reveals nothing.

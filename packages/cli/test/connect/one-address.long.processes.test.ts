@@ -89,7 +89,13 @@ async function allCommands(): Promise<string[]> {
 // These are the stages of the first test. A Tour runs command lines, and remembers which commands it has run.
 
 async function inspectCluster(tour: Tour): Promise<void> {
-  await tour.must("health", /(n\d .* yes +yes [^]*){3}was asked through/);
+  // A node gives its probe's read only a second, which a busy machine can miss.
+  const health = await until("every node is ready", async () => {
+    const { code, err, out } = await tour.attempt("health");
+    if (code !== 0) throw new Error(out + err);
+    return out + err;
+  });
+  expect(health).to.match(/(n\d .* yes +yes [^]*){3}was asked through/);
   await tour.must("status", /(n\d .* (leader|follower) .* [0-9a-f]{16}\n){3}/);
   expect(await tour.must("top --once --interval 100ms")).not.to.match(/unreachable|down/);
   await tour.must("admin checkpoint", /(n\d +\S+ +\d+ +\d+\n){3}/);

@@ -32,7 +32,7 @@ export class Tour {
 
   async must(line: string, prints = /^/): Promise<string> {
     const { code, err, out } = await this.attempt(line);
-    expect(code, `${line}: ${err}`).to.equal(0);
+    expect(code, `${line}: ${out}${err}`).to.equal(0);
     expect(out + err, line).to.match(prints);
     return out;
   }
