@@ -2,10 +2,11 @@
 // that it promises to restore. Members report each deviation as a "finding", until it is repaired or an operator
 // accepts it. The finding "key" is about a member's key file, and "strayKey" means that a leader has encrypted with
 // another key than the recorded one. In the bucket, snapshots/ has the manifests and parts/ their data.
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { seal } from "../../dist/backup/format/seal.js";
 import { SLOWLY } from "../support/auto-cluster.js";
 import { NO_BACKUP, VERIFYING, accept, finds, lead, restart, startCopy } from "../support/promised-backup.js";
 import {
@@ -183,6 +184,21 @@ describe("the cluster's record of its backup (B12)", () => {
 });
 
 describe("audits and verifications of a backup (B13)", () => {
+  it("count an object with a stray key as absent, and so does a restore unless it needs that object", () =>
+    simulate(ALONE, async (cluster) => {
+      await fillBackup(cluster);
+      await (await cluster.connect()).put("last", "value");
+      await backedUp(cluster);
+      cluster.kill("n1");
+      const { bucket } = cluster.backup;
+      const last = bucket.names("/log/").at(-1) ?? "";
+      const stray = last.replace(/\w{8}$/, "00000000");
+      bucket.objects.set(stray, seal([Buffer.alloc(32, 8)], stray, []));
+      expect(await restoredValue(cluster, null, "last")).to.equal("value");
+      bucket.objects.delete(last);
+      expect(await failure(restoredValue(cluster, null, "last"))).to.include({ code: "BACKUP_KEY" });
+    }));
+
   for (const { kind, at } of DAMAGED_OBJECTS)
     it(`notice a truncated object in ${kind}/ by its size, and cause a new snapshot`, () =>
       simulate({ nodes: 1, settings: { ...SHORT_PERIODS, ...SHORT_LOG } }, async (cluster) => {

@@ -18,7 +18,8 @@ export interface Batch {
  * Reads a backup's log objects, and yields the entries after the snapshot at `start` in order. It stops at the first
  * entry that no intact object contains.
  * @param onDamage is called for each damaged object. Another object may still supply its entries.
- * @throws {BackupError} BACKUP_DIVERGED if two objects differ where they overlap (B2).
+ * @throws {BackupError} BACKUP_DIVERGED if two objects differ where they overlap (B2), and BACKUP_KEY if only an object
+ * with an unknown key has the next entry.
  */
 export async function* entriesAfter(
   folder: Folder,
@@ -31,12 +32,15 @@ export async function* entriesAfter(
   /** The checksums of the last entries that were yielded, as far back as a later object can reach. */
   let checksums: number[] = [];
   let lastIndex = start.index;
+  /** The cluster counts an object with a stray key as absent, and so promises what the others hold (B13). */
+  const locked: { readonly index: number; readonly error: Error }[] = [];
   for (const [at, object] of objects.entries()) {
-    if (object.first > lastIndex + 1) return;
+    if (object.first > lastIndex + 1) break;
     const contents = await reads.take(at);
     if (contents instanceof Error) {
-      if (!isDamage(contents)) throw contents;
-      onDamage(contents);
+      if (isDamage(contents)) onDamage(contents);
+      else if ((contents as BackupError).code === "BACKUP_KEY") locked.push({ ...object, error: contents });
+      else throw contents;
       continue;
     }
     const objectFrames = readFrames(contents);
@@ -58,6 +62,8 @@ export async function* entriesAfter(
     lastIndex += frames.length;
     yield { object, frames };
   }
+  const needed = locked.find(({ index }) => index > lastIndex);
+  if (needed !== undefined) throw needed.error;
 }
 
 /** Fetches objects before they are needed. A failure becomes the result, since a read may never be taken. */
