@@ -1,6 +1,11 @@
 // This reporter sends each result to scripts/suite/mocha.mjs, which counts them and shows the progress.
 import Mocha from "mocha";
 
+function withCauses(error) {
+  const own = error?.stack ?? String(error);
+  return error?.cause === undefined ? own : `${own}\ncaused by ${withCauses(error.cause)}`;
+}
+
 export default class EventReporter extends Mocha.reporters.Base {
   constructor(runner, options) {
     super(runner, options);
@@ -10,7 +15,7 @@ export default class EventReporter extends Mocha.reporters.Base {
       runner.on(kind, (test, error) => {
         const [file, title] = [test.file ?? error?.file, test.fullTitle()];
         if (kind === "pending") console.log(`skipped: ${title}`);
-        process.send({ kind, file, title, error: error?.stack ?? String(error) });
+        process.send({ kind, file, title, error: withCauses(error) });
       });
     }
     // A file may have no test of this run.
