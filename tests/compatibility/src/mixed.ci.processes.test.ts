@@ -10,7 +10,11 @@ import { useCommand, useLibrary } from "./mixed/programs.js";
 import { RELEASES } from "./releases.js";
 
 /** Enables authentication, and makes each build's client use all the features of log format 6. */
-async function useStreamsAndUsers(cluster: MixedCluster, builds: Record<string, Build>): Promise<void> {
+async function useStreamsAndUsers(
+  cluster: MixedCluster,
+  builds: Record<string, Build>,
+  logFormat: number,
+): Promise<void> {
   const root = await cluster.connect(TODAY);
   await root.auth.addUser(ROOT_LOGIN.user, ROOT_LOGIN.password);
   await root.auth.grant(ROOT_LOGIN.user, "root");
@@ -21,7 +25,7 @@ async function useStreamsAndUsers(cluster: MixedCluster, builds: Record<string, 
     const connect = (login: object) => connectWith(build, cluster.nodes, login);
     cluster.run(`${name} keys that expire`, expiringKeys(client, `expiring/${name}/`));
     cluster.run(`${name} streams`, await streams(client, `streams/${name}/`));
-    cluster.run(`${name} logins`, logins(client, `${name}-`, connect));
+    cluster.run(`${name} logins`, logins(client, `${name}-`, connect, build !== TODAY && logFormat < 8));
   }
 }
 
@@ -71,7 +75,7 @@ for (const release of RELEASES) {
           cluster.write(client, `${name}/`);
           cluster.run(`${name} leases`, await leases(client, `leases/${name}/`));
         }
-        if (released.hasStreams) await useStreamsAndUsers(cluster, builds);
+        if (released.hasStreams) await useStreamsAndUsers(cluster, builds, old);
         for (const [name, build] of release.queueLayout === null ? [] : Object.entries(builds))
           cluster.run(`${name} jobs`, jobs(await cluster.connect(build), name));
         await cluster.expectServing(old);
