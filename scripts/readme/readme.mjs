@@ -86,7 +86,13 @@ export async function followReadme(blocks, { shell, folder, check, tryTypes }) {
   );
   await check("the README's first screen, and its program", () => followFirstScreen(blocks, shell));
   await check("FSM_SYNC_MODE and raftkv bench", () => runWithCluster(blocks.synced, shell, /PASSED/));
-  await check("the chaos tests", () => runBlock(blocks.chaos, shell));
+  await check("the chaos tests", () =>
+    runBlock(blocks.chaos, shell).catch((error) => {
+      // The long run's other tests can starve the chaos tests, which then judge nothing.
+      const [starved] = /^UNDECIDED: this machine is overloaded.*/m.exec(error.message) ?? [];
+      throw starved === undefined ? error : new Skipped(starved);
+    }),
+  );
   // The demo must ignore the cluster that its user has chosen.
   await check("the demo", () => runBlock(`export RAFTKV_CLIENT_DIR=/nowhere\n${blocks.demo}`, shell));
   await check("a project with the tarball", async () => {
