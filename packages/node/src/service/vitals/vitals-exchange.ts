@@ -26,7 +26,7 @@ import type { MemberVitals, Vitals } from "./vitals.js";
 
 /** How long to wait for a member's response. */
 const ANSWER_TIMEOUT_MS = 400;
-/** A late report may show the spare store that a removal needs, so a distant or busy member gets a second poll of this length. */
+/** A late report may decide a removal, so a distant or busy member gets a second poll of this length. */
 const REMOVAL_TIMEOUT_MS = 2_000;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
@@ -101,11 +101,20 @@ export class VitalsExchange {
    * @param receivers the members that need the leader's snapshot, and may not know yet that it is a copy.
    */
   async verifierAwaitedBy(name: string, receivers: readonly string[]): Promise<string | null> {
-    const answers = await this.gather(0);
-    const awaited = verifierAmong(answers, name, receivers);
-    const mayBeSpare = answers.some((answer) => answer.state === "late" && !receivers.includes(answer.name));
-    if (awaited === null || !mayBeSpare) return awaited;
-    return verifierAmong(await this.gather(0, REMOVAL_TIMEOUT_MS), name, receivers);
+    const counts = (member: { readonly name: string }): boolean =>
+      member.name !== name && !receivers.includes(member.name);
+    const spareStores = (all: readonly MemberVitals[]): number =>
+      statusesOf(all).filter(counts).filter(hasVerifiedStore).length;
+    let answers = await this.gather(0);
+    if (spareStores(answers) < 2 && answers.filter(counts).some(({ state }) => state === "late"))
+      answers = await this.gather(0, REMOVAL_TIMEOUT_MS);
+    const [statuses, spare] = [statusesOf(answers), spareStores(answers)];
+    const own = statuses.find((status) => status.name === name);
+    if (spare >= 2 || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false }))) return null;
+    const busy = statuses
+      .filter(counts)
+      .find(({ healing, unverified }) => unverified || (healing && spare === 0));
+    return busy?.name ?? receivers.find((receiver) => receiver !== name) ?? null;
   }
 
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */
@@ -263,20 +272,6 @@ function parseHolders(json: string): HoldersReport | null {
   return Array.isArray(report?.holders) && Array.isArray(report.nearLimits)
     ? (report as HoldersReport)
     : null;
-}
-
-function verifierAmong(
-  all: readonly MemberVitals[],
-  name: string,
-  receivers: readonly string[],
-): string | null {
-  const own = statusesOf(all).find((status) => status.name === name);
-  if (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })) return null;
-  const others = statusesOf(all).filter((status) => status.name !== name && !receivers.includes(status.name));
-  const verified = others.filter(hasVerifiedStore).length;
-  if (verified >= 2) return null;
-  const busy = others.find(({ healing, unverified }) => unverified || (healing && verified === 0));
-  return busy?.name ?? receivers.find((receiver) => receiver !== name) ?? null;
 }
 
 function statusesOf(answers: readonly MemberVitals[]): Vitals["status"][] {

@@ -102,6 +102,13 @@ describe("a snapshot that copies files (S22)", () => {
       const client = await cluster.connect();
       const refusal = await failure(client.members.remove(first, { timeoutMs: 1_000 }));
       expect(refusal.message).to.include(`until ${second} reports a verified store`);
+      // A report that takes a second must count too.
+      await client.members.transferLeadership({ to: third });
+      const [from, to] = [cluster.machine(second), cluster.machine(third)];
+      const mend = cluster.world.network.impair({ from, to, lane: "snapshot", delayMs: 1_000 });
+      await failure(client.members.remove(first, { timeoutMs: 3_000 }));
+      mend();
+      expect((await client.members.list()).map(({ name }) => name)).to.include(first);
       expect(await cluster.metric(third, "raftkv_snapshots_received_total")).to.equal(1);
       expect(senders).to.deep.equal([first]);
       disk.remove = remove;
