@@ -195,6 +195,7 @@ describe("audits and verifications of a backup (B13)", () => {
       const stray = last.replace(/\w{8}$/, "00000000");
       bucket.objects.set(stray, seal([Buffer.alloc(32, 8)], stray, []));
       expect(await restoredValue(cluster, null, "last")).to.equal("value");
+      expect(cluster.backup.warnings.join()).to.include("-00000000 is left out");
       bucket.objects.delete(last);
       expect(await failure(restoredValue(cluster, null, "last"))).to.include({ code: "BACKUP_KEY" });
     }));

@@ -43,6 +43,8 @@ export class SimulatedBackup {
   onStored: (name: string) => void = () => undefined;
   /** The processes that run a command, and no node. */
   readonly commands = new WeakSet<Process>();
+  /** What the restores have warned of. */
+  readonly warnings: string[] = [];
   readonly #world: World;
   readonly #product: Product;
   /** A digest of the contents of every object that was ever sent. A second attempt has another salt. */
@@ -90,7 +92,8 @@ export class SimulatedBackup {
   ): Promise<T> {
     const backup = await this.latest(clusterId);
     const own = point instanceof Date ? new SimulatedDate(point.getTime()) : point;
-    const reached = await this.#product.backup.replayTo(this.folder(backup.clusterId), backup, own, WORK);
+    const work = { ...WORK, onWarning: (text: string) => void this.warnings.push(text) };
+    const reached = await this.#product.backup.replayTo(this.folder(backup.clusterId), backup, own, work);
     try {
       return await look(reached.replay.store, reached);
     } finally {

@@ -18,6 +18,7 @@ export interface Batch {
  * Reads a backup's log objects, and yields the entries after the snapshot at `start` in order. It stops at the first
  * entry that no intact object contains.
  * @param onDamage is called for each damaged object. Another object may still supply its entries.
+ * @param onLocked is called for each object with an unknown key, which cannot be compared with the others (B2).
  * @throws {BackupError} BACKUP_DIVERGED if two objects differ where they overlap (B2), and BACKUP_KEY if only an object
  * with an unknown key has the next entry.
  */
@@ -26,6 +27,7 @@ export async function* entriesAfter(
   logs: readonly Stored[],
   start: { readonly index: number; readonly term: number },
   onDamage: (error: BackupError) => void,
+  onLocked: (text: string) => void = () => undefined,
 ): AsyncGenerator<Batch, void, void> {
   const objects = inReplayOrder(logs, start.index);
   const reads = new ReadAhead(folder, objects);
@@ -39,8 +41,10 @@ export async function* entriesAfter(
     const contents = await reads.take(at);
     if (contents instanceof Error) {
       if (isDamage(contents)) onDamage(contents);
-      else if ((contents as BackupError).code === "BACKUP_KEY") locked.push({ ...object, error: contents });
-      else throw contents;
+      else if ((contents as BackupError).code === "BACKUP_KEY") {
+        locked.push({ index: object.index, error: contents });
+        onLocked(`${object.name} is left out, because --backup-key-file lacks its key`);
+      } else throw contents;
       continue;
     }
     const objectFrames = readFrames(contents);

@@ -43,6 +43,7 @@ export async function replayTo(
   work: Work,
 ): Promise<Reached> {
   const damage: BackupError[] = [];
+  const locked = new Set<string>();
   const newestFirst = backup.snapshots.filter((snapshot) => isUpTo(point, snapshot)).toReversed();
   for (const snapshot of newestFirst) {
     const total = estimatedBytes(backup, snapshot, point);
@@ -59,7 +60,7 @@ export async function replayTo(
       damage.push(error);
     });
     if (replay === undefined) continue;
-    const context = { folder, backup, replay, snapshot, damage, onBytes, onWarning: work.onWarning };
+    const context = { folder, backup, replay, snapshot, damage, locked, onBytes, onWarning: work.onWarning };
     let reached: Reached | null = null;
     try {
       reached = await (point instanceof Date ? toTime(context, point.getTime()) : toRevision(context, point));
@@ -70,6 +71,7 @@ export async function replayTo(
     if (reached === null) continue;
     for (const message of new Set(damage.map((error) => error.message)))
       work.onWarning(`${message}; other objects have made up for it`);
+    for (const text of locked) work.onWarning(text);
     return reached;
   }
   if (damage[0] !== undefined || newestFirst.length === 0) throw damage[0] ?? gapError(backup);
@@ -104,15 +106,24 @@ interface ReplayContext {
   readonly replay: Replay;
   readonly snapshot: Stored;
   readonly damage: BackupError[];
+  /** The warnings about objects with an unknown key. */
+  readonly locked: Set<string>;
   readonly onBytes: (bytes: number) => void;
   readonly onWarning: Work["onWarning"];
 }
 
 /** Yields the entries that the replay has not applied yet. */
 async function* unapplied(context: ReplayContext, damage: BackupError[] = []): AsyncGenerator<Batch> {
-  const { backup, folder, onBytes, replay } = context;
+  const { backup, folder, locked, onBytes, replay } = context;
   const start = { ...replay.store.applied };
-  for await (const batch of entriesAfter(folder, backup.logs, start, (error) => damage.push(error))) {
+  const batches = entriesAfter(
+    folder,
+    backup.logs,
+    start,
+    (error) => damage.push(error),
+    (text) => locked.add(text),
+  );
+  for await (const batch of batches) {
     yield batch;
     onBytes(batch.object.bytes);
   }

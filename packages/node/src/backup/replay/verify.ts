@@ -134,7 +134,13 @@ class Verification {
   /** Replays up to `index`, and returns whether it got there. */
   async #replayUpTo(replay: Replay, index: number): Promise<boolean> {
     const earlierProblems = this.#problems.size;
-    const batches = entriesAfter(this.#folder, this.#logs, { ...replay.store.applied }, this.#noteProblem);
+    const batches = entriesAfter(
+      this.#folder,
+      this.#logs,
+      { ...replay.store.applied },
+      this.#noteProblem,
+      this.#work.onWarning,
+    );
     for await (const { frames, object } of batches) {
       const framesToApply = frames.filter((frame) => frame.index <= index);
       await replay.apply(object, framesToApply);

@@ -118,7 +118,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "false",
     ]),
     inEntries("B2", "a replay goes on across a gap", [
-      "if (object.first > lastIndex + 1) return;",
+      "if (object.first > lastIndex + 1) break;",
       "lastIndex = Math.max(lastIndex, object.first - 1);",
     ]),
     inShipper("B3", "a leader continues a backup that is ahead of it", [
