@@ -162,7 +162,11 @@ export function logins(
 ): Workload {
   const whoami = async (at: number): Promise<string | null> => {
     const client = await connect({ user: `${prefix}${at}`, password: `password ${at}` });
-    return client.auth.whoami().finally(() => client.close());
+    try {
+      return await client.auth.whoami();
+    } finally {
+      await client.close();
+    }
   };
   const logIn = async (at: number): Promise<void> => {
     const user = (await whoami(at)) ?? (mayStayOut ? await until("a login", () => whoami(at)) : null);
