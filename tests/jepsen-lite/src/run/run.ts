@@ -121,7 +121,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   // The length of a busy run is counted in entries, and each of its steps has a limit.
   const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
   const faults: StruckFault[] = [];
-  const starvedShare = measureStarvation();
+  let starvedShare = measureStarvation();
   const giveUpIfStarved = (state: string): void => {
     const why = whyHopeless(starvedShare(), state, performance.now() - originMs);
     if (why !== null && !isBusy && arguments_.isPatient !== true) limit.giveUp(why);
@@ -153,6 +153,8 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
       disk?.remove();
       throw limit.hopeless === null ? error : new Hopeless(limit.hopeless);
     });
+  // This process is idle while the nodes start, which would hide an overload for long.
+  starvedShare = measureStarvation();
   const workloads = WORKLOADS.filter(({ name }) => arguments_.workloads.includes(name));
   const load = new Load(() => cluster.endpoints, originMs);
   // A fault may be waiting for writes that a failed load will never send.
