@@ -20,7 +20,7 @@ import type { Library } from "./load.js";
 import { Load } from "./load.js";
 import { damagedStores, twoLeaders } from "./verdict/logs.js";
 import { collectNotices } from "./verdict/notices.js";
-import { measureStarvation, whyHopeless } from "./verdict/overload.js";
+import { NO_FAULT, measureStarvation, whyHopeless } from "./verdict/overload.js";
 import { CHURN, syncMode } from "./options.js";
 import type { RunArguments } from "./options.js";
 import { GRACE_MS } from "./verdict/refusals.js";
@@ -128,9 +128,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   };
   const overdue = setInterval(() => {
     if (performance.now() - originMs < Math.max(OVERDUE.times * timeMs, OVERDUE.msMin)) return;
-    giveUpIfStarved(
-      planned.length > 0 && faults.length === 0 ? "no fault had struck" : "the run was not over",
-    );
+    giveUpIfStarved(planned.length > 0 && faults.length === 0 ? NO_FAULT.state : "the run was not over");
   }, 1_000).unref();
   const starting = Testbed.start({
     dir: join(dir, NODES),

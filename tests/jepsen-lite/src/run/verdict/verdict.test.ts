@@ -71,6 +71,8 @@ describe("the verdict of a run", () => {
     const hopeless = whyHopeless(0.9, "no fault had struck", 90_000) ?? "";
     assert.match(hopeless, /^this machine is overloaded: no fault had struck after 90 s/);
     assert.isNull(whyHopeless(0.1, "no fault had struck", 90_000));
+    assert.isNotNull(whyHopeless(0.5, "no fault had struck", 90_000));
+    assert.isNull(whyHopeless(0.5, "the run was not over", 90_000));
     assert.deepEqual(findingsOf(await recorded(false, { hopeless, faults: [] })), [hopeless]);
     assert.equal(await undecided(false, { hopeless }), hopeless);
     assert.match((await undecided(true, { starvedShare: 0.8 })) ?? "", /overloaded/);
