@@ -43,7 +43,8 @@ export function drawLatency(report: RunReport, axis: TimeAxis): string {
 export function drawThroughput(report: RunReport, axis: TimeAxis): string {
   const buckets = bucketsOf(report.history, axis);
   const seconds = (axis.to - axis.from) / BUCKETS / 1000;
-  const rates = buckets.map(({ latencies, middle, errors }) => ({
+  const loaded = buckets.filter(({ middle }) => middle <= (report.loadEnd ?? Infinity));
+  const rates = loaded.map(({ latencies, middle, errors }) => ({
     middle,
     answered: latencies.length / seconds,
     errors: errors / seconds,

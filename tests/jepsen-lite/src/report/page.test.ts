@@ -41,6 +41,13 @@ describe("the page of a run", () => {
     assert.notInclude(page, "What is wrong");
   });
 
+  it("ends the line of the rate with the load, so that the final checks do not look like an outage", () => {
+    const lineOf = (page: string): string => /class="line answered" d="([^"]*)"/.exec(page)?.[1] ?? "";
+    const page = renderReport({ ...report(), loadEnd: 2 });
+    assert.include(page, "The load ended at 0 s");
+    assert.isBelow(lineOf(page).length, lineOf(renderReport(report())).length);
+  });
+
   it("shades a fault until writes have resumed", () => {
     const widthOf = (resumed: number | null): number => {
       const faults = [{ kind: "kill", label: "killed n1", start: 1, end: 2, resumed }];

@@ -102,6 +102,9 @@ function chartsOf(report: RunReport, axis: TimeAxis): string[] {
     `<h2>Operations a second${rates}</h2>`,
     faultLabels(report.faults, axis),
     drawThroughput(report, axis),
+    typeof report.loadEnd === "number"
+      ? `<p>The load ended at ${Math.round(report.loadEnd / 1000)} s. After that, the run only checked what is stored.</p>`
+      : "",
     `<h2>Latency${latencies}</h2>`,
     drawLatency(report, axis),
   ];

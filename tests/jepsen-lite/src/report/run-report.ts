@@ -46,6 +46,8 @@ export interface RunReport {
   readonly unit: "ms" | "position";
   readonly history: readonly ReportOperation[];
   readonly faults: readonly ReportFault[];
+  /** When the load ended. The final checks may wait for long, which would look like an outage. */
+  readonly loadEnd?: number | null;
   /** One line for each fault, with its effect on the writes. */
   readonly story?: readonly string[];
   readonly seed: string | null;

@@ -114,6 +114,7 @@ function page({ faults, load, story, workloads }: Recorded, { history, offending
       ...verdict.notices.map((notice) => ["a client reported", notice] as const),
     ],
     unit: "ms",
+    loadEnd: load.endedMs,
     history: history.map((operation, id) => ({
       process: operation.process,
       key: operation.key,

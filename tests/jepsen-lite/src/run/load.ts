@@ -77,6 +77,8 @@ export class Load {
   readonly #end = new AbortController();
   /** The first unexpected exception from a client or workload. */
   failure: Error | null = null;
+  /** When the workloads were told to end, or null. */
+  endedMs: number | null = null;
   #processes = 0;
   #isClosed = false;
   /** For each workload, the number of answered operations that were invoked since `countFromNow`. */
@@ -241,6 +243,7 @@ export class Load {
 
   /** Stops the loops and waits for pending calls. @throws {Error} if a call hangs or a workload threw. */
   async rest(): Promise<void> {
+    this.endedMs ??= this.nowMs();
     this.#end.abort();
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<"late">((resolve) => {
