@@ -58,6 +58,8 @@ class Verification {
   readonly #progress: { doneBytes: number; readonly totalBytes: number };
   /** The problems by message, so that each is reported once. */
   readonly #problems = new Map<string, Problem>();
+  /** The warnings about objects with an unknown key. They wait for the end, because an error may say more. */
+  readonly #locked = new Set<string>();
   /** Null before the first snapshot, and after one that could be neither loaded nor reached through the log. */
   #replay: Replay | null = null;
   /** The index of the snapshot that was last tried as the start of a replay, or Infinity before the first. */
@@ -92,6 +94,7 @@ class Verification {
     if (this.#problems.size > 0) await this.#dropProblemsOfPruned();
     if (this.#snapshots.length === 0) this.#noteGap("the backup has no complete snapshot yet");
     if (this.#isAll) await this.#readUnneededObjects();
+    for (const text of this.#locked) this.#work.onWarning(text);
     return {
       problems: [...this.#problems.values()].map(({ error }) => error),
       last: this.#lastRestored,
@@ -139,7 +142,7 @@ class Verification {
       this.#logs,
       { ...replay.store.applied },
       this.#noteProblem,
-      this.#work.onWarning,
+      (text) => this.#locked.add(text),
     );
     for await (const { frames, object } of batches) {
       const framesToApply = frames.filter((frame) => frame.index <= index);
