@@ -107,10 +107,13 @@ describe("snapshot downloads (C7)", () => {
     const timeouts = { snapshotIdleMs: "1000", clientSilenceMs: "2000" };
     const endpoint = await nodeWith({ ...sizes, ...timeouts }, [Buffer.alloc(bytesMin)]);
     const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
+    const [startMs, bytesPerMs] = [performance.now(), bytesMin / 4_000];
     let bytes = 0;
     for await (const piece of response) {
       bytes += (piece as Buffer).length;
-      await pause(10);
+      // The reader pauses only while it is ahead, or a busy machine would slow it down to the idle timeout.
+      const aheadMs = startMs + bytes / bytesPerMs - performance.now();
+      if (aheadMs > 0) await pause(aheadMs);
     }
     expect(bytes).to.be.greaterThan(bytesMin);
   });
