@@ -27,7 +27,7 @@ export async function* entriesAfter(
   logs: readonly Stored[],
   start: { readonly index: number; readonly term: number },
   onDamage: (error: BackupError) => void,
-  onLocked: (text: string) => void = () => undefined,
+  onLocked: (text: string, object: Stored) => void = () => undefined,
 ): AsyncGenerator<Batch, void, void> {
   const objects = inReplayOrder(logs, start.index);
   const reads = new ReadAhead(folder, objects);
@@ -43,7 +43,7 @@ export async function* entriesAfter(
       if (isDamage(contents)) onDamage(contents);
       else if ((contents as BackupError).code === "BACKUP_KEY") {
         locked.push({ index: object.index, error: contents });
-        onLocked(`${object.name} is left out, because --backup-key-file lacks its key`);
+        onLocked(`${object.name} is left out, because --backup-key-file lacks its key`, object);
       } else throw contents;
       continue;
     }

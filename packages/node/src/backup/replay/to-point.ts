@@ -43,7 +43,7 @@ export async function replayTo(
   work: Work,
 ): Promise<Reached> {
   const damage: BackupError[] = [];
-  const locked = new Set<string>();
+  const locked = new Map<string, Stored>();
   const newestFirst = backup.snapshots.filter((snapshot) => isUpTo(point, snapshot)).toReversed();
   for (const snapshot of newestFirst) {
     const total = estimatedBytes(backup, snapshot, point);
@@ -71,7 +71,7 @@ export async function replayTo(
     if (reached === null) continue;
     for (const message of new Set(damage.map((error) => error.message)))
       work.onWarning(`${message}; other objects have made up for it`);
-    for (const text of locked) work.onWarning(text);
+    for (const [text, { first }] of locked) if (first <= reached.replay.index) work.onWarning(text);
     return reached;
   }
   if (damage[0] !== undefined || newestFirst.length === 0) throw damage[0] ?? gapError(backup);
@@ -107,7 +107,7 @@ interface ReplayContext {
   readonly snapshot: Stored;
   readonly damage: BackupError[];
   /** The warnings about objects with an unknown key. */
-  readonly locked: Set<string>;
+  readonly locked: Map<string, Stored>;
   readonly onBytes: (bytes: number) => void;
   readonly onWarning: Work["onWarning"];
 }
@@ -121,7 +121,7 @@ async function* unapplied(context: ReplayContext, damage: BackupError[] = []): A
     backup.logs,
     start,
     (error) => damage.push(error),
-    (text) => locked.add(text),
+    (text, object) => locked.set(text, object),
   );
   for await (const batch of batches) {
     yield batch;
