@@ -106,8 +106,11 @@ export class VitalsExchange {
     const spareStores = (all: readonly MemberVitals[]): number =>
       statusesOf(all).filter(counts).filter(hasVerifiedStore).length;
     let answers = await this.gather(0);
-    if (spareStores(answers) < 2 && answers.filter(counts).some(({ state }) => state === "late"))
-      answers = await this.gather(0, REMOVAL_TIMEOUT_MS);
+    if (spareStores(answers) < 2 && answers.filter(counts).some(({ state }) => state === "late")) {
+      const later = (await this.gather(0, REMOVAL_TIMEOUT_MS)).filter(({ state }) => state === "answered");
+      // A member that has fallen silent meanwhile may have reported a verification.
+      answers = answers.map((first) => later.find((second) => second.name === first.name) ?? first);
+    }
     const [statuses, spare] = [statusesOf(answers), spareStores(answers)];
     const own = statuses.find((status) => status.name === name);
     if (spare >= 2 || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false }))) return null;
