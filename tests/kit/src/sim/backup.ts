@@ -43,7 +43,7 @@ export class SimulatedBackup {
   onStored: (name: string) => void = () => undefined;
   /** The processes that run a command, and no node. */
   readonly commands = new WeakSet<Process>();
-  /** What the restores have warned of. */
+  /** The restores add their warnings here, so that a test can check them. */
   readonly warnings: string[] = [];
   readonly #world: World;
   readonly #product: Product;
