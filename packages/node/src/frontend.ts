@@ -157,7 +157,7 @@ export class Frontend {
     };
     const dispatcher = new NativeDispatcher({
       isDrill: formation.record.isDrill === true,
-      verifierAwaitedBy: (name, receivers) => this.vitals.verifierAwaitedBy(name, receivers),
+      verifierAwaitedBy: (name) => this.vitals.verifierAwaitedBy(name),
       ...sharedOptions,
       commandLimits: commandLimits(options),
       identity: () => ({

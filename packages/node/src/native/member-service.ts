@@ -23,7 +23,7 @@ export interface MemberServiceOptions {
   readonly whyNot: () => string;
   readonly isDrill?: boolean;
   /** Returns a member that must verify its store before the named one is removed, or null. */
-  readonly verifierAwaitedBy?: (name: string, receivers: readonly string[]) => Promise<string | null>;
+  readonly verifierAwaitedBy?: (name: string) => Promise<string | null>;
 }
 
 /** Serves requests about membership and leadership. These need no store, so they also work on a witness. */
@@ -65,7 +65,7 @@ export class MemberService {
     )
       return members.change(change, requester);
     const refuse = (why: string): void => requester.refused(unavailable(why));
-    verifierAwaitedBy(change.name, members.snapshotReceivers()).then(
+    verifierAwaitedBy(change.name).then(
       (verifier) =>
         verifier === null
           ? members.change(change, requester)

@@ -30,6 +30,8 @@ const ANSWER_TIMEOUT_MS = 400;
 const REMOVAL_TIMEOUT_MS = 2_000;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
+/** The log format of 0.9.0. An earlier version takes a snapshot only as records. */
+const COPIES_FORMAT = 13;
 
 /** `wallMs` is the member's wall clock, and `nowMs` the clock of its samples and marks. */
 type Report = Vitals & { readonly wallMs: number; readonly nowMs: number };
@@ -98,11 +100,11 @@ export class VitalsExchange {
   /**
    * Returns a member whose store must be verified before `name` is removed, or null (S22). Two verified stores must
    * remain beside a copy, because one of them may be its source, and one beside a store that is healing.
-   * @param receivers the members that need the leader's snapshot, and may not know yet that it is a copy.
    */
-  async verifierAwaitedBy(name: string, receivers: readonly string[]): Promise<string | null> {
+  async verifierAwaitedBy(name: string): Promise<string | null> {
+    const receivers = this.#receivers();
     const counts = (member: { readonly name: string }): boolean =>
-      member.name !== name && !receivers.includes(member.name);
+      member.name !== name && !receivers.some((receiver) => receiver.name === member.name);
     const spareStores = (all: readonly MemberVitals[]): number =>
       statusesOf(all).filter(counts).filter(hasVerifiedStore).length;
     let answers = await this.gather(0);
@@ -111,13 +113,25 @@ export class VitalsExchange {
       // A member that has fallen silent meanwhile may have reported a verification.
       answers = answers.map((first) => later.find((second) => second.name === first.name) ?? first);
     }
+    // A snapshot may have begun or ended during the polls.
+    receivers.push(...this.#receivers());
     const [statuses, spare] = [statusesOf(answers), spareStores(answers)];
     const own = statuses.find((status) => status.name === name);
     if (spare >= 2 || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false }))) return null;
     const busy = statuses
       .filter(counts)
       .find(({ healing, unverified }) => unverified || (healing && spare === 0));
-    return busy?.name ?? receivers.find((receiver) => receiver !== name) ?? null;
+    return (busy ?? receivers.find((one) => one.mayGetCopy && one.name !== name))?.name ?? null;
+  }
+
+  /** Returns the members that need this leader's snapshot. They report a copy only once its first file arrives. */
+  #receivers(): { readonly name: string; readonly mayGetCopy: boolean }[] {
+    const { peers } = this.#options;
+    const group = this.#options.group();
+    return (group?.members.snapshotReceivers() ?? []).map(({ id, name }) => {
+      const isOlder = (peers.logFormatOf(id) ?? COPIES_FORMAT) < COPIES_FORMAT;
+      return { name, mayGetCopy: !isOlder && group?.data?.snapshots.sendsRecordsTo(id) !== true };
+    });
   }
 
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */

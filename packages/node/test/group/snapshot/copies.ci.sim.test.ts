@@ -158,6 +158,45 @@ describe("a snapshot that copies files (S22)", () => {
       expect((await client.members.list()).map(({ name }) => name)).to.include(distant);
     }));
 
+  it("keeps no member from leaving if it goes as records", () => {
+    const settings = { ...SETTINGS, maxHealings: 0, snapshotBytesPerSecond: 65_536 };
+    return simulate({ nodes: 4, witnesses: 1, settings }, async (cluster, { name: leader }) => {
+      const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
+      const others = (await client.members.list()).filter(({ name, witness }) => name !== leader && !witness);
+      const [receiver = "", leaving = ""] = others.map(({ name }) => name);
+      const { lastIndex } = await cluster.settled();
+      await cluster.stop(receiver);
+      await until("the leader's log begins after the receiver's", async () => {
+        await putMany(cluster, 100, 1_200);
+        return (await cluster.metric(leader, "raftkv_raft_first_index")) > lastIndex + 1;
+      });
+      const senders = whoSays(cluster, /sending a snapshot of index \d+ to \w+$/);
+      const installed = whoSays(cluster, /info: installed a snapshot/);
+      cluster.launch(receiver);
+      await until("the records are on their way", () => senders.length > 0, { everyMs: 1 });
+      await client.members.remove(leaving);
+      expect([others.length, installed]).to.deep.equal([2, []]);
+    });
+  });
+
+  it("keeps a member from leaving if its holder falls silent between the two polls", () =>
+    simulate({ nodes: 4, settings: SETTINGS }, async (cluster, { name: leader }) => {
+      const [holder = "", silent = "", leaving = ""] = cluster.others(leader);
+      await cluster.stop(holder);
+      const { disk } = cluster.machine(holder);
+      const store = cluster.files(holder, "groups/1").find((file) => file.startsWith("store-"));
+      disk.link(new File(), `${GROUP}/${store}/unverified`);
+      const remove = disk.remove.bind(disk);
+      disk.remove = (path) => (path.endsWith("/unverified") ? expect.fail("EIO") : remove(path));
+      await cluster.start(holder);
+      const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
+      await client.members.list();
+      cluster.cut(silent, leader, "snapshot");
+      cluster.world.at(cluster.world.nowMs + 200, () => cluster.cut(holder, leader, "snapshot"));
+      await failure(client.members.remove(leaving, { timeoutMs: 2_600 }));
+      expect((await client.members.list()).map(({ name }) => name)).to.include(leaving);
+    }));
+
   it("is reported while it stands still, until appends have made it needless", () => {
     const settings = { ...SETTINGS, snapshotBytesPerSecond: 65_536, snapshotIdleMs: 3_000 };
     return simulate({ settings }, async (cluster, { name: sender }) => {
