@@ -31,7 +31,9 @@ const parser = yargs()
   .usage("$0 [command]\n\nReal processes, real faults, checked histories.");
 addRunCommand(parser, (arguments_) => {
   chosen = async () =>
-    "rounds" in arguments_ ? runRounds(arguments_) : (await run(arguments_, OUTPUT.out)).exitCode;
+    "rounds" in arguments_
+      ? runRounds(arguments_)
+      : (await run({ ...arguments_, sinceMs: 0 }, OUTPUT.out)).exitCode;
 });
 addCheckCommand(parser, (arguments_) => {
   chosen = () => check(arguments_, OUTPUT);

@@ -27,6 +27,8 @@ export interface RunArguments {
   readonly released?: boolean;
   /** Whether the run goes on even if the machine is overloaded. */
   readonly isPatient?: boolean;
+  /** The `performance.now()` at which the wait for the run began. A starved process takes long to load its code. */
+  readonly sinceMs?: number;
   readonly pauseMs: number;
   /** The minimum number of answers per minute for each workload. */
   readonly floor: number;

@@ -122,12 +122,13 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
   const faults: StruckFault[] = [];
   let starvedShare = measureStarvation();
+  const elapsedMs = (): number => performance.now() - (arguments_.sinceMs ?? originMs);
   const giveUpIfStarved = (state: string): void => {
-    const why = whyHopeless(starvedShare(), state, performance.now() - originMs);
+    const why = whyHopeless(starvedShare(), state, elapsedMs());
     if (why !== null && !isBusy && arguments_.isPatient !== true) limit.giveUp(why);
   };
   const overdue = setInterval(() => {
-    if (performance.now() - originMs < Math.max(OVERDUE.times * timeMs, OVERDUE.msMin)) return;
+    if (elapsedMs() < Math.max(OVERDUE.times * timeMs, OVERDUE.msMin)) return;
     giveUpIfStarved(planned.length > 0 && faults.length === 0 ? NO_FAULT.state : "the run was not over");
   }, 1_000).unref();
   const starting = Testbed.start({
