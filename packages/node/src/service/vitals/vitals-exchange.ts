@@ -103,12 +103,13 @@ export class VitalsExchange {
    */
   async verifierAwaitedBy(name: string): Promise<string | null> {
     const receivers = this.#receivers();
+    const stays = (member: { readonly name: string }): boolean => member.name !== name;
     const counts = (member: { readonly name: string }): boolean =>
-      member.name !== name && !receivers.some((receiver) => receiver.name === member.name);
+      stays(member) && !receivers.some((receiver) => receiver.name === member.name);
     const spareStores = (all: readonly MemberVitals[]): number =>
       statusesOf(all).filter(counts).filter(hasVerifiedStore).length;
     let answers = await this.gather(0);
-    if (spareStores(answers) < 2 && answers.filter(counts).some(({ state }) => state === "late")) {
+    if (spareStores(answers) < 2 && answers.filter(stays).some(({ state }) => state === "late")) {
       const later = (await this.gather(0, REMOVAL_TIMEOUT_MS)).filter(({ state }) => state === "answered");
       // A member that has fallen silent meanwhile may have reported a verification.
       answers = answers.map((first) => later.find((second) => second.name === first.name) ?? first);
@@ -119,9 +120,9 @@ export class VitalsExchange {
     const own = statuses.find((status) => status.name === name);
     if (spare >= 2 || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false }))) return null;
     const busy = statuses
-      .filter(counts)
+      .filter(stays)
       .find(({ healing, unverified }) => unverified || (healing && spare === 0));
-    return (busy ?? receivers.find((one) => one.mayGetCopy && one.name !== name))?.name ?? null;
+    return (busy ?? receivers.filter(stays).find(({ mayGetCopy }) => mayGetCopy))?.name ?? null;
   }
 
   /** Returns the members that need this leader's snapshot. They report a copy only once its first file arrives. */

@@ -30,6 +30,16 @@ async function leaveBehind(cluster: SimulatedCluster, name: string): Promise<voi
   await outrunStopped(cluster);
 }
 
+/** Marks a stopped member's store as a copy, whose mark cannot be removed until the returned function is called. */
+function keepUnverified(cluster: SimulatedCluster, name: string): () => void {
+  const { disk } = cluster.machine(name);
+  const store = cluster.files(name, "groups/1").find((file) => file.startsWith("store-"));
+  disk.link(new File(), `${GROUP}/${store}/unverified`);
+  const remove = disk.remove.bind(disk);
+  disk.remove = (path) => (path.endsWith("/unverified") ? expect.fail("EIO") : remove(path));
+  return () => void (disk.remove = remove);
+}
+
 /** Waits until all members hold the same data, in one verified store each and no other file. */
 async function expectWhole(cluster: SimulatedCluster): Promise<void> {
   await expectEqual(cluster, await putMany(cluster, 1));
@@ -87,13 +97,8 @@ describe("a snapshot that copies files (S22)", () => {
       await expectWhole(cluster);
       expect([senders, verified]).to.deep.equal([[first], [second]]);
 
-      // A verification that fails for another reason than damage is repeated after a minute. Here the mark cannot go.
       await cluster.stop(second);
-      const { disk } = cluster.machine(second);
-      const store = `${GROUP}/${cluster.files(second, "groups/1").find((file) => file.startsWith("store-"))}`;
-      disk.link(new File(), `${store}/unverified`);
-      const remove = disk.remove.bind(disk);
-      disk.remove = (path) => (path.endsWith("/unverified") ? expect.fail("EIO") : remove(path));
+      const letVerify = keepUnverified(cluster, second);
       await cluster.start(second);
       expect(await cluster.status(second)).to.include({ unverified: true, voting: true });
       await (await cluster.connect()).members.transferLeadership({ to: second });
@@ -111,7 +116,7 @@ describe("a snapshot that copies files (S22)", () => {
       expect((await client.members.list()).map(({ name }) => name)).to.include(first);
       expect(await cluster.metric(third, "raftkv_snapshots_received_total")).to.equal(1);
       expect(senders).to.deep.equal([first]);
-      disk.remove = remove;
+      letVerify();
       await cluster.stop(second);
       await cluster.start(second);
       await expectWhole(cluster);
@@ -158,36 +163,38 @@ describe("a snapshot that copies files (S22)", () => {
       expect((await client.members.list()).map(({ name }) => name)).to.include(distant);
     }));
 
-  it("keeps no member from leaving if it goes as records", () => {
-    const settings = { ...SETTINGS, maxHealings: 0, snapshotBytesPerSecond: 65_536 };
-    return simulate({ nodes: 4, witnesses: 1, settings }, async (cluster, { name: leader }) => {
-      const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
-      const others = (await client.members.list()).filter(({ name, witness }) => name !== leader && !witness);
-      const [receiver = "", leaving = ""] = others.map(({ name }) => name);
-      const { lastIndex } = await cluster.settled();
-      await cluster.stop(receiver);
-      await until("the leader's log begins after the receiver's", async () => {
-        await putMany(cluster, 100, 1_200);
-        return (await cluster.metric(leader, "raftkv_raft_first_index")) > lastIndex + 1;
+  for (const holdsCopy of [false, true])
+    it(`keeps ${holdsCopy ? "a" : "no"} member from leaving if ${holdsCopy ? "its holder gets" : "it goes as"} records`, () => {
+      const settings = { ...SETTINGS, maxHealings: 0, snapshotBytesPerSecond: 65_536 };
+      return simulate({ nodes: 4, witnesses: 1, settings }, async (cluster, { name: leader }) => {
+        const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
+        const others = (await client.members.list()).filter(
+          ({ name, witness }) => name !== leader && !witness,
+        );
+        const [receiver = "", leaving = ""] = others.map(({ name }) => name);
+        const { lastIndex } = await cluster.settled();
+        await cluster.stop(receiver);
+        if (holdsCopy) keepUnverified(cluster, receiver);
+        await until("the leader's log begins after the receiver's", async () => {
+          await putMany(cluster, 100, 1_200);
+          return (await cluster.metric(leader, "raftkv_raft_first_index")) > lastIndex + 1;
+        });
+        const senders = whoSays(cluster, /sending a snapshot of index \d+ to \w+$/);
+        const installed = whoSays(cluster, /info: installed a snapshot/);
+        cluster.launch(receiver);
+        await until("the records are on their way", () => senders.length > 0, { everyMs: 1 });
+        const removal = client.members.remove(leaving, { timeoutMs: 1_000 });
+        if (holdsCopy) expect((await failure(removal)).message).to.include(`until ${receiver} reports`);
+        else await removal;
+        expect([others.length, installed]).to.deep.equal([2, []]);
       });
-      const senders = whoSays(cluster, /sending a snapshot of index \d+ to \w+$/);
-      const installed = whoSays(cluster, /info: installed a snapshot/);
-      cluster.launch(receiver);
-      await until("the records are on their way", () => senders.length > 0, { everyMs: 1 });
-      await client.members.remove(leaving);
-      expect([others.length, installed]).to.deep.equal([2, []]);
     });
-  });
 
   it("keeps a member from leaving if its holder falls silent between the two polls", () =>
     simulate({ nodes: 4, settings: SETTINGS }, async (cluster, { name: leader }) => {
       const [holder = "", silent = "", leaving = ""] = cluster.others(leader);
       await cluster.stop(holder);
-      const { disk } = cluster.machine(holder);
-      const store = cluster.files(holder, "groups/1").find((file) => file.startsWith("store-"));
-      disk.link(new File(), `${GROUP}/${store}/unverified`);
-      const remove = disk.remove.bind(disk);
-      disk.remove = (path) => (path.endsWith("/unverified") ? expect.fail("EIO") : remove(path));
+      keepUnverified(cluster, holder);
       await cluster.start(holder);
       const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
       await client.members.list();
