@@ -115,6 +115,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   tell(
     `seed ${seed}, ${nodes} nodes, ${planned.length > 1 ? "up to " : ""}${planned.length} ${planned.length === 1 ? "fault" : "faults"} planned; everything is kept in ${dir}`,
   );
+  const loadingMs = performance.now() - (arguments_.sinceMs ?? performance.now());
   const releasedUrl = arguments_.released === true ? await releasedClient() : null;
   const released = releasedUrl === null ? undefined : ((await import(releasedUrl)) as Library);
   const originMs = performance.now();
@@ -122,7 +123,7 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
   const limit = new RunLimit(isBusy ? Infinity : timeMs + LATE_MS_MAX);
   const faults: StruckFault[] = [];
   let starvedShare = measureStarvation();
-  const elapsedMs = (): number => performance.now() - (arguments_.sinceMs ?? originMs);
+  const elapsedMs = (): number => loadingMs + performance.now() - originMs;
   const giveUpIfStarved = (state: string): void => {
     const why = whyHopeless(starvedShare(), state, elapsedMs());
     if (why !== null && !isBusy && arguments_.isPatient !== true) limit.giveUp(why);
