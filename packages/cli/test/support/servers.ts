@@ -48,7 +48,8 @@ export function ownServer({ port, upstream }: Ports): Server {
   return {
     command: [process.execPath, "server.cjs"],
     files: { "server.cjs": source },
-    signals: (output) => captures(output, /^(\w+ got \w+)$/gm).toSorted(),
+    // A report may follow "killing shell...", which su and runuser print without a line end.
+    signals: (output) => captures(output, /((?:main|worker) got \w+)$/gm).toSorted(),
   };
 }
 
