@@ -69,8 +69,8 @@ export class CheckedLevel implements LevelDatabase {
       nextv: async (count) => {
         const records = await iterator.nextv(count);
         for (const record of records) {
-          const [key, stored] = record;
-          record[1] = this.#verified(key, stored);
+          const key = record[0];
+          record[1] = this.#verified(key, record[1]);
           // A corrupt table index can point to blocks that are intact but out of order.
           if (
             previousKey !== null &&

@@ -49,8 +49,8 @@ export function isPack(key: Buffer, record: Buffer): boolean {
   return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === PACKED;
 }
 
-function isRemovalMark([key, record]: Entry): boolean {
-  return key[0] === CHANGE && isMark(record);
+function isRemovalMark(entry: Entry): boolean {
+  return entry[0][0] === CHANGE && isMark(entry[1]);
 }
 
 /**
@@ -156,14 +156,14 @@ export function expanded(
   return {
     nextv: async (count) => {
       const entries: Entry[] = [];
+      const add = (entry: Entry): void => {
+        if (!isBefore(entry[0], gte) && isBefore(entry[0], lt)) entries.push(entry);
+      };
       while (entries.length < count) {
         // Return what is already loaded rather than read more, so that a large `count` cannot exhaust memory.
         if (!blocks.isLoaded && entries.length > 0) break;
         if (!blocks.isLoaded && !(await blocks.load(count))) break;
-        for (const entry of blocks.take()) {
-          const [key] = entry;
-          if (!isBefore(key, gte) && isBefore(key, lt)) entries.push(entry);
-        }
+        blocks.take(add);
       }
       return entries;
     },
@@ -248,29 +248,27 @@ function rewriteBlock(
   }
   if (pack === null) return bytes;
   const [keyOfPack, packedChanges] = pack;
-  const remainingPack = Buffer.concat(unpack(packedChanges, location, removals).map(({ packed }) => packed));
+  const remainingPack = Buffer.concat(
+    unpack(packedChanges, location, removals, ({ bytes, from, to }) => bytes.subarray(from, to)),
+  );
   if (remainingPack.length === 0) batch.del(keyOfPack);
   else batch.put(keyOfPack, remainingPack);
   return bytes + remainingPack.length;
 }
 
-interface UnpackedChange {
-  readonly key: Buffer;
-  readonly record: Buffer;
-  /** The whole change as it lies in the pack. */
-  readonly packed: Buffer;
-}
-
-/** Returns the changes of a pack, except those in `removals`. */
-function unpack(pack: Buffer, location: string, removals: readonly Entry[]): UnpackedChange[] {
-  const changes: UnpackedChange[] = [];
+/** Returns a view of each change of a pack, except those in `removals`. */
+function unpack<View>(
+  pack: Buffer,
+  location: string,
+  removals: readonly Entry[],
+  viewOf: (change: ChangeRef, key: Buffer) => View,
+): View[] {
+  const changes: View[] = [];
   const ref = new ChangeRef();
   for (let at = 0; at < pack.length; at = ref.to) {
     readPacked(pack, at, ref, location);
-    const { recordKeyFrom, headerFrom, to } = ref;
-    const key = pack.subarray(recordKeyFrom, headerFrom);
-    if (removals.some(([removed]) => removed.equals(key))) continue;
-    changes.push({ key, record: pack.subarray(headerFrom, to), packed: pack.subarray(at, to) });
+    const key = pack.subarray(ref.recordKeyFrom, ref.headerFrom);
+    if (!removals.some(([removed]) => removed.equals(key))) changes.push(viewOf(ref, key));
   }
   return changes;
 }
@@ -330,16 +328,21 @@ class Blocks {
     this.#blockEnd = this.#findEnd();
   }
 
-  /** Returns the live records of the current block in key order, and advances to the next block. */
-  take(): readonly Entry[] {
-    const { pack, records } = this;
+  /** Passes on the live records of the current block in key order, and advances to the next block. */
+  take(add: (entry: Entry) => void): void {
+    const first = this.#loadedEntries[this.#blockStart] as Entry;
+    if (isPack(first[0], first[1])) {
+      const { records } = this;
+      const live = records.filter((entry) => !isRemovalMark(entry));
+      // Any record under a packed change's key hides that change, whether it is a removal mark or a live copy.
+      const changes = unpack(first[1], this.#location, records, ({ bytes, headerFrom, to }, key): Entry => [
+        key,
+        bytes.subarray(headerFrom, to),
+      ]);
+      // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
+      (live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b))).forEach(add);
+    } else if (!isRemovalMark(first)) add(first);
     this.advance();
-    if (pack === null) return records.some(isRemovalMark) ? [] : records;
-    const live = records.filter((entry) => !isRemovalMark(entry));
-    // Any record under a packed change's key hides that change, whether it is a removal mark or a live copy.
-    const changes = unpack(pack[1], this.#location, records).map(({ key, record }): Entry => [key, record]);
-    // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
-    return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));
   }
 
   /** Returns the end of the block at `#blockStart`, or `#blockStart` itself if the block is not fully loaded. */
@@ -349,7 +352,7 @@ class Blocks {
     if (pack === null) return Math.min(this.#blockStart + 1, loaded.length);
     const nextPackRevision = revisionOfChange(pack[0]) + PACK_REVISIONS;
     for (let end = this.#blockStart + 1; end < loaded.length; end++) {
-      const [key] = loaded[end] as Entry;
+      const key = (loaded[end] as Entry)[0];
       if (key[0] !== CHANGE || revisionOfChange(key) >= nextPackRevision) return end;
     }
     // The next read may bring more records of this block.

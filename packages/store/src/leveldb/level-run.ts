@@ -6,7 +6,7 @@ import type { ReadableFile } from "../disk/file-system.js";
 import { BlockEntry, entriesEnd } from "./level-block.js";
 
 const READ_BYTES = 1024 * 1024;
-/** Each cursor keeps its last read in memory, so a larger block is rejected and left to LevelDB's iterator. */
+/** Each cursor keeps two reads in memory, so a larger block is rejected and left to LevelDB's iterator. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
@@ -18,6 +18,8 @@ export class LevelRun {
   /** The block of `entry`. Its memory is never reused. */
   block: Buffer = Buffer.alloc(0);
   readonly #reads: AsyncGenerator<Buffer[], void, void>;
+  /** The disk reads on while the blocks are parsed. */
+  #readAhead: Promise<IteratorResult<Buffer[], void>> | null = null;
   #nextBlocks: Buffer[] = [];
   #nextEntryAt = 0;
   #entriesEnd = 0;
@@ -44,7 +46,10 @@ export class LevelRun {
 
   /** Reads on and moves to the next entry. Returns false at the end of the run. */
   async load(): Promise<boolean> {
-    this.#nextBlocks = (await this.#reads.next()).value ?? [];
+    this.#nextBlocks = (await (this.#readAhead ?? this.#reads.next())).value ?? [];
+    this.#readAhead = this.#reads.next();
+    // The next call reports the error.
+    this.#readAhead.catch(() => undefined);
     return this.advance();
   }
 }

@@ -85,8 +85,8 @@ export class SnapshotFileParser {
   readonly #file: string;
   readonly #listener: SnapshotFileListener;
   readonly #check = new SnapshotCheck();
-  readonly #trailer = new EtcdTrailer();
-  #hasTrailer = false;
+  /** This is null if no trailer may follow. */
+  #trailer: EtcdTrailer | null = new EtcdTrailer();
   #about: SnapshotAbout | null = null;
   /** The length and checksum of the JSON line, once the first line has been parsed. */
   #firstLine: { readonly bytes: number; readonly crc: string } | null = null;
@@ -99,6 +99,11 @@ export class SnapshotFileParser {
   constructor(file: string, listener: SnapshotFileListener = {}) {
     this.#file = file;
     this.#listener = listener;
+  }
+
+  /** @internal Spares the hash of a trailer, for a download that never has one. */
+  expectNoTrailer(): void {
+    this.#trailer = null;
   }
 
   get about(): SnapshotAbout | null {
@@ -131,7 +136,7 @@ export class SnapshotFileParser {
     while (bytes.length > 0) {
       const partBytes = this.#parseNextPart(bytes);
       if (partBytes === 0) break;
-      this.#trailer.add(bytes.subarray(0, partBytes));
+      this.#trailer?.add(bytes.subarray(0, partBytes));
       this.#offset += partBytes;
       this.#neededBytes = 1;
       bytes = bytes.subarray(partBytes);
@@ -159,11 +164,12 @@ export class SnapshotFileParser {
   }
 
   #parseTrailer(bytes: Buffer): number {
-    const trailer = this.#trailer.bytes();
-    if (this.#hasTrailer || !bytes.equals(trailer.subarray(0, bytes.length)))
+    const trailer = this.#trailer?.bytes();
+    if (trailer === undefined || !bytes.equals(trailer.subarray(0, bytes.length)))
       throw this.#damaged("the end of the file", "bytes after the last chunk");
-    this.#hasTrailer = bytes.length === trailer.length;
-    return this.#hasTrailer ? bytes.length : 0;
+    if (bytes.length < trailer.length) return 0;
+    this.expectNoTrailer();
+    return bytes.length;
   }
 
   #parseFirstLine(bytes: Buffer): number {

@@ -190,6 +190,7 @@ async function receive(
     Number(response.headers["raftkv-estimated-bytes"] ?? 0),
   );
   const parser = new SnapshotFileParser("the received snapshot");
+  parser.expectNoTrailer();
   let bytes = 0;
   // Pieces wait here until the snapshot's header (`about`) has arrived and has passed `check`.
   const unwritten: Buffer[] = [];
