@@ -157,7 +157,7 @@ export class Frontend {
     };
     const dispatcher = new NativeDispatcher({
       isDrill: formation.record.isDrill === true,
-      verifierAwaitedBy: (name) => this.vitals.verifierAwaitedBy(name),
+      dependentOf: (name) => this.vitals.dependentOf(name),
       ...sharedOptions,
       commandLimits: commandLimits(options),
       identity: () => ({

@@ -3,4 +3,4 @@ export { STAMPED_FORMAT as STORE_FORMAT } from "./checkpoint/checkpoint-file.js"
 export { isCopyChunk } from "./copy/copy-chunk.js";
 export type { CopyReader } from "./copy/copy-reader.js";
 export { CopyWriter } from "./copy/copy-writer.js";
-export { databasePath, unverifiedPath } from "./disk/generations.js";
+export { verifyIfMarked } from "./copy/verify-copy.js";

@@ -7,7 +7,7 @@ import {
   temporaryPath,
 } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
-import { databasePath, generationsIn, unverifiedPath } from "./disk/generations.js";
+import { databasePath, generationsIn } from "./disk/generations.js";
 import { levelFailure } from "./disk/level-failure.js";
 import type { StoreDisk, ResolvedOptions } from "./options.js";
 import { storeParts } from "./store-parts.js";
@@ -23,7 +23,6 @@ export interface OpenedStore {
   /** The directories of replaced databases, which `OldGenerations` removes. */
   readonly old: readonly string[];
   readonly undoneChanges: number;
-  readonly isVerified: boolean;
 }
 
 /**
@@ -62,7 +61,17 @@ export async function openAtCheckpoint(
   }
   await fileSystem.remove(temporaryPath(directory));
   await fileSystem.remove(`${incomingPath(directory)}.tmp`);
-  const location = databasePath(directory, generation);
+  const opened = await openGeneration(databasePath(directory, generation), checkpoint, options, disk);
+  return { ...opened, checkpoint, generation, old };
+}
+
+/** Opens the database at `location` and rolls it back to `checkpoint`, or creates it if that is null. */
+export async function openGeneration(
+  location: string,
+  checkpoint: Checkpoint | null,
+  options: ResolvedOptions,
+  disk: StoreDisk,
+): Promise<Pick<OpenedStore, "parts" | "undoneChanges">> {
   const database = await disk.openDatabase(location, {
     ...options,
     create: checkpoint === null,
@@ -70,7 +79,7 @@ export async function openAtCheckpoint(
   });
   try {
     // LevelDB renames and creates files when it opens, but does not sync its directory afterwards (S1).
-    await fileSystem.syncDirectory(location);
+    await disk.fileSystem.syncDirectory(location);
     const parts = storeParts(database, checkpoint, options);
     const undoneChanges =
       checkpoint === null ? 0 : await returnToCheckpoint({ ...options, ...parts, checkpoint });
@@ -82,8 +91,7 @@ export async function openAtCheckpoint(
       const { gte, lt } = changesAfter(checkpoint.revision);
       await database.mergeChanges(gte, lt);
     }
-    const isVerified = (await fileSystem.readFile(unverifiedPath(location))) === null;
-    return { parts, checkpoint, generation, old, undoneChanges, isVerified };
+    return { parts, undoneChanges };
   } catch (error) {
     await database.close();
     throw levelFailure(location, error);

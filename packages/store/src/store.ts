@@ -14,7 +14,6 @@ import {
   invariant,
 } from "./bytes/errors.js";
 import { levelFailure } from "./disk/level-failure.js";
-import { unverifiedPath } from "./disk/generations.js";
 import { fileInMemory } from "./disk/pinned-files.js";
 import { prefixRange } from "./bytes/key-range.js";
 import type { Change } from "./record/key-value.js";
@@ -64,8 +63,6 @@ export class Store extends ReadableStore {
    * then notice the gap in the revisions and read the missing changes with `changes`.
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
-  #isVerified: boolean;
-  #marking = Promise.resolve();
   #group: AttachedGroup | null = null;
   #batchOpen = false;
   #failure: StoreFailedError | StoreCorruptError | null = null;
@@ -85,7 +82,6 @@ export class Store extends ReadableStore {
     this.#options = options;
     this.#directState = new Map(checkpoint?.state);
     this.#undoneChanges = opened.undoneChanges;
-    this.#isVerified = opened.isVerified;
     const { fileSystem } = disk;
     this.#fileSystem = fileSystem;
     const sample = (): Omit<Checkpoint, "generation" | "state"> => ({
@@ -344,48 +340,8 @@ export class Store extends ReadableStore {
         position,
         files: [...pinned.files, checkpoint],
         release: () => pinned.release().finally(onClosed),
-        onError: () => this.doubt(),
       });
     });
-  }
-
-  /**
-   * @internal Verifies every file and record while writes go on, and awaits `rest` after each step (S22).
-   * @throws {StoreCorruptError} the store is damaged, and has failed (S14).
-   */
-  async verifyFiles(rest: () => Promise<void>): Promise<void> {
-    const { database } = this.parts;
-    const restWhileServing = (): Promise<void> => rest().then(() => this.assertServing());
-    // The files come before the records, because some damage makes LevelDB abort the process.
-    await database.verifyFiles?.(restWhileServing).catch((error: unknown) => {
-      this.assertServing();
-      throw this.noticed(error);
-    });
-    await (await this.openSnapshot()).verifyInSteps(restWhileServing);
-    await this.unmark();
-    this.#isVerified = true;
-  }
-
-  /** @internal False for a copy of another member's files, and after `doubt`, until `verifyFiles` has passed (S22). */
-  get isVerified(): boolean {
-    return this.#isVerified;
-  }
-
-  /** @internal Marks the files as unverified. If the disk refuses the mark, it holds only until the store closes. */
-  doubt(): void {
-    if (!this.#isVerified || this.#closing !== null) return;
-    this.#isVerified = false;
-    const { location } = this.parts.database;
-    this.#marking = this.#fileSystem
-      .writeFile(unverifiedPath(location), Buffer.alloc(0))
-      .then(() => this.#fileSystem.syncDirectory(location))
-      .catch(() => undefined);
-  }
-
-  /** @internal Lets the store count as verified when it next opens. */
-  async unmark(): Promise<void> {
-    await this.#marking;
-    await this.#fileSystem.remove(unverifiedPath(this.parts.database.location));
   }
 
   /**
@@ -424,7 +380,6 @@ export class Store extends ReadableStore {
       if (this.#failure === null && whenDurable !== null) await this.#checkpointer.make(whenDurable);
       if (this.#failure === null) await this.parts.queue.drained();
     } finally {
-      await this.#marking;
       await this.#checkpointer.idle();
       await this.#flusher.idle();
       await this.parts.queue.close();

@@ -40,7 +40,7 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly whyNot: () => string;
   readonly timings: Timings;
   readonly isDrill?: boolean;
-  readonly verifierAwaitedBy?: (name: string) => Promise<string | null>;
+  readonly dependentOf?: (name: string) => Promise<string | null>;
 }
 
 /** Routes each decoded request of raftkv's own client protocol to the part that serves it, and proposes the writes. */

@@ -22,8 +22,8 @@ export interface MemberServiceOptions {
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
   readonly isDrill?: boolean;
-  /** Returns a member that must verify its store before the named one is removed, or null. */
-  readonly verifierAwaitedBy?: (name: string) => Promise<string | null>;
+  /** Returns a member that needs the named one's store, or null. */
+  readonly dependentOf?: (name: string) => Promise<string | null>;
 }
 
 /** Serves requests about membership and leadership. These need no store, so they also work on a witness. */
@@ -53,24 +53,24 @@ export class MemberService {
     else group.members.transfer(request.to, this.#membersRequester(request, requester));
   }
 
-  /** A running member may hold the last intact store, so its removal can have to wait. The client retries (S22). */
+  /** A running member may hold the last intact store, so its removal can have to wait. The client retries (S12). */
   #change(change: MembersChange, { members }: ServingGroup["group"], requester: MembersRequester): void {
-    const { verifierAwaitedBy } = this.#options;
+    const { dependentOf } = this.#options;
     const running = members.list().flatMap(({ alive, name, witness }) => (alive && !witness ? name : []));
     if (
       change.kind !== "remove" ||
       change.force ||
       !running.includes(change.name) ||
-      verifierAwaitedBy === undefined
+      dependentOf === undefined
     )
       return members.change(change, requester);
     const refuse = (why: string): void => requester.refused(unavailable(why));
-    verifierAwaitedBy(change.name).then(
-      (verifier) =>
-        verifier === null
+    dependentOf(change.name).then(
+      (dependent) =>
+        dependent === null
           ? members.change(change, requester)
           : refuse(
-              `${change.name} cannot be spared until ${verifier} reports a verified store: wait, or use --force`,
+              `${change.name} cannot be spared until ${dependent} reports a verified store: wait, or use --force`,
             ),
       (error: Error) => refuse(error.message),
     );

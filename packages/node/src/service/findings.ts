@@ -106,7 +106,7 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
     yield {
       ...headline(name, "warn", "verifying", "is verifying its store"),
       reason: "it is not yet known to hold an intact copy of the data",
-      advice: "Wait for that before you replace or remove another member.",
+      advice: "This ends by itself.",
     };
 }
 

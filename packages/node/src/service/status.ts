@@ -90,7 +90,7 @@ export interface NodeStatus {
   readonly failure: { readonly code: string; readonly message: string } | null;
   /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null (S12). */
   readonly healing: string | null;
-  /** True from the start of a copy of files until the node has verified it, and after a copy of its own was damaged (S22). */
+  /** True from the start of a copy of files until the node has verified it (S22). A node of 0.9.0 serves from it meanwhile. */
   readonly unverified?: boolean;
   /** True while the node serves a failover drill in place of its own cluster (R40). */
   readonly drill?: boolean;
@@ -202,7 +202,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,
     failure: failure === null ? null : { code: codeOf(failure), message: failure.message },
     healing,
-    unverified: serving?.store?.isVerified === false || serving?.group.data?.snapshots.isTakingFiles === true,
+    unverified: serving?.group.data?.snapshots.isTakingFiles === true,
     drill: record.isDrill === true,
     fsmSyncMode: options.fsmSyncMode,
     uptimeSeconds: Math.floor(process.uptime()),

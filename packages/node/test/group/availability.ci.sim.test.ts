@@ -2,7 +2,7 @@
 // defaults are scaled down instead, so that a few megabytes do what gigabytes would. All times are virtual.
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
-import type { Patch, SimulatedCluster, SimulatedClusterOptions } from "@raftkv/kit/sim";
+import type { Patch, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { findingLine, findingsOf } from "../../dist/service/findings.js";
 import { allVote, probe, restartEmpty } from "../support/auto-cluster.js";
@@ -29,8 +29,11 @@ const SCALED_DOWN = [
   byDefault("logKeepSnapshotBytes", 2_048 * KIB),
   byDefault("snapshotBytesPerSecond", 64 * KIB),
 ];
-/** Only a snapshot of records gives way to clients, and a member that would not heal takes no files (S22). */
-const TAKES_RECORDS = { maxHealings: 0 };
+/** Only a snapshot of records gives way to clients, so these members ask for records, as after a failed copy (S22). */
+const TAKING_RECORDS = [
+  ...SCALED_DOWN,
+  { file: "packages/node/src/group/snapshot/receiver.ts", original: "0 : TAKES_FILES", replacement: "0 : 0" },
+];
 
 /** Returns the time in which a member must have received `bytes`: it has to use half of what the writers leave. */
 const boundMs = (bytes: number): number =>
@@ -46,10 +49,10 @@ interface Load {
 
 /** Runs a scene beside the writers. It fails if a put fails, or if the replicas differ at the end. */
 function underLoad(
-  options: SimulatedClusterOptions,
+  options: Parameters<typeof simulate>[0],
   scene: (cluster: SimulatedCluster, load: Load) => Promise<void>,
 ) {
-  return simulate({ ...options, patches: SCALED_DOWN }, async (cluster, { name }) => {
+  return simulate({ patches: SCALED_DOWN, ...options }, async (cluster, { name }) => {
     const { world } = cluster;
     world.network.bytesPerMs = LINK_BYTES_PER_MS;
     const client = await cluster.connect({ timeoutMs: 120_000 });
@@ -119,7 +122,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
 
   for (const trouble of ["is killed", "cannot write its log"])
     it(`gets its snapshot at full speed once the other follower ${trouble}${trouble === "cannot write its log" ? "" : " @long"}`, () =>
-      underLoad({ settings: TAKES_RECORDS }, async (cluster, load) => {
+      underLoad({ patches: TAKING_RECORDS }, async (cluster, load) => {
         const [leader, away, other] = load.names;
         cluster.kill(away);
         await written(load, 2_500 * KIB);
@@ -144,7 +147,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
 
   it("votes after one snapshot if it has lost its disk", () =>
     underLoad(
-      { settings: { ...TAKES_RECORDS, auto: true, replaceAfterMs: 1_000 } },
+      { patches: TAKING_RECORDS, settings: { auto: true, replaceAfterMs: 1_000 } },
       async (cluster, load) => {
         const [, away] = load.names;
         await written(load, 1_200 * KIB);

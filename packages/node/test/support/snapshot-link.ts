@@ -116,7 +116,6 @@ export class SnapshotLink {
     return new SnapshotReceiver({
       directory: this.directory,
       storeOptions: {},
-      takesFiles: () => true,
       idleMs: IDLE_MS,
       expects: (from, ofTerm) => this.coreExpectsLeader && from === LEADER && ofTerm === TERM,
       hasRoom: (bytes) => this.hasRoom(bytes),

@@ -28,10 +28,9 @@ import type { VitalsMessage } from "./vitals.js";
  * - `ack` with any other `next` asks a member to keep the log after that index, for use after the snapshot (R35).
  * - `chunk` has no bytes, and its `number` is the sender's estimate of the snapshot's size.
  * - `done` from the follower says that the installed snapshot came from an earlier leader.
- * - `chunk` with one byte says that a copy of files was damaged, and its `number` is that copy's generation (S22).
+ * - `chunk` with one byte is how 0.9.0 reports a damaged copy of files.
  *
- * In a follower's first `fetch`, `next` is the newest store format whose files it takes in place of records, or 0.
- * Earlier releases send 0, and ignore it.
+ * In a follower's first `fetch`, `next` says which files it takes in place of records, or is 0 (S22).
  *
  * A member with a damaged store may fetch from any other member, using term 0 (R26). In its first `fetch`, the id is 0
  * and `next` is not a chunk number but the lowest log index that the snapshot must cover. The other member can decline

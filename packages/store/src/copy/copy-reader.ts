@@ -10,8 +10,6 @@ const READS_AHEAD = 8;
 
 export interface CopyReaderOptions extends PinnedFiles {
   readonly position: Position;
-  /** Called when a file cannot be read. */
-  readonly onError: () => void;
 }
 
 /**
@@ -41,7 +39,6 @@ export class CopyReader {
     while (this.#chunksMade < number + READS_AHEAD) {
       const { value: chunk } = this.#unmade.next();
       if (chunk === undefined) break;
-      chunk.catch(this.#options.onError);
       this.#unreleased.set(this.#chunksMade++, chunk);
     }
     return this.#unreleased.get(number) ?? null;

@@ -2,11 +2,15 @@ import { join } from "node:path";
 import { invariant } from "../bytes/errors.js";
 import { decodeCheckpoint, writeIncoming } from "../checkpoint/checkpoint-file.js";
 import { latestPath } from "../disk/database.js";
-import { nodeFileSystem } from "../disk/file-system.js";
-import type { FileSystem, WritableFile } from "../disk/file-system.js";
-import { databasePath, nextGeneration, unverifiedPath } from "../disk/generations.js";
+import { nodeFileSystem as fileSystem } from "../disk/file-system.js";
+import type { WritableFile } from "../disk/file-system.js";
+import { databasePath, nextGeneration } from "../disk/generations.js";
+import { levelTableBlocks } from "../leveldb/level-files.js";
+import type { StoreOptions } from "../options.js";
 import { SnapshotDamagedError } from "../snapshot/snapshot-chunk.js";
+import { withRoom } from "../tables/entries.js";
 import { CHECKPOINT_NAME, decodeCopyChunk } from "./copy-chunk.js";
+import { verifyRecords } from "./verify-copy.js";
 
 /** Finished files are synced while the next ones arrive. More syncs at once would take the log's threads. */
 const SYNCS_MAX = 2;
@@ -19,24 +23,27 @@ export class CopyWriter {
   readonly #directory: string;
   readonly #generation: number;
   readonly #location: string;
-  readonly #fileSystem: FileSystem;
+  readonly #options: Partial<StoreOptions>;
   /** The file that has begun and not ended. */
   #file: WritableFile | null = null;
   readonly #syncs: Promise<void>[] = [];
+  /** The first `#tableBytes` hold what has arrived of a LevelDB table, so that its check need not read the file. */
+  #table: Buffer = Buffer.alloc(0);
+  #tableBytes = 0;
   #manifestName = "";
   readonly #checkpointPieces: Buffer[] = [];
   #next = 0;
   #isComplete = false;
 
-  private constructor(directory: string, generation: number, fileSystem: FileSystem) {
+  private constructor(directory: string, generation: number, options: Partial<StoreOptions>) {
     this.#directory = directory;
     this.#generation = generation;
     this.#location = databasePath(directory, generation);
-    this.#fileSystem = fileSystem;
+    this.#options = options;
   }
 
-  static async create(directory: string, fileSystem = nodeFileSystem): Promise<CopyWriter> {
-    const writer = new CopyWriter(directory, await nextGeneration(directory, fileSystem), fileSystem);
+  static async create(directory: string, options: Partial<StoreOptions> = {}): Promise<CopyWriter> {
+    const writer = new CopyWriter(directory, await nextGeneration(directory, fileSystem), options);
     await fileSystem.makeDirectory(latestPath(writer.#location));
     return writer;
   }
@@ -50,27 +57,28 @@ export class CopyWriter {
     return this.#isComplete;
   }
 
-  /** @throws {SnapshotDamagedError} the chunk is corrupt or out of order. Call `abort` and start again. */
+  /** @throws {StoreError} the chunk or its file is corrupt, or the chunk is out of order. Call `abort` then. */
   async add(chunk: Buffer): Promise<void> {
     invariant(!this.#isComplete, "no chunk is added to a complete copy");
     const { endsFile, name, number, piece } = decodeCopyChunk(chunk);
     if (number !== this.#next) throw new SnapshotDamagedError(`chunk ${this.#next}`, `chunk ${number}`);
     if (name.startsWith("MANIFEST")) this.#manifestName = name;
+    if (name.endsWith(".ldb")) this.#verifyTable(name, piece, endsFile);
     if (name === CHECKPOINT_NAME) this.#checkpointPieces.push(piece);
     else await this.#write(name, piece, endsFile);
     this.#isComplete = name === CHECKPOINT_NAME && endsFile;
     this.#next += 1;
   }
 
-  /** Makes the copy durable, marked as unverified, and writes `checkpoint.incoming`. */
+  /** Verifies the copy, makes it durable, and writes `checkpoint.incoming`. @throws {StoreCorruptError} it is damaged. */
   async finish(): Promise<void> {
     invariant(this.#isComplete, "a copy is finished only after its last chunk");
-    const [fileSystem, location] = [this.#fileSystem, this.#location];
+    const location = this.#location;
     const checkpoint = decodeCheckpoint(Buffer.concat(this.#checkpointPieces), "the copy's checkpoint");
     // LevelDB would follow any path that CURRENT holds, so that file is not taken from the peer.
     await fileSystem.writeFile(join(location, "CURRENT"), Buffer.from(`${this.#manifestName}\n`));
-    await fileSystem.writeFile(unverifiedPath(location), Buffer.alloc(0));
     await Promise.all(this.#syncs);
+    await verifyRecords(location, checkpoint, this.#options);
     await fileSystem.syncDirectory(latestPath(location));
     await fileSystem.syncDirectory(location);
     await writeIncoming(fileSystem, this.#directory, { ...checkpoint, generation: this.#generation });
@@ -78,11 +86,19 @@ export class CopyWriter {
 
   async abort(): Promise<void> {
     await Promise.allSettled([...this.#syncs, this.#file?.close()]);
-    await this.#fileSystem.remove(this.#location);
+    await fileSystem.remove(this.#location);
+  }
+
+  #verifyTable(name: string, piece: Buffer, endsFile: boolean): void {
+    this.#table = withRoom(this.#table, this.#tableBytes, piece.length);
+    this.#tableBytes += piece.copy(this.#table, this.#tableBytes);
+    if (!endsFile) return;
+    levelTableBlocks(this.#table.subarray(0, this.#tableBytes), join(this.#location, name));
+    this.#tableBytes = 0;
   }
 
   async #write(name: string, piece: Buffer, endsFile: boolean): Promise<void> {
-    const file = (this.#file ??= await this.#fileSystem.createFile(join(this.#location, name)));
+    const file = (this.#file ??= await fileSystem.createFile(join(this.#location, name)));
     await file.write(piece);
     if (!endsFile) return;
     this.#file = null;

@@ -55,8 +55,6 @@ export interface Database extends Records {
   scanChanges?(options: IteratorOptions): Promise<DatabaseIterator>;
   /** Pins the durable files, as a power loss would leave them (S22). */
   pinFiles?(): Promise<PinnedFiles>;
-  /** Verifies the checksums that no scan does, such as those of indexes and filters, and awaits `rest` after each step. */
-  verifyFiles?(rest: () => Promise<void>): Promise<void>;
   /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
   storedChanges(options: IteratorOptions): DatabaseIterator;
   /** An upper bound on the revisions of the durable `L` records, or null if no bound is known. */

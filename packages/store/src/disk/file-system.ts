@@ -3,7 +3,7 @@ import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { fileSystemSpace } from "./file-system-space.js";
-import { isError } from "../bytes/errors.js";
+import { StoreCorruptError, isError } from "../bytes/errors.js";
 
 /** A merge creates up to this many files before it removes any, so with fewer inodes the disk counts as full (W12). */
 const FREE_INODES_MIN = 10;
@@ -36,7 +36,7 @@ export interface WritableFile {
 
 export interface ReadableFile {
   readonly bytes: number;
-  /** Fills `target` with the bytes at `position`. @throws if the file is too short. */
+  /** Fills `target` with the bytes at `position`. @throws {StoreCorruptError} the file is too short. */
   readSync(target: Buffer, position: number): void;
   read(target: Buffer, position: number): Promise<void>;
   close(): Promise<void>;
@@ -164,7 +164,7 @@ class NodeReadableFile implements ReadableFile {
   }
 
   #requireProgress(bytes: number): number {
-    if (bytes === 0) throw new Error(`${this.#path} ends too early`);
+    if (bytes === 0) throw new StoreCorruptError(this.#path, "more bytes", "the end of the file");
     return bytes;
   }
 }

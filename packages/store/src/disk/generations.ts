@@ -12,11 +12,6 @@ export function databasePath(directory: string, generation: number): string {
   return join(directory, `store-${generation}`);
 }
 
-/** While this empty file exists, the database is a copy of another member's files that is not verified yet (S22). */
-export function unverifiedPath(location: string): string {
-  return join(location, "unverified");
-}
-
 /** Lists the numbers of the `store-<generation>` directories. Each holds one generation of the database. */
 export async function generationsIn(directory: string, fileSystem: FileSystem): Promise<number[]> {
   const generations: number[] = [];

@@ -21,3 +21,9 @@ export function levelFailure(location: string, error: unknown): unknown {
     return new StoreCorruptError(location, "an undamaged LevelDB", original.message, { cause: original });
   return isIoError && original === error ? new StoreFailedError(original) : error;
 }
+
+/** Classifies an error of our own read of LevelDB's files. Only a missing or unreadable file is corruption. */
+export function readFailure(file: string, cause: unknown): unknown {
+  if (!(isError(cause) && "code" in cause && (cause.code === "ENOENT" || cause.code === "EIO"))) return cause;
+  return new StoreCorruptError(file, "a file of LevelDB that can be read", cause.message, { cause });
+}

@@ -11,7 +11,6 @@ import type {
   Records,
 } from "./database.js";
 import { invariant } from "../bytes/errors.js";
-import { verifyRunningLevel } from "../leveldb/level-files.js";
 import { pinLevelFiles } from "../leveldb/level-pin.js";
 import { LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
@@ -91,11 +90,6 @@ export class SplitDatabase implements Database {
     });
     const release = async (): Promise<void> => void (await Promise.all([level.release(), latest.release()]));
     return { files: [...level.files, ...latest.files], release };
-  }
-
-  async verifyFiles(rest: () => Promise<void>): Promise<void> {
-    await this.#latest.verifyParts();
-    await verifyRunningLevel(this.location, rest);
   }
 
   latest(options: LatestOptions): LatestRecords {

@@ -1,17 +1,15 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { StoreCorruptError, isError, messageOf } from "../bytes/errors.js";
+import { StoreCorruptError } from "../bytes/errors.js";
 import { VarintReader } from "../bytes/varint.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import { nodeFileSystem } from "../disk/file-system.js";
 import { databasePath } from "../disk/generations.js";
+import { readFailure } from "../disk/level-failure.js";
 import { FOOTER_BYTES, TRAILER_BYTES, UNCOMPRESSED, parseFooter, readHandle } from "./level-footer.js";
 import type { BlockHandle } from "./level-footer.js";
 import { LevelManifest, levelChecksum, levelTableName, manifestName } from "./level-manifest.js";
-import { LevelTables } from "./level-tables.js";
 
-/** These error codes mean that a file is missing or unreadable. Other errors do not indicate corruption. */
-const LOST = new Set(["ENOENT", "EIO"]);
 const UINT32_BYTES = 4;
 
 /** A block of a LevelDB table, at bytes [from, to) of the file, including its trailer. */
@@ -38,28 +36,12 @@ export async function verifyStoreFiles(
 /** Verifies the LevelDB in `location`. Tables that are not in its manifest may be incomplete and are skipped. */
 export async function verifyLevelFiles(location: string, onBlocks: (blocks: number) => void): Promise<void> {
   const current = join(location, "CURRENT");
-  const name = manifestName(await readWhole<Buffer>(current, readFile));
-  if (name === null) throw new StoreCorruptError(current, "the name of a manifest", "other bytes");
+  const name = manifestName(await readWhole(current), current);
   const manifest = new LevelManifest();
-  manifest.add(await readWhole<Buffer>(join(location, name), readFile));
+  manifest.add(await readWhole(join(location, name)));
   for (const number of manifest.tables.keys()) {
     const file = join(location, levelTableName(number));
-    onBlocks(levelTableBlocks(await readWhole<Buffer>(file, readFile), file).length);
-  }
-}
-
-/**
- * Verifies the tables of a running LevelDB, and awaits `rest` after each. A table that has been merged away meanwhile
- * is skipped, so only a reader of the records notices one that is lost (S13).
- */
-export async function verifyRunningLevel(location: string, rest: () => Promise<void>): Promise<void> {
-  const tables = new LevelTables(location);
-  await tables.follow();
-  for (const { number } of tables.runs().flat()) {
-    const file = join(location, levelTableName(number));
-    const table = await readWhole(file, (path) => nodeFileSystem.readFile(path));
-    if (table !== null) levelTableBlocks(table, file);
-    await rest();
+    onBlocks(levelTableBlocks(await readWhole(file), file).length);
   }
 }
 
@@ -116,11 +98,8 @@ function* handlesIn(table: Buffer, { from, to }: LevelBlock): Generator<BlockHan
   }
 }
 
-async function readWhole<Bytes>(file: string, read: (file: string) => Promise<Bytes>): Promise<Bytes> {
-  try {
-    return await read(file);
-  } catch (cause) {
-    if (!(isError(cause) && "code" in cause && LOST.has(String(cause.code)))) throw cause;
-    throw new StoreCorruptError(file, "a file of LevelDB that can be read", messageOf(cause), { cause });
-  }
+function readWhole(file: string): Promise<Buffer> {
+  return readFile(file).catch((error: unknown) => {
+    throw readFailure(file, error);
+  });
 }

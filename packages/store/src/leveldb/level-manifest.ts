@@ -1,4 +1,5 @@
 import { addonFor } from "../bytes/crc.js";
+import { StoreCorruptError } from "../bytes/errors.js";
 import { readUint32 } from "../bytes/uint32.js";
 import { VarintReader } from "../bytes/varint.js";
 
@@ -73,9 +74,11 @@ export function sequenceAt(bytes: Buffer, at: number): number {
   return readUint32(bytes, at + 4) * 2 ** 24 + (readUint32(bytes, at) >>> 8);
 }
 
-/** Returns the name of the manifest that the file CURRENT names, or null if it has other bytes. */
-export function manifestName(current: Buffer): string | null {
-  return /^(MANIFEST-\d+)\n$/.exec(current.toString("latin1"))?.[1] ?? null;
+/** Returns the name of the manifest in the file CURRENT at `path`. @throws {StoreCorruptError} it has other bytes. */
+export function manifestName(current: Buffer, path: string): string {
+  const name = /^(MANIFEST-\d+)\n$/.exec(current.toString("latin1"))?.[1];
+  if (name === undefined) throw new StoreCorruptError(path, "the name of a manifest", "other bytes");
+  return name;
 }
 
 export function levelTableName(number: number): string {

@@ -7,6 +7,7 @@ import { LevelManifest, manifestName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";
 import { compareKeys } from "../tables/key-order.js";
 import { nodeFileSystem } from "../disk/file-system.js";
+import { readFailure } from "../disk/level-failure.js";
 
 /** Parsing this much of the manifest takes a few milliseconds (C5). */
 const STEP_BYTES = 256 * 1024;
@@ -33,7 +34,11 @@ export class LevelTables {
 
   /** Reads what has been added to the manifest since the last call, so that `runs` is up to date. */
   async follow(): Promise<void> {
-    for (const steps = this.#steps(); steps.next().done !== true;) await nextTurn();
+    try {
+      for (const steps = this.#steps(); steps.next().done !== true;) await nextTurn();
+    } catch (error) {
+      throw readFailure(this.#location, error);
+    }
   }
 
   followSync(): void {
@@ -41,11 +46,12 @@ export class LevelTables {
   }
 
   *#steps(): Generator<void, void, void> {
+    const current = join(this.#location, "CURRENT");
     for (let length = STEP_BYTES; ; yield) {
-      const name = manifestName(readFileSync(join(this.#location, "CURRENT")));
+      const name = manifestName(readFileSync(current), current);
       if (name !== this.#manifestName) [this.#manifestName, this.#manifest] = [name, new LevelManifest()];
       const from = this.#manifest.readBytes;
-      const log = readAt(join(this.#location, name ?? ""), from, length);
+      const log = readAt(join(this.#location, name), from, length);
       this.#manifest.add(log);
       if (log.length < length) return;
       // If no record was completed, the record is longer than this step, so the next step reads twice as much.
@@ -66,8 +72,8 @@ function readAt(path: string, at: number, length: number): Buffer {
 
 /** Returns the path of the manifest, which stays the same while LevelDB is open. */
 export async function manifestPath(location: string): Promise<string> {
-  const current = await nodeFileSystem.readFile(join(location, "CURRENT"));
-  return join(location, manifestName(current ?? Buffer.alloc(0)) ?? "");
+  const current = join(location, "CURRENT");
+  return join(location, manifestName((await nodeFileSystem.readFile(current)) ?? Buffer.alloc(0), current));
 }
 
 /** Reads on in the manifest, up to `bytesMax` or its end. @throws if that is not the end of a sound record. */

@@ -7,8 +7,6 @@ import { CHUNK_BYTES_TARGET, encodeChunk } from "./snapshot-chunk.js";
 import { SnapshotRecords } from "./snapshot-records.js";
 import type { SnapshotSource } from "./snapshot-records.js";
 
-const RECORDS_PER_CHUNK_MAX = 4_096;
-
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
   /**
@@ -55,7 +53,7 @@ export class SnapshotReader {
     this.#isStamped = source.isStamped;
     this.#onClosed = onClosed;
     this.#onError = onError;
-    this.#source = new SnapshotRecords(source, { records: RECORDS_PER_CHUNK_MAX, bytes: CHUNK_BYTES_TARGET });
+    this.#source = new SnapshotRecords(source);
     this.#headMade = state
       // The generation is local to this replica, so it is not sent.
       .then((pieces) => encodeCheckpoint({ ...position, state: pieces, generation: 0 }, SNAPSHOT_HEAD_FORMAT))
@@ -91,15 +89,10 @@ export class SnapshotReader {
   }
 
   /** Reads all records, which verifies them, in place of making chunks. It then closes the reader. */
-  verify(): Promise<void> {
-    return this.verifyInSteps(() => Promise.resolve());
-  }
-
-  /** @internal Like `verify`, but awaits `rest` after each step. */
-  async verifyInSteps(rest: () => Promise<void>): Promise<void> {
+  async verify(): Promise<void> {
     try {
       if (this.#failure) throw this.#failure;
-      while (!this.#closed && (await this.#inTurn(() => this.#source.next())) !== null) await rest();
+      while (!this.#closed && (await this.#inTurn(() => this.#source.skip())) !== null);
     } finally {
       await this.close();
     }

@@ -21,12 +21,13 @@ import {
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 import { compareKeys } from "../tables/key-order.js";
-import { RecordsBody } from "./snapshot-chunk.js";
+import { CHUNK_BYTES_TARGET, RecordsBody } from "./snapshot-chunk.js";
 
 /** This range also contains `BARRIER_KEY`, which `isSnapshotKind` filters out. */
 const LEVEL_RANGE = { gte: ALL_ATTACHED.gte, lt: LATEST_BEGIN, reverse: false } as const;
 /** Skipping this many removals blocks the event loop for about a millisecond (C5). */
 const REMOVALS_PER_TURN = 4_096;
+const RECORDS_PER_CHUNK_MAX = 4_096;
 
 /** Whether a snapshot holds the records whose keys start with this byte. */
 export function isSnapshotKind(kind: number | undefined): boolean {
@@ -47,18 +48,11 @@ export interface SnapshotSource {
   readonly isStamped: boolean;
 }
 
-/** A chunk ends once it has this many records, or once their keys and values total this many bytes. */
-interface ChunkLimits {
-  readonly records: number;
-  readonly bytes: number;
-}
-
 /**
  * Lists a point-in-time view of all records in key order. The latest versions come last, and include those that are
  * still in the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
-  readonly #limits: ChunkLimits;
   readonly #inlineValueBytesMax: number;
   readonly #isStamped: boolean;
 
@@ -81,16 +75,18 @@ export class SnapshotRecords {
   /** The audit's last checks. This is null until all records have been listed. */
   #lastChecks: AsyncGenerator<void, void, void> | null = null;
 
-  readonly #body = new RecordsBody();
+  /** This is null until `next` is called, so that a verification copies nothing. */
+  #body: RecordsBody | null = null;
+  #chunkRecords = 0;
   /** The size of the current chunk's keys and values, as they are stored. */
   #chunkBytes = 0;
 
-  constructor(source: SnapshotSource, limits: ChunkLimits) {
+  constructor(source: SnapshotSource) {
     const { database, memtables, inlineValueBytesMax } = source;
     const { location } = database;
     this.#spillFile = new SpillFile(source.fileSystem, location);
     this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, location, this.#spillFile);
-    const range = { ...LEVEL_RANGE, highWaterMarkBytes: limits.bytes };
+    const range = { ...LEVEL_RANGE, highWaterMarkBytes: CHUNK_BYTES_TARGET };
     // All three views show the same moment (S10), because LevelDB gets no later entry until its view is taken.
     this.#level = source.queue.betweenWrites(
       async () => database.scanChanges?.(range) ?? database.iterator(range),
@@ -99,7 +95,6 @@ export class SnapshotRecords {
     this.#level.catch(() => undefined);
     this.#tables = database.latest({ ...ALL_LATEST, reverse: false, isLong: true });
     this.#inMemory = memtables.immutableView();
-    this.#limits = limits;
     this.#isStamped = source.isStamped;
     this.#inlineValueBytesMax = inlineValueBytesMax;
     this.#advanceInMemory();
@@ -110,12 +105,19 @@ export class SnapshotRecords {
    * last checks makes a chunk without records, because a receiver would take a long silence for a lost sender.
    */
   async next(): Promise<RecordsBody | null> {
-    this.#body.clear();
+    this.#body ??= new RecordsBody();
+    return (await this.skip()) === null ? null : this.#body;
+  }
+
+  /** Verifies the records of the next chunk, and returns their number, or null at the end. */
+  async skip(): Promise<number | null> {
+    this.#body?.clear();
+    this.#chunkRecords = 0;
     this.#chunkBytes = 0;
     if (this.#lastChecks === null) await this.#fill();
-    if (this.#body.records > 0) return this.#body;
+    if (this.#chunkRecords > 0) return this.#chunkRecords;
     this.#lastChecks ??= this.#audit.end();
-    return (await this.#lastChecks.next()).done === true ? null : this.#body;
+    return (await this.#lastChecks.next()).done === true ? null : 0;
   }
 
   async close(): Promise<void> {
@@ -149,17 +151,17 @@ export class SnapshotRecords {
   }
 
   get #hasRoom(): boolean {
-    return this.#body.records < this.#limits.records && this.#chunkBytes < this.#limits.bytes;
+    return this.#chunkRecords < RECORDS_PER_CHUNK_MAX && this.#chunkBytes < CHUNK_BYTES_TARGET;
   }
 
   async #readLevel(): Promise<void> {
     const level = await this.#level;
-    this.#levelRecords = await (this.#readAhead ?? level.nextv(this.#limits.records));
+    this.#levelRecords = await (this.#readAhead ?? level.nextv(RECORDS_PER_CHUNK_MAX));
     this.#nextLevelRecord = 0;
     this.#hasLevelEnded = this.#levelRecords.length === 0;
     // Close early, because LevelDB cannot drop removed records while an iterator is open.
     if (this.#hasLevelEnded) return level.close();
-    this.#readAhead = level.nextv(this.#limits.records);
+    this.#readAhead = level.nextv(RECORDS_PER_CHUNK_MAX);
     // The next call reports the error.
     this.#readAhead.catch(() => undefined);
   }
@@ -169,7 +171,8 @@ export class SnapshotRecords {
     this.#audit.add(key, record);
     // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
     if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
-    this.#body.add(key, key[0] === CHANGE && !this.#isStamped ? withoutStamp(record) : record);
+    this.#body?.add(key, key[0] === CHANGE && !this.#isStamped ? withoutStamp(record) : record);
+    this.#chunkRecords += 1;
     this.#chunkBytes += key.length + record.length;
   }
 
@@ -199,7 +202,8 @@ export class SnapshotRecords {
   /** Adds a latest version whose key is at [keyFrom, keyTo), and whose record follows up to `to`. */
   #addJoined(bytes: Buffer, keyFrom: number, keyTo: number, to: number): void {
     this.#audit.addLatest(bytes, keyFrom, keyTo, to);
-    this.#body.addJoined(bytes, keyFrom, keyTo, to);
+    this.#body?.addJoined(bytes, keyFrom, keyTo, to);
+    this.#chunkRecords += 1;
     this.#chunkBytes += to - keyFrom;
   }
 

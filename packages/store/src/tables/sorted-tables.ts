@@ -208,16 +208,6 @@ export class SortedTables implements Records {
     return { files: [...tables, manifest], release: () => releaseView(view) };
   }
 
-  /** Verifies what a scan does not read. */
-  async verifyParts(): Promise<void> {
-    const view = this.#retainedView();
-    try {
-      for (const table of view.tables) await table.verifyParts();
-    } finally {
-      await releaseView(view);
-    }
-  }
-
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
     let bytes = 0;
     for (const table of this.#tables) {

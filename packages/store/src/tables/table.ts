@@ -114,11 +114,6 @@ export class Table {
     return this.#blockStarts[block] ?? 0;
   }
 
-  /** Verifies the footer, the index and the filter on disk, which are otherwise read only when the table opens. */
-  async verifyParts(): Promise<void> {
-    await readParts(this.#file, this.path, this.size);
-  }
-
   /** Fills `target` with the file's bytes at `position`, without verifying them. */
   read(target: Buffer, position: number): Promise<void> {
     return this.#file.read(target, position);

@@ -8,6 +8,7 @@ import { expect } from "chai";
 import { encodeCopyChunk } from "../../dist/copy/copy-chunk.js";
 import type { CopyReader } from "../../dist/copy/copy-reader.js";
 import { CopyWriter } from "../../dist/copy/copy-writer.js";
+import { levelChecksum } from "../../dist/leveldb/level-manifest.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectContents } from "../support/expect-contents.js";
 import { whenCollected } from "../support/expect-records.js";
@@ -40,8 +41,14 @@ async function chunksOf(reader: CopyReader, between = noRest): Promise<Buffer[]>
 async function installed(chunks: readonly Buffer[]): Promise<string> {
   const directory = await makeDirectory();
   const writer = await CopyWriter.create(directory);
-  for (const chunk of chunks) await writer.add(chunk);
-  await writer.finish();
+  try {
+    for (const chunk of chunks) await writer.add(chunk);
+    await writer.finish();
+  } catch (error) {
+    await writer.abort();
+    expect(await readdir(directory)).to.deep.equal([]);
+    throw error;
+  }
   await installSnapshot(directory);
   return directory;
 }
@@ -90,7 +97,7 @@ describe("A copy of the store's files (S22)", () => {
       await copy.checkpoint(durableNow);
       await whenCollected(copy);
       await expectContents(copy, model, random);
-      await copy.verifyFiles(noRest);
+      await copy.verify();
       await copy.close();
     }));
 
@@ -123,20 +130,6 @@ describe("A copy of the store's files (S22)", () => {
     const copy = await openWithGroup(await installed(chunks));
     await expectContents(copy, modelOf(puts), new Random(1));
     await copy.close();
-  });
-
-  it("counts as unverified until it has been read whole, also after a restart", async () => {
-    const { source } = await filled();
-    const directory = await installed(await chunksOf(await source.openCopy(durableNow)));
-    await source.close();
-    const verdicts = [];
-    for (const rest of [() => Promise.reject(new Error("killed")), noRest, noRest]) {
-      const copy = await openWithGroup(directory);
-      verdicts.push(copy.isVerified);
-      await copy.verifyFiles(rest).catch(() => undefined);
-      await copy.close();
-    }
-    expect(verdicts).to.deep.equal([false, false, true]);
   });
 
   it("is refused if a bit flips on the way, in any file or header, or a chunk is left out", async () => {
@@ -174,7 +167,7 @@ describe("A copy of the store's files (S22)", () => {
   });
 
   for (const place of ["data", "filter", "metaindex", "index", "footer", "table's block", "table's footer"]) {
-    it(`is found damaged, like its sender, after a bit has flipped there: ${place}`, async () => {
+    it(`is refused, and leaves no file, after a bit has flipped at the sender: ${place}`, async () => {
       const { location, source } = await filled();
       const names = await readdir(location, { recursive: true });
       const isSorted = place.startsWith("table");
@@ -185,34 +178,39 @@ describe("A copy of the store's files (S22)", () => {
         ? bytes.length - 1
         : (blocks.find(({ kind }) => kind === place)?.to ?? 50) - 1;
       await writeFile(path, withFlippedBit(bytes, 8 * at), { flag: "r+" });
-      const directory = await installed(await chunksOf(await source.openCopy(durableNow)));
-      const verifyCopy = async (): Promise<void> => {
-        const copy = await openWithGroup(directory);
-        try {
-          await copy.verifyFiles(noRest);
-        } finally {
-          await copy.close();
-        }
-      };
-      expect(await codeOf(verifyCopy())).to.equal("STORE_CORRUPT");
-      expect(await codeOf(source.verifyFiles(noRest))).to.equal("STORE_CORRUPT");
+      const chunks = await chunksOf(await source.openCopy(durableNow));
+      expect(await codeOf(installed(chunks))).to.equal("STORE_CORRUPT");
       await source.close();
     });
   }
 
-  it("is not opened if LevelDB's manifest is damaged, and is in doubt once a file cannot be read", async () => {
+  it("is refused if a damaged block has a fresh checksum, as after a compaction", async () => {
+    const { location, source } = await filled();
+    const path = join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? "");
+    const intact = await readFile(path);
+    const checksumAt = (levelTableBlocks(intact, path)[0]?.to ?? 0) - 4;
+    const bytes = withFlippedBit(intact, 8 * intact.indexOf(Buffer.alloc(100, 20)));
+    bytes.writeUInt32LE(levelChecksum(bytes.subarray(0, checksumAt)), checksumAt);
+    await writeFile(path, bytes, { flag: "r+" });
+    const chunks = await chunksOf(await source.openCopy(durableNow));
+    expect(await installed(chunks).catch(String)).to.match(/revision.* with its checksum/);
+    await source.close();
+  });
+
+  it("fails without stopping its store, if a file cannot be read or LevelDB's manifest is damaged", async () => {
     const { location, source } = await filled();
     const names = await readdir(location);
     const pathOf = (pattern: RegExp): string =>
       join(location, names.find((name) => pattern.test(name)) ?? "");
     await writeFile(pathOf(/\.ldb$/), "short");
     const reader = await source.openCopy(durableNow);
-    expect(await reader.chunk(0).catch(() => source.isVerified)).to.equal(false);
+    expect(await codeOf(reader.chunk(0))).to.equal("STORE_CORRUPT");
     await reader.close();
     await writeFile(pathOf(/^MANIFEST/), withFlippedBit(await readFile(pathOf(/^MANIFEST/)), 800), {
       flag: "r+",
     });
     expect(await source.openCopy(durableNow).catch(String)).to.include("the manifest");
+    expect(source.damage).to.equal(null);
     await source.close();
   });
 });

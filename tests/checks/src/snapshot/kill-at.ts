@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { fileURLToPath } from "node:url";
@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 export type Moment = "receiving" | "whole" | "installed";
 
 interface Order {
-  readonly moment: Moment;
+  readonly moment: Moment | "verifying";
   readonly pid: number;
   /** The group's directory, which contains the checkpoint file. */
   readonly directory: string;
@@ -17,7 +17,7 @@ interface Order {
  * Kills the process as soon as its snapshot reaches `moment`, and returns the stage actually reached. It polls from a
  * worker thread, because the stages are only milliseconds apart.
  */
-export function killAt(moment: Moment, pid: number, directory: string): Promise<Moment> {
+export function killAt(moment: Order["moment"], pid: number, directory: string): Promise<Moment> {
   const order: Order = { moment, pid, directory };
   return new Promise((resolve, reject) => {
     const worker = new Worker(fileURLToPath(import.meta.url), { workerData: order });
@@ -46,11 +46,20 @@ function watchAndKill({ moment, pid, directory }: Order): Moment {
   // Wait until the node has cleaned up any incoming snapshot left by its previous run.
   while (existsSync(incoming) && performance.now() < deadline) Atomics.wait(clock, 0, 0, LOOK_EVERY_MS);
   const before = generation(directory);
+  // LevelDB creates its lock file when the verification opens the copy.
+  const isCopyOpen = (): boolean =>
+    readdirSync(directory).some(
+      (name) => name !== `store-${before}` && existsSync(join(directory, name, "LOCK")),
+    );
   for (;;) {
     const isInstalled = !existsSync(incoming) && generation(directory) !== before;
-    if (isInstalled || (moment === "whole" && existsSync(incoming))) {
+    if (
+      isInstalled ||
+      (moment === "verifying" && isCopyOpen()) ||
+      (moment === "whole" && existsSync(incoming))
+    ) {
       process.kill(pid, "SIGKILL");
-      return existsSync(incoming) ? "whole" : "installed";
+      return momentSince(before, directory);
     }
     if (performance.now() > deadline)
       throw new Error(`not within ${LIMIT_MS} ms: a snapshot that is ${moment}`);

@@ -227,8 +227,6 @@ export async function record(arguments_: RunArguments, tell: Tell): Promise<Reco
     // A short run skips the calm period. Time is left only if startup was slow, which means a busy machine.
     if (planned.length === 0 || afterMs - AFTER_MS.min > GRACE_MS)
       await calm(load, cluster.broken, timeMs - AFTER_MS.min);
-    // A damaged copy of files shows only when it is verified.
-    if (withWipes) await wait(() => "the verification of copied stores", verified(cluster));
     tell(`${at(load.nowMs())} ending the load, and checking what is stored`);
     await wait(() => "the clients' last answers", load.rest());
     // A node that exited by itself would exit again, so skip the final reads and only check the history.
@@ -353,12 +351,6 @@ async function compare(cluster: Testbed, findings: string[]): Promise<Readonly<R
   if (new Set(Object.values(hashes)).size !== 1)
     findings.push(`the replicas differ at one index: ${JSON.stringify(hashes)}`);
   return hashes;
-}
-
-function verified({ processes }: Testbed): Promise<true> {
-  return processes.reach("every store is verified", async () =>
-    (await processes.statuses()).some(({ unverified }) => unverified) ? null : true,
-  );
 }
 
 function tellError(error: Error): string[] {

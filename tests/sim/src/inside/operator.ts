@@ -21,9 +21,6 @@ export class Operator {
   damaged: string | null = null;
   /** The member in whose store a bit has flipped. */
   flipped: string | null = null;
-  /** The indexes at which that member has sent its files, and who has received those. They may have its damage (S22). */
-  readonly #copiedAt = new Set<string | undefined>();
-  readonly #heirs = new Set<string>();
   /** The member whose log is damaged or gone. */
   lost: string | null = null;
   /** The member whose log is damaged or gone, and whose node is to come back by itself with --auto. */
@@ -53,13 +50,12 @@ export class Operator {
     const { world } = this.#cluster;
     if (text.startsWith("fatal") && !this.#isExcused(source, text))
       world.fail(new Error(`${source}: ${text}`));
-    const index = /a snapshot of index (\d+)/.exec(text)?.[1];
-    if (source === this.flipped && text.includes(", as files")) this.#copiedAt.add(index);
-    if (text.startsWith("info: receiving a snapshot") && this.#copiedAt.has(index)) this.#heirs.add(source);
-    const mayBeDamaged = source === this.flipped || this.#heirs.has(source);
     // Healing would otherwise hide every bug that corrupts a store.
-    if (text.startsWith("error: this node has stopped serving") && !mayBeDamaged)
+    if (text.startsWith("error: this node has stopped serving") && source !== this.flipped)
       world.fail(new Error(`${source} has damaged its own store: ${text}`));
+    // The fallback to records would likewise hide a bug that makes every copy invalid (S22).
+    if (this.flipped === null && /^warn: a snapshot was thrown away: .*expected/.test(text))
+      world.fail(new Error(`${source} has got a damaged snapshot: ${text}`));
     if (source === this.lost && !this.#mayBeReplaced && text.startsWith("info: the cluster has formed"))
       world.fail(new Error(`${source} takes part although it has lost its log`));
     const term = Number(ELECTED.exec(text)?.[1] ?? 0);

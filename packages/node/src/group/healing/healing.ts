@@ -92,11 +92,6 @@ export class Healing {
     return this.#damage !== null;
   }
 
-  /** Whether damage that is found now would be healed, and not be fatal. */
-  get mayHeal(): boolean {
-    return !this.#isAlone() && this.#healed < this.#options.healingsMax;
-  }
-
   /** The number of stores replaced since the node started. */
   get healed(): number {
     return this.#healed;
@@ -108,7 +103,7 @@ export class Healing {
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
     if (this.#damage !== null || damage === this.#healedDamage) return true;
-    if (!this.mayHeal) return false;
+    if (this.#isAlone() || this.#healed >= this.#options.healingsMax) return false;
     try {
       this.#begin(damage);
     } catch (failure) {

@@ -1,5 +1,6 @@
 import { StoreCorruptError, levelFailure, peekCheckpoint, settleSnapshot } from "@raftkv/store";
 import type { LogBegin, StoreOptions } from "@raftkv/store";
+import { verifyIfMarked } from "@raftkv/store/internal";
 import type { Logger } from "../../log-lines/logger.js";
 import { Replica } from "../replica/replica.js";
 import { readDamageNote, removeDamageNote } from "./damage-note.js";
@@ -47,5 +48,6 @@ async function openIntact(options: OpenReplicaOptions): Promise<Replica> {
   if (noted === null) removeDamageNote(directory);
   else if (mayHeal) throw noted;
   await options.runMark.begin(options.logger);
+  await verifyIfMarked(directory, storeOptions, { mayHeal });
   return Replica.open(directory, storeOptions, logBase, logFormat);
 }

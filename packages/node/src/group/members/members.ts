@@ -127,12 +127,10 @@ export class Members {
   }
 
   /** Returns the running members with data that need a snapshot. Only the leader knows them. */
-  snapshotReceivers(): { readonly id: ServerId; readonly name: string }[] {
+  snapshotReceivers(): string[] {
     const view = this.#view();
     return view.directory.members.flatMap(({ id, name, witness }) =>
-      id !== null && !witness && view.isAlive(id) && view.progressOf(id)?.state === "snapshot"
-        ? { id, name }
-        : [],
+      id !== null && !witness && view.isAlive(id) && view.progressOf(id)?.state === "snapshot" ? name : [],
     );
   }
 

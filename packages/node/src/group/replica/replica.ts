@@ -128,11 +128,9 @@ export class Replica {
     return this.#intactStore().openSnapshot({ withStamps });
   }
 
-  /** Opens a copy of the store's files, or returns null if they are not verified (S22). */
-  async openCopy(whenDurable: WhenDurable): Promise<CopyReader | null> {
+  async openCopy(whenDurable: WhenDurable): Promise<CopyReader> {
     await this.#runningExchange;
-    const store = this.#intactStore();
-    return store.isVerified ? store.openCopy(whenDurable) : null;
+    return this.#intactStore().openCopy(whenDurable);
   }
 
   /** Marks the store as failed, when code outside the store has detected the damage. */

@@ -14,6 +14,7 @@ export class Arrival {
   readonly #beganMs: number;
   #reportedMs: number;
   #bytes = 0;
+  #verifiedRecords = 0;
 
   constructor(logger: Logger, nowMs: number) {
     this.#logger = logger;
@@ -27,10 +28,17 @@ export class Arrival {
     this.#logger.info({ bytes: this.#bytes }, `this node is ${this.textAt(nowMs)}`);
   }
 
+  verified(records: number, nowMs: number): void {
+    this.#verifiedRecords += records;
+    this.add(0, nowMs);
+  }
+
   /** Returns a phrase such as "receiving a snapshot: 40% of 330 MiB, about 9s left", or null for the first second. */
   textAt(nowMs: number): string | null {
     const [bytes, total, tookMs] = [this.#bytes, this.estimatedBytes, nowMs - this.#beganMs];
     if (tookMs < LASTING_MS) return null;
+    if (this.#verifiedRecords > 0)
+      return `receiving a snapshot: it has arrived, and ${this.#verifiedRecords} of its records are verified`;
     // Without a usable estimate or rate, only the amount received can be reported.
     if (bytes === 0 || bytes >= total) return `receiving a snapshot: ${Math.round(bytes / MIB)} MiB so far`;
     const left = timeLeftText((tookMs * (total - bytes)) / bytes / 1_000);

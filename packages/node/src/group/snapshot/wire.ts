@@ -3,13 +3,16 @@
 // The wire has only five kinds of message, because earlier releases close the connection on a new code or field. The
 // notices came later, so each travels as one of those five with the id 0, which no stream has.
 import type { SnapshotBody } from "@raftkv/protocol";
+import { STORE_FORMAT } from "@raftkv/store/internal";
 import { logIndex, term as toTerm } from "raft-ts";
 import type { LogIndex, ServerId, Term } from "raft-ts";
 
 /** A transfer that replaces a damaged store carries this term in place of a real one. Older versions ignore it (R26). */
 export const HEALING_TERM = toTerm(0);
-/** A `fetch` with this id asks the sender to open a stream. Its `next` is the store format of acceptable files, or 0. */
+/** A `fetch` with this id asks the sender to open a stream. Its `next` is `TAKES_FILES`, or 0 for records. */
 export const NO_STREAM = 0;
+/** A receiver of 0.9.0 names the bare format. It installs files without verifying them, so it gets records (S22). */
+export const TAKES_FILES = 256 + STORE_FORMAT;
 
 /** A `fetch`, `begin`, `chunk`, `ack` or `done` of the stream whose id is `transfer`. */
 type StreamMessage = { readonly term: Term; readonly transfer: number } & SnapshotBody;
@@ -27,7 +30,7 @@ type Notice =
   | { readonly kind: "declined" }
   /** The receiver has installed an earlier leader's snapshot, and no longer needs this leader's (R23). */
   | { readonly kind: "installedOther" }
-  /** A member has found damage in files that it had copied, so all others verify theirs (S22). */
+  /** A member of 0.9.0 has found damage in files that it had installed. It heals from records, and needs no answer. */
   | { readonly kind: "copyDamaged"; readonly generation: number };
 
 export type TransferMessage = StreamMessage | ({ readonly term: Term } & Notice);

@@ -30,8 +30,6 @@ const ANSWER_TIMEOUT_MS = 400;
 const REMOVAL_TIMEOUT_MS = 2_000;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
-/** The log format of 0.9.0. An earlier version takes a snapshot only as records. */
-const COPIES_FORMAT = 13;
 
 /** `wallMs` is the member's wall clock, and `nowMs` the clock of its samples and marks. */
 type Report = Vitals & { readonly wallMs: number; readonly nowMs: number };
@@ -97,42 +95,27 @@ export class VitalsExchange {
     return statuses.filter(hasVerifiedStore).map(({ appliedIndex }) => appliedIndex);
   }
 
-  /**
-   * Returns a member whose store must be verified before `name` is removed, or null (S22). Two verified stores must
-   * remain beside a copy, because one of them may be its source, and one beside a store that is healing.
-   */
-  async verifierAwaitedBy(name: string): Promise<string | null> {
-    const receivers = this.#receivers();
+  /** Returns a member that needs a snapshot for which `name` holds the last intact store, or null (S12). */
+  async dependentOf(name: string): Promise<string | null> {
+    const receiversNow = (): string[] => this.#options.group()?.members.snapshotReceivers() ?? [];
+    const receivers = receiversNow();
     const stays = (member: { readonly name: string }): boolean => member.name !== name;
-    const counts = (member: { readonly name: string }): boolean =>
-      stays(member) && !receivers.some((receiver) => receiver.name === member.name);
-    const spareStores = (all: readonly MemberVitals[]): number =>
-      statusesOf(all).filter(counts).filter(hasVerifiedStore).length;
+    const hasSpareStore = (all: readonly MemberVitals[]): boolean =>
+      statusesOf(all).some((one) => stays(one) && !receivers.includes(one.name) && hasVerifiedStore(one));
     let answers = await this.gather(0);
-    if (spareStores(answers) < 2 && answers.filter(stays).some(({ state }) => state === "late")) {
+    if (!hasSpareStore(answers) && answers.filter(stays).some(({ state }) => state === "late")) {
       const later = (await this.gather(0, REMOVAL_TIMEOUT_MS)).filter(({ state }) => state === "answered");
-      // A member that has fallen silent meanwhile may have reported a verification.
+      // A member that has fallen silent meanwhile may have reported a healing.
       answers = answers.map((first) => later.find((second) => second.name === first.name) ?? first);
     }
     // A snapshot may have begun or ended during the polls.
-    receivers.push(...this.#receivers());
-    const [statuses, spare] = [statusesOf(answers), spareStores(answers)];
+    receivers.push(...receiversNow());
+    const statuses = statusesOf(answers);
     const own = statuses.find((status) => status.name === name);
-    if (spare >= 2 || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false }))) return null;
-    const busy = statuses
-      .filter(stays)
-      .find(({ healing, unverified }) => unverified || (healing && spare === 0));
-    return (busy ?? receivers.filter(stays).find(({ mayGetCopy }) => mayGetCopy))?.name ?? null;
-  }
-
-  /** Returns the members that need this leader's snapshot. They report a copy only once its first file arrives. */
-  #receivers(): { readonly name: string; readonly mayGetCopy: boolean }[] {
-    const { peers } = this.#options;
-    const group = this.#options.group();
-    return (group?.members.snapshotReceivers() ?? []).map(({ id, name }) => {
-      const isOlder = (peers.logFormatOf(id) ?? COPIES_FORMAT) < COPIES_FORMAT;
-      return { name, mayGetCopy: !isOlder && group?.data?.snapshots.sendsRecordsTo(id) !== true };
-    });
+    if (hasSpareStore(answers) || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })))
+      return null;
+    const needy = statuses.filter(({ healing, unverified }) => healing || unverified).map((one) => one.name);
+    return [...needy, ...receivers].find((other) => other !== name) ?? null;
   }
 
   /** Collects the per-client load from all members, and names the members that did not supply theirs. */

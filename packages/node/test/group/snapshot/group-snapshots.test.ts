@@ -37,12 +37,9 @@ describe("GroupSnapshots (R23, S10)", () => {
       idleMs: IDLE_MS,
       bytesPerSecond: 2 ** 30,
       logger: SILENT,
-      openCopy: async () => null,
-      mayHeal: () => true,
-      isBehind: () => false,
+      openCopy: () => Promise.reject(new Error("there are no files")),
       replica: {
         directory: directory.path,
-        generation: 1,
         storeOptions: {},
         store: null,
         appliedIndex: BASE.index,

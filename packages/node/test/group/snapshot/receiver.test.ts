@@ -23,7 +23,7 @@ describe("SnapshotReceiver (R23, S10)", () => {
   const directory = scratchDirectory();
   const actions: string[] = [];
   // `beforeWrite` runs just before a chunk is written.
-  const node = { hasRoom: true, expects: true, beforeWrite: () => {} };
+  const node = { asksForFiles: false, hasRoom: true, expects: true, beforeWrite: () => {} };
   let chunks: Buffer[];
   let receiver: SnapshotReceiver;
 
@@ -34,7 +34,6 @@ describe("SnapshotReceiver (R23, S10)", () => {
     receiver = new SnapshotReceiver({
       directory: directory.path,
       storeOptions: {},
-      takesFiles: () => true,
       idleMs: IDLE_MS,
       logger: SILENT,
       expects: () => node.expects,
@@ -42,7 +41,10 @@ describe("SnapshotReceiver (R23, S10)", () => {
         if (bytes > 0) node.beforeWrite();
         return node.hasRoom;
       },
-      send: (to, { kind }) => actions.push(`${kind} to ${to}`),
+      send(to, message) {
+        actions.push(`${message.kind} to ${to}`);
+        if (message.kind === "fetch" && message.transfer === 0) node.asksForFiles = message.next > 0;
+      },
       onReceived: ({ term }) => actions.push(`offer in term ${term}`),
     });
     announce();
@@ -239,8 +241,22 @@ describe("SnapshotReceiver (R23, S10)", () => {
     expect(await drainActions()).to.deep.equal([]);
   });
 
+  it("S22: asks a sender that starts over for records, and another sender for files", async () => {
+    beginStream();
+    expect(node.asksForFiles).to.equal(true);
+    beginStream({ transfer: 2 });
+    expect([receiver.arriving, node.asksForFiles]).to.deep.equal([null, false]);
+    beginStream({ transfer: 3 });
+    expect(receiver.arriving).to.not.equal(null);
+    announce({ from: "b", term: 2 });
+    expect(node.asksForFiles).to.equal(true);
+  });
+
   it("keeps a new stream when a write of its predecessor fails", async () => {
-    node.beforeWrite = () => beginStream({ transfer: 2, index: 20 });
+    node.beforeWrite = () => {
+      announce({ index: 20 });
+      beginStream({ transfer: 2, index: 20 });
+    };
     beginStream();
     sendChunk(0, { bytes: Buffer.from("not a chunk") });
     await drainActions();

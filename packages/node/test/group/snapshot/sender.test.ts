@@ -39,20 +39,19 @@ describe("SnapshotSender (R23)", () => {
     expect(await hear("done", { transfer: 1 })).to.equal("close, succeeded");
   });
 
-  it("S22: sends files again after a long break, but not to a follower that no longer takes them", async () => {
-    const formats: number[] = [];
-    const openSnapshot = async (format: number) => {
-      formats.push(format);
-      return readerOf([], format > 0 ? { fileBytes: 1 } : {});
+  it("S22: sends records to a follower of 0.9.0, after a failed copy, and once a follower asks for them", async () => {
+    const opened: string[] = [];
+    const openSnapshot = async (takesFiles: boolean) => {
+      opened.push(takesFiles ? "files" : "records");
+      return readerOf([], takesFiles ? { fileBytes: 1 } : {});
     };
-    const { announce, hear, tick } = leader({ openSnapshot });
-    await hear("fetch", { next: 7 });
-    await hear("fetch", { next: 7 });
-    await tick(5_000);
-    announce(8);
-    await hear("fetch", { transfer: 1, next: 3 });
-    await hear("fetch", { next: 0 });
-    expect(formats).to.deep.equal([7, 7, 0]);
+    for (const fetch of [{ next: 7 }, { transfer: 9, next: 300 }, { next: 0 }]) {
+      const { hear } = leader({ openSnapshot });
+      await hear("fetch", { next: 263 });
+      await hear("fetch", { next: 263 });
+      await hear("fetch", fetch);
+      expect(opened.splice(0)).to.deep.equal(["files", "records"]);
+    }
   });
 
   it("keeps a stream that reaches the index of a new announcement", async () => {

@@ -57,8 +57,7 @@ export function nodeSettings(
     ...CALM,
     ...(onSmallDisk ? SMALL_DISK : {}),
     ...(withDamage ? SHORT_SEGMENTS : {}),
-    // A wiped member gets files only if it may heal (S22), so such a run looks for damage in the logs instead.
-    ...(withDamage || withWipes ? {} : NO_HEALING),
+    ...(withDamage ? {} : NO_HEALING),
     ...(withWipes ? { RAFTKV_REPLACE_AFTER_MS: String(REPLACE_AFTER_MS) } : {}),
     ...(withChurn ? churn(random) : {}),
   };

@@ -2,7 +2,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
 const LEADS = /"msg":"leader in term (\d+),/g;
-const STOPS = /"msg":"this node has stopped serving: (.*)"}$/m;
+const STOPS = /"msg":"(?:this node has stopped serving|a snapshot was thrown away(?=.*expected)): (.*)"}$/m;
 
 /** Searches the nodes' logs for two leaders in one term (R1), which clients might never notice. */
 export function twoLeaders(dir: string): string[] {
@@ -18,7 +18,7 @@ export function twoLeaders(dir: string): string[] {
   return [...findings];
 }
 
-/** Searches the nodes' logs for damaged stores, which a healing hides from the clients (S12). */
+/** Searches the nodes' logs for damaged stores and copies, whose replacement hides them from the clients (S12, S22). */
 export function damagedStores(dir: string): string[] {
   return readdirSync(dir)
     .filter((name) => name.endsWith(".log"))
