@@ -67,6 +67,13 @@ export const RELEASES = [
     logFormat: 12,
     queueLayout: "v1",
   },
+  {
+    version: "0.9.0",
+    commit: "99fbaccb81a397cb205f5bc339b316ee8065336b",
+    storeFormat: 7,
+    logFormat: 13,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */

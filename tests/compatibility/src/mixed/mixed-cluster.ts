@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { metricOf } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
@@ -17,10 +19,14 @@ const SETTINGS = {
   logKeepEntries: 20,
   hashCheckIntervalMs: 1_000,
   hashCheckPercent: 100,
+  logLevel: "info",
 };
 
 /** Asking all nodes at every look of a wait would cost more than the load. */
 const LOOKS_PER_STATUS = 10;
+
+/** A member takes records if its snapshot begins before it has reached both others, so a copy may need a new try. */
+const COPY_TRIES = 10;
 
 /** Three nodes of mixed builds under load. All builds get the same settings, as they would in a real upgrade. */
 export class MixedCluster {
@@ -36,7 +42,10 @@ export class MixedCluster {
   }
 
   static async start(build: Build): Promise<MixedCluster> {
-    const cluster = new MixedCluster(await planCluster({ processes: true, settings: SETTINGS }));
+    const logOf = (name: string): string => cluster.#logOf(name);
+    const cluster: MixedCluster = new MixedCluster(
+      await planCluster({ processes: true, settings: SETTINGS, logOf }),
+    );
     await Promise.all(cluster.nodes.names.map((name) => cluster.start(name, build)));
     return cluster;
   }
@@ -105,6 +114,20 @@ export class MixedCluster {
     await this.#reach(`${name} has installed a snapshot`, async () => {
       return (await metricOf(nodes.endpoint(name), "raftkv_snapshots_received_total")) > 0;
     });
+  }
+
+  /** Brings `name` back by a copy of the leader's files, and waits until it has verified them (S22). */
+  async returnByCopy(name: string, build: Build): Promise<void> {
+    for (let tries = 0; tries < COPY_TRIES; tries += 1) {
+      await this.returnBySnapshot(name, build);
+      await this.#reach(`the store of ${name} is verified`, async () => {
+        return (await this.nodes.status(name)).unverified === false;
+      });
+      const log = readFileSync(this.#logOf(name), "utf8");
+      if (log.includes("verified the store's files")) return;
+      await this.stop(name);
+    }
+    expect.fail(`${name} has received only records`);
   }
 
   /** Waits until every running node uses this log format or a later one. */
@@ -182,6 +205,10 @@ export class MixedCluster {
       return new Set(hashed.map(({ stateHashIndex }) => stateHashIndex)).size === 1 && !hashes.includes(null);
     }).finally(() => all.forEach((one) => (one.isHeld = false)));
     expect(new Set(hashes), "hashes of keys, sessions, leases and settings").to.have.length(1);
+  }
+
+  #logOf(name: string): string {
+    return join(this.nodes.dir, `${name}.log`);
   }
 
   #pace(pauseMs: number): void {
