@@ -62,7 +62,7 @@ export const MUTANTS: readonly Mutant[] = [
     ]),
   ),
   mutant("S8", "what was removed of a pack is read", "disk/change-packs.ts", [
-    "    if (removals.some(([removed]) => removed.equals(key))) continue;\n",
+    "if (!removals.some(([removed]) => removed.equals(key))) ",
     "",
   ]),
   mutant("S3", "a latest version that is in memory only is forgotten", "memory/latest-versions.ts", [

@@ -94,7 +94,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["store/src/collection/collector.ts", "TOMBSTONES_PER_STEP", 1],
   ["store/src/snapshot/snapshot-chunk.ts", "CHUNK_BYTES_TARGET", 512, 4_096],
   ["store/src/copy/copy-reader.ts", "PIECE_BYTES", 512, 4_096],
-  ["store/src/snapshot/snapshot-reader.ts", "RECORDS_PER_CHUNK_MAX", 8, 64],
+  ["store/src/snapshot/snapshot-records.ts", "RECORDS_PER_CHUNK_MAX", 8, 64],
   ["store/src/memory/memtable.ts", "PASSED_DELETIONS_MAX", 20, 200],
   ["store/src/tables/gaps/gap-finder.ts", "GAP_KEYS_MIN", 1, 2],
   ["store/src/tables/gaps/gap-finder.ts", "KEYS_PER_LOOK", 1, 2],

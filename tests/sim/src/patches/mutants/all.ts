@@ -5,6 +5,7 @@ import { AVAILABILITY_MUTANTS } from "./availability.js";
 import { BACKUP_MUTANTS } from "./backup.js";
 import { CALL_MUTANTS } from "./calls.js";
 import { CLIENT_MUTANTS } from "./clients.js";
+import { COPY_MUTANTS } from "./copies.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { PAST_MUTANTS } from "./past.js";
 import { QUEUE_MUTANTS } from "./queue.js";
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...UPKEEP_MUTANTS,
   ...AUTO_MUTANTS,
   ...AVAILABILITY_MUTANTS,
+  ...COPY_MUTANTS,
   ...PAST_MUTANTS,
   ...BACKUP_MUTANTS,
   ...RELEASE_MUTANTS,
