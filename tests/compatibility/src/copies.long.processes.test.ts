@@ -52,7 +52,9 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
       };
       const largestTable = (name: string): string => {
         const files = readdirSync(nodes.dataDir(name), { recursive: true, encoding: "utf8" });
-        const tables = files.filter((file) => file.endsWith(".ldb")).map((file) => join(nodes.dataDir(name), file));
+        const tables = files
+          .filter((file) => file.endsWith(".ldb"))
+          .map((file) => join(nodes.dataDir(name), file));
         return tables.sort((one, other) => statSync(other).size - statSync(one).size)[0] ?? "";
       };
       const expectEqual = async (): Promise<void> => {
@@ -63,7 +65,8 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
       return { expectEqual, largestTable, nodes, replace };
     }
 
-    const hasSaid = (name: string, text: string): boolean => readFileSync(join(logs, name), "utf8").includes(text);
+    const hasSaid = (name: string, text: string): boolean =>
+      readFileSync(join(logs, name), "utf8").includes(text);
 
     it("go only to a member that verifies them, while members are replaced in both directions", async () => {
       const { expectEqual, replace } = await start();
@@ -80,6 +83,7 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
       const { expectEqual, largestTable, replace } = await start();
       rmSync(largestTable("n1"));
       await replace("n3", "n1");
+      expect(hasSaid("n1", "ENOENT")).to.equal(true);
       await expectEqual();
     });
 
@@ -92,7 +96,11 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
         const marker = join(table, "../unverified");
         writeFileSync(marker, "");
         // Only a verification reads the checksum of the index, which stands before the footer's 48 bytes.
-        if (isDamaged) writeFileSync(table, readFileSync(table).map((byte, at, { length }) => byte ^ Number(at === length - 50)));
+        if (isDamaged)
+          writeFileSync(
+            table,
+            readFileSync(table).map((byte, at, { length }) => byte ^ Number(at === length - 50)),
+          );
         nodes.builds.set("n2", TODAY.executable);
         await nodes.start("n2");
         await until("the marker is gone", () => !existsSync(marker));

@@ -1,10 +1,9 @@
 import { join } from "node:path";
-import { StoreCorruptError } from "../bytes/errors.js";
 import { nextTurn } from "../bytes/turns.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { databasePath } from "../disk/generations.js";
-import { levelFailure } from "../disk/level-failure.js";
+import { levelFailure, readFailure } from "../disk/level-failure.js";
 import { verifyLevelFiles } from "../leveldb/level-files.js";
 import { openGeneration } from "../open.js";
 import { REAL_DISK, storeOptions } from "../options.js";
@@ -60,8 +59,8 @@ export async function verifyIfMarked(
     await verifyLevelFiles(location, (blocks) => options.onOpening?.(blocks));
     await verifyRecords(location, checkpoint, options);
   } catch (error) {
-    if (error instanceof StoreCorruptError && !mayHeal) await fileSystem.remove(marker);
-    throw error;
+    if (!mayHeal) await fileSystem.remove(marker);
+    throw readFailure(location, error);
   }
   await fileSystem.remove(marker);
 }

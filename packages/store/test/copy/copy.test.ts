@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { readFile, readdir, writeFile } from "node:fs/promises";
+import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { byTier, codeOf, until } from "@raftkv/kit";
 import { installSnapshot, levelTableBlocks } from "@raftkv/store";
@@ -197,20 +197,33 @@ describe("A copy of the store's files (S22)", () => {
     await source.close();
   });
 
-  it("fails without stopping its store, if a file cannot be read or LevelDB's manifest is damaged", async () => {
+  it("stops its store if a table of LevelDB is truncated, since reading its records would end the process", async () => {
+    const { location, source } = await filled();
+    await writeFile(
+      join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? ""),
+      "",
+    );
+    const reader = await source.openCopy(durableNow);
+    expect(await codeOf(reader.chunk(0))).to.equal("STORE_CORRUPT");
+    await reader.close();
+    expect(source.damage?.file).to.match(/\.ldb$/);
+    await source.close();
+  });
+
+  it("fails without stopping its store, if a file is missing or LevelDB's manifest is damaged", async () => {
     const { location, source } = await filled();
     const names = await readdir(location);
     const pathOf = (pattern: RegExp): string =>
       join(location, names.find((name) => pattern.test(name)) ?? "");
-    await writeFile(pathOf(/\.ldb$/), "short");
+    await rm(pathOf(/\.ldb$/));
     const reader = await source.openCopy(durableNow);
-    expect(await codeOf(reader.chunk(0))).to.equal("STORE_CORRUPT");
+    expect(await codeOf(reader.chunk(0))).to.equal("ENOENT");
     await reader.close();
     await writeFile(pathOf(/^MANIFEST/), withFlippedBit(await readFile(pathOf(/^MANIFEST/)), 800), {
       flag: "r+",
     });
     expect(await source.openCopy(durableNow).catch(String)).to.include("the manifest");
-    expect(source.damage).to.equal(null);
+    await source.verify();
     await source.close();
   });
 });

@@ -42,7 +42,12 @@ describe("real nodes that are killed while one copies the other's files (S22)", 
           await until(`step ${step} is reached`, isReached, { everyMs: 5 });
           await nodes.kill(victim);
         } else {
-          await killAt(step, side === "sender" ? pids.sender : pids.receiver, groupOf(receiver));
+          const reached = await killAt(
+            step,
+            side === "sender" ? pids.sender : pids.receiver,
+            groupOf(receiver),
+          );
+          if (step === "verifying") expect(reached).to.equal("receiving");
           await nodes.ended(victim);
         }
         await nodes.start(victim);

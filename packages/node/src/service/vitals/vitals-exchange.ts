@@ -100,8 +100,11 @@ export class VitalsExchange {
     const receiversNow = (): string[] => this.#options.group()?.members.snapshotReceivers() ?? [];
     const receivers = receiversNow();
     const stays = (member: { readonly name: string }): boolean => member.name !== name;
-    const hasSpareStore = (all: readonly MemberVitals[]): boolean =>
-      statusesOf(all).some((one) => stays(one) && !receivers.includes(one.name) && hasVerifiedStore(one));
+    const hasSpareStore = (all: readonly MemberVitals[]): boolean => {
+      const holders = statusesOf(all).filter((one) => stays(one) && !receivers.includes(one.name));
+      // A member of 0.9.0 may serve from an unverified copy, whose source is then in doubt too (S22).
+      return holders.filter(hasVerifiedStore).length > Number(holders.some(({ unverified }) => unverified));
+    };
     let answers = await this.gather(0);
     if (!hasSpareStore(answers) && answers.filter(stays).some(({ state }) => state === "late")) {
       const later = (await this.gather(0, REMOVAL_TIMEOUT_MS)).filter(({ state }) => state === "answered");

@@ -147,7 +147,7 @@ describe("a snapshot that copies files (S22)", () => {
     "the third member is killed",
     "the sender gives up",
   ])
-    it(`outlasts the sender's patience while it is verified, and is installed if ${trouble}`, () =>
+    it(`is installed if ${trouble} during a long verification`, () =>
       simulate(
         {
           settings: {

@@ -76,7 +76,7 @@ async function move(cluster: SimulatedCluster, name: string): Promise<void> {
 describe("an operator who obeys only the probes, while the leader's store has unnoticed damage (S22)", () => {
   for (const [shape, members] of Object.entries(SHAPES))
     for (const [place, flip] of Object.entries({ "a record": flipInRecord, "a footer": flipInFooters }))
-      it(`loses no key with ${shape}, and a flipped bit in ${place}`, () =>
+      it(`loses no key with ${shape}, and a flipped bit in ${place}${members.nodes > 3 ? " @long" : ""}`, () =>
         simulate({ ...members, settings: SETTINGS }, async (cluster, { name: leader }) => {
           const { random } = cluster.world;
           await putMany(cluster, 100, 1_200);
