@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ifWritable, runUnderLock } from "./checkout/lock.mjs";
-import { STAMP, inputs, isBundled, stamp } from "./checkout/stamp.cjs";
+import { STAMP, inputs, isBundled, isVisible, stamp } from "./checkout/stamp.cjs";
 import { packageFolders } from "./install.mjs";
 import { withProgress } from "./progress.mjs";
-import { stripAll } from "./strip-types.mjs";
+import { removeOutdatedDeclarations, stripAll } from "./strip-types.mjs";
 
 export const TSC = join("node_modules", "typescript", "bin", "tsc");
 export const BUNDLE = join("packages", "cli", "dist", "bundle");
@@ -15,14 +15,18 @@ const SYSTEMD = join("contrib", "systemd");
 
 /** Returns the files that `raftkv setup` hands out. They are shipped in the bundle's folder. */
 export function setupFiles() {
-  return existsSync(SYSTEMD) ? readdirSync(SYSTEMD).map((name) => join(SYSTEMD, name)) : [];
+  return existsSync(SYSTEMD)
+    ? readdirSync(SYSTEMD)
+        .filter(isVisible)
+        .map((name) => join(SYSTEMD, name))
+    : [];
 }
 
 /** Returns the source files of the console's page, in a fixed order. */
 export function pageFiles() {
   const names = existsSync(PAGE_SOURCES) ? readdirSync(PAGE_SOURCES, { recursive: true }) : [];
   return names
-    .filter((name) => name.includes("."))
+    .filter((name) => name.includes(".") && name.split("/").every(isVisible))
     .map((name) => join(PAGE_SOURCES, name))
     .toSorted();
 }
@@ -54,6 +58,7 @@ export async function build({ productOnly = false, types = "none" } = {}) {
   const stripped = productOnly
     ? await stripAll(productFolders(), ["src"])
     : await stripAll([...packageFolders(), "examples"]);
+  if (types === "none") ifWritable(() => productFolders().forEach(removeOutdatedDeclarations));
   const code = stripped || (await bundle(given));
   if (code !== 0 || types === "none") return code;
   const args =

@@ -1,7 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
+  chmodSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   readFileSync,
   readdirSync,
@@ -10,11 +12,11 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { STATE, ifWritable, runUnderLock } from "./checkout/lock.mjs";
 import { withProgress } from "./progress.mjs";
 
-/** This file holds the fingerprint of the last install. It is missing until that install ends. */
+/** This file holds the machine and the fingerprint of the last install. It is missing until that install ends. */
 const RECORD = join("node_modules", ".raftkv-install");
 /** pnpm writes these files once the packages are in place. The second is the part of the lockfile that it installed. */
 const PNPM_RECORD = join("node_modules", ".modules.yaml");
@@ -24,6 +26,7 @@ const FOREIGN_MARKS = [".package-lock.json", ".yarn-integrity"].map((name) => jo
 /** The parent folders of packages, and the other packages. These must match pnpm-workspace.yaml. */
 const PACKAGE_PARENTS = ["packages", "tests"];
 const PACKAGES = [".", "bench"];
+const SHELL_SCRIPTS = [".ci/run", "contrib/systemd/install.sh", "tests/certificates/make.sh"];
 
 /** These settings silence warnings about the user's configuration, and fail fast if the registry is unreachable. */
 const NPM_SETTINGS = {
@@ -52,6 +55,14 @@ const manifests = () => [
   ...packageFolders().map((folder) => join(folder, "package.json")),
 ];
 
+/** Native libraries fit one kind of machine, and a host may share its checkout with a container. */
+function machine() {
+  // A report would otherwise look up the name of every socket's address.
+  process.report.excludeNetwork = true;
+  const libc = process.report.getReport().header.glibcVersionRuntime === undefined ? "" : "-glibc";
+  return `${process.platform}-${process.arch}${libc}`;
+}
+
 /** Returns a hash of the files that determine the result of an install. */
 function fingerprint() {
   const hash = createHash("sha256");
@@ -65,7 +76,7 @@ function pinnedPnpm() {
 }
 
 /** Runs npm or pnpm, and shows what it printed only if it fails. Resolves with its exit code. */
-async function runInstaller(program, args) {
+async function runInstaller([program, ...args]) {
   const output = [];
   const inherited = Object.entries(process.env).filter(([name]) => !USER_FLAGS.test(name));
   const env = { ...Object.fromEntries(inherited), ...NPM_SETTINGS };
@@ -80,45 +91,56 @@ async function runInstaller(program, args) {
 }
 
 /**
- * Resolves with the path of the pinned pnpm and an exit code. If that version is not on the PATH, it is installed into
+ * Resolves with the command of the pinned pnpm and an exit code. If that version is not on the PATH, it is installed into
  * the checkout. npx is not used, because it would cache a truncated download forever.
  */
 export async function findPnpm() {
   const version = pinnedPnpm();
   if (version === null) {
     console.error('error: package.json must pin pnpm, as in "packageManager": "pnpm@X.Y.Z"');
-    return { program: "", code: 2 };
+    return { command: [], code: 2 };
   }
-  const prefix = resolve(STATE, "pnpm");
-  const fetched = join(prefix, "node_modules", ".bin", "pnpm");
-  const isPinned = (program) =>
-    spawnSync(program, ["--version"], { encoding: "utf8" }).stdout?.trim() === version;
-  const found = [fetched, "pnpm"].find(isPinned);
-  if (found !== undefined) return { program: found, code: 0 };
-  rmSync(prefix, { recursive: true, force: true });
+  const prefix = resolve(STATE, "pnpm", machine());
+  // Until its install script has run, pnpm's command lacks a `#!` line, and macOS and musl refuse to start it.
+  const fetched = [process.execPath, join(prefix, "node_modules", "pnpm", "bin", "pnpm.mjs")];
+  const isPinned = ([program, ...args]) =>
+    spawnSync(program, [...args, "--version"], { encoding: "utf8" }).stdout?.trim() === version;
+  const found = [fetched, ["pnpm"]].find(isPinned);
+  if (found !== undefined) return { command: found, code: 0 };
+  rmSync(dirname(prefix), { recursive: true, force: true });
   const args = [
     "install",
     "--prefix",
     prefix,
     "--prefer-offline",
+    "--ignore-scripts",
     "--no-audit",
     "--no-fund",
     `pnpm@${version}`,
   ];
-  return { program: fetched, code: await runInstaller("npm", args) };
+  return { command: fetched, code: await runInstaller(["npm", ...args]) };
 }
 
-/** pnpm links only the commands of dependencies, and `raftkv` belongs to the root package itself. */
-function linkCommand() {
-  const link = join("node_modules", ".bin", "raftkv");
+function linkCommand(link) {
   mkdirSync(join(link, ".."), { recursive: true });
   rmSync(link, { force: true });
-  symlinkSync(join("..", "..", manifestOf(".").bin.raftkv), link);
+  symlinkSync(relative(dirname(link), manifestOf(".").bin.raftkv), link);
+}
+
+/** A ZIP file may have lost the run bits, and turned the link into a plain file. */
+function repairPrograms() {
+  for (const path of [manifestOf(".").bin.raftkv, ...SHELL_SCRIPTS].filter(existsSync)) {
+    const { mode } = statSync(path);
+    if ((mode & 0o100) === 0) chmodSync(path, mode | 0o111);
+  }
+  const link = join("bin", "raftkv");
+  if (lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() !== true) linkCommand(link);
 }
 
 function recordInstall() {
-  linkCommand();
-  writeFileSync(RECORD, fingerprint());
+  // pnpm links only the commands of dependencies, and `raftkv` belongs to the root package itself.
+  linkCommand(join("node_modules", ".bin", "raftkv"));
+  writeFileSync(RECORD, `${machine()} ${fingerprint()}`);
 }
 
 /** Records a complete install that the user has made with pnpm, so that no second one follows. */
@@ -129,15 +151,17 @@ function adoptUsersInstall() {
     manifests().every((file) => writtenMs(file) <= writtenMs(PNPM_RECORD)) &&
     readFileSync(PNPM_LOCKFILE).equals(readFileSync("pnpm-lock.yaml"));
   if (isComplete) recordInstall();
-  else if (existsSync(RECORD)) writeFileSync(RECORD, "a partial install");
+  else if (existsSync(RECORD)) writeFileSync(RECORD, `${machine()} partial`);
 }
 
 /** Installs the lockfile's packages if necessary, and resolves with an exit code. The caller holds the lock. */
 export async function install() {
+  ifWritable(repairPrograms);
   ifWritable(adoptUsersInstall);
+  const [installedOn, installed] = existsSync(RECORD) ? readFileSync(RECORD, "utf8").split(" ") : [];
   // Another package manager puts its own versions over pnpm's links, and pnpm does not notice.
-  const isTrusted = existsSync(RECORD) && !FOREIGN_MARKS.some((mark) => existsSync(mark));
-  if (isTrusted && readFileSync(RECORD, "utf8") === fingerprint()) return 0;
+  const isTrusted = installedOn === machine() && !FOREIGN_MARKS.some((mark) => existsSync(mark));
+  if (isTrusted && installed === fingerprint()) return 0;
   console.error("installing dependencies …");
   return withProgress("installing", async () => {
     const pnpm = await findPnpm();
@@ -149,7 +173,7 @@ export async function install() {
     // Otherwise pnpm would prompt before it replaces a node_modules from another version or configuration.
     const args = ["install", "--frozen-lockfile", "--config.confirmModulesPurge=false"];
     // The root's `prepare` script has nothing to do for pnpm in a checkout.
-    const code = await runInstaller(pnpm.program, [...args, "--ignore-scripts"]);
+    const code = await runInstaller([...pnpm.command, ...args, "--ignore-scripts"]);
     if (code !== 0) return code;
     recordInstall();
     return 0;

@@ -19,6 +19,8 @@ const COMPILED = /\.(?:js|d\.ts)(?:\.map)?$/;
 const OPTIONS = { tsconfig: false, typescript: { onlyRemoveTypeImports: true } };
 
 const namesIn = (folder) => (existsSync(folder) ? readdirSync(folder, { recursive: true }) : []);
+/** Editors keep their locks and drafts in hidden files. */
+const sourcesIn = (folder) => namesIn(folder).filter((name) => /(?:^|\/)[^./][^/]*(?<!\.d)\.ts$/.test(name));
 
 /** An output carries the time of its source, so a change to either file shows. Setting a time rounds it. */
 function isCurrent(output, { ctimeMs, mtimeMs }) {
@@ -34,8 +36,7 @@ export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
   const messages = [];
   for (const part of parts) {
     const [from, to] = [join(folder, part), join(folder, OUTPUTS[part])];
-    // Editors keep their locks and drafts in hidden files.
-    const sources = new Set(namesIn(from).filter((name) => /(?:^|\/)[^./][^/]*(?<!\.d)\.ts$/.test(name)));
+    const sources = new Set(sourcesIn(from));
     const orphans = namesIn(to).filter(
       (name) => COMPILED.test(name) && !sources.has(name.replace(COMPILED, ".ts")),
     );
@@ -56,6 +57,16 @@ export async function stripTypes(folder, parts = Object.keys(OUTPUTS)) {
     }
   }
   return messages;
+}
+
+/** A package loses its declarations if a source is newer than the compiler's record, since they describe other code. */
+export function removeOutdatedDeclarations(folder) {
+  const [from, to] = [join(folder, "src"), join(folder, OUTPUTS.src)];
+  const record = join(to, ".tsbuildinfo");
+  const declaredMs = statSync(record, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity;
+  if (sourcesIn(from).every((name) => statSync(join(from, name)).mtimeMs <= declaredMs)) return;
+  rmSync(record, { force: true });
+  for (const name of namesIn(to)) if (/\.d\.ts(?:\.map)?$/.test(name)) rmSync(join(to, name));
 }
 
 /** Prints the syntax errors of `stripTypes` for each folder, and resolves with an exit code. */

@@ -88,7 +88,7 @@ function fileProblems(root) {
 
 function boundaryProblems(root) {
   const problems = [];
-  for (const folder of readdirSync(join(root, "packages"))) {
+  for (const folder of readdirSync(join(root, "packages")).filter((name) => !name.startsWith("."))) {
     const allowed = MAY_IMPORT[folder];
     if (allowed === undefined) {
       problems.push(`packages/${folder} is not in the table of who may import whom (scripts/style.mjs)`);

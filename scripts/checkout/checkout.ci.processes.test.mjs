@@ -1,4 +1,13 @@
-import { existsSync, readFileSync, readdirSync, rmSync, statSync, truncateSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  renameSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  truncateSync,
+} from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { until } from "../../tests/kit/dist/index.js";
@@ -126,6 +135,63 @@ describe("commands of one checkout", () => {
         expect(installsIn(shell).length - before, String(damage)).to.equal(installs);
         expect(readFileSync(at(LIBRARY), "utf8")).to.equal("some code\n");
       }
+    }));
+});
+
+describe("a checkout on any machine", () => {
+  it("has its command after a ZIP file has lost links and run bits, and ships no file of Finder", () =>
+    inTinyCheckout(async ({ shell }) => {
+      write(shell.cwd, { "bin/raftkv": "a path", "packages/.DS_Store": "", "contrib/systemd/.DS_Store": "" });
+      chmodSync(join(shell.cwd, "packages/cli/bin/raftkv.cjs"), 0o644);
+      await step(BUILD, shell);
+      expect(await step(["bin/raftkv", "get"], shell)).to.equal("1 down\n");
+      expect(readdirSync(join(shell.cwd, "packages/cli/dist/bundle")).join()).to.not.contain("DS_Store");
+    }));
+
+  it("needs no install script of pnpm", () =>
+    inTinyCheckout(async ({ shell }) => {
+      renameSync(join(shell.cwd, "tools/pnpm"), join(shell.cwd, "tools/native"));
+      write(shell.cwd, {
+        "tools/pnpm": "#!/bin/sh\necho 1.0.0",
+        "tools/npm": '#!/bin/sh\nmkdir -p "$3" && cp -R fetched "$3/node_modules"',
+        "fetched/pnpm/bin/pnpm.mjs": `import { execFileSync } from "node:child_process";
+          execFileSync("native", process.argv.slice(2), { stdio: "inherit" });`,
+      });
+      for (const name of ["npm", "pnpm"]) chmodSync(join(shell.cwd, "tools", name), 0o755);
+      await step(BUILD, shell);
+      expect(installsIn(shell)).to.have.length(1);
+    }));
+
+  it("replaces the libraries of another system, processor or C library", () =>
+    inTinyCheckout(async ({ shell }) => {
+      let machine = "";
+      for (const change of [
+        'process.report.getReport = () => ({ header: { glibcVersionRuntime: "2.36" } });',
+        "process.report.getReport = () => ({ header: {} });",
+        'Object.defineProperty(process, "arch", { value: "other" });',
+        'Object.defineProperty(process, "platform", { value: "other" });',
+      ]) {
+        machine += change;
+        write(shell.cwd, { [LIBRARY]: "foreign code" });
+        await step(
+          ["node", "--eval", `${machine} import("./scripts/install.mjs").then((it) => it.install())`],
+          shell,
+        );
+        expect(readFileSync(join(shell.cwd, LIBRARY), "utf8"), change).to.equal("some code\n");
+      }
+    }));
+
+  it("keeps no declarations of the sources before a pull, and the next build writes them anew", () =>
+    inTinyCheckout(async ({ shell }) => {
+      const [changed, same] = ["a", "cli"].map((name) =>
+        join(shell.cwd, "packages", name, "dist/index.d.ts"),
+      );
+      await step(BUILD, shell);
+      write(shell.cwd, { "packages/a/src/index.ts": "export const a: number = 1, added = 2;" });
+      await step(RAFTKV, shell);
+      expect([existsSync(changed), existsSync(same)]).to.deep.equal([false, true]);
+      await step(BUILD, shell);
+      expect(readFileSync(changed, "utf8")).to.contain("added");
     }));
 });
 

@@ -11,16 +11,20 @@ const STAMP = paths.join(ROOT, ".checkout", "bundle");
 /** The command has this exit code for its own faults. */
 const BROKEN_BUILD = 70;
 
+/** Hidden files belong to editors, or to Finder. */
+const isVisible = (name) => !name.startsWith(".");
 const namesIn = (folder) =>
-  existsSync(paths.join(ROOT, folder)) ? readdirSync(paths.join(ROOT, folder)) : [];
+  existsSync(paths.join(ROOT, folder)) ? readdirSync(paths.join(ROOT, folder)).filter(isVisible) : [];
 const inPackages = (...names) =>
-  namesIn("packages").flatMap((folder) => names.map((name) => `packages/${folder}/${name}`));
+  namesIn("packages")
+    .filter((folder) => existsSync(`${ROOT}/packages/${folder}/package.json`))
+    .flatMap((folder) => names.map((name) => `packages/${folder}/${name}`));
 
-/** Returns a line for each file at or below `path`. Hidden files belong to editors. */
+/** Returns a line for each file at or below `path`. */
 function listing(path) {
   const stats = statSync(`${ROOT}/${path}`, { throwIfNoEntry: false });
   if (stats?.isDirectory() !== true) return `${path} ${stats?.size} ${stats?.mtimeMs}\n`;
-  const names = readdirSync(`${ROOT}/${path}`).filter((name) => !name.startsWith("."));
+  const names = readdirSync(`${ROOT}/${path}`).filter(isVisible);
   return names.map((name) => listing(`${path}/${name}`)).join("");
 }
 
@@ -53,4 +57,4 @@ function beforeCommand() {
   if (status !== 0) process.exit(BROKEN_BUILD);
 }
 
-module.exports = { STAMP, beforeCommand, inputs, isBundled, stamp };
+module.exports = { STAMP, beforeCommand, inputs, isBundled, isVisible, stamp };

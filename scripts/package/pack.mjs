@@ -72,7 +72,7 @@ async function packAll(to) {
   if (pnpm.code !== 0) throw new Failure("error: the parts cannot be packed without pnpm");
   const published = packagesIn(".").filter(({ manifest }) => manifest.private !== true);
   const filters = published.flatMap(({ folder }) => ["--filter", `./packages/${basename(folder)}`]);
-  await step([pnpm.program, "--recursive", ...filters, "pack", "--pack-destination", to]);
+  await step([...pnpm.command, "--recursive", ...filters, "pack", "--pack-destination", to]);
   const tarballs = [await packRaftkv(to)];
   for (const { manifest } of published) tarballs.push(await lookInto(manifest, to));
   return tarballs;
