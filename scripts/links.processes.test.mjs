@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { skipWithout } from "../tests/kit/dist/index.js";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
@@ -56,6 +57,7 @@ describe("relative links in Markdown", () => {
       console.log("skipped: this is no git checkout, so the tracked files are unknown");
       this.skip();
     }
+    skipWithout(this, "git");
     // The checkout may belong to a different user than the one running the tests.
     const listed = execFileSync("git", ["-c", "safe.directory=*", "ls-files", "-z"], { cwd: ROOT });
     const files = String(listed)

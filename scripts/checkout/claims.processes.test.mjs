@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { chmodSync, cpSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
+import { skipWithout } from "../../tests/kit/dist/index.js";
 import { signalGroup } from "../child.mjs";
 import { inTemporaryFolder, step } from "../package/steps.mjs";
 import { write } from "./tiny-checkout.mjs";
@@ -18,6 +19,10 @@ async function claimsAfter(code, cwd) {
 }
 
 describe("the claim of a program's group", () => {
+  before(function () {
+    skipWithout(this, "sleep", "true");
+  });
+
   it("goes with the program", () =>
     inTemporaryFolder(async (folder) => {
       expect(await claimsAfter('await lock.runUnderLock("true", []);', folder)).to.deep.equal([]);

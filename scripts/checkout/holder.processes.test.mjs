@@ -1,11 +1,15 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect } from "chai";
-import { until } from "../../tests/kit/dist/index.js";
+import { skipWithout, until } from "../../tests/kit/dist/index.js";
 import { signalGroup } from "../child.mjs";
 import { fromPs, identityOf, isRunning } from "./processes.mjs";
 
 describe("the holder of a checkout's lock", () => {
+  before(function () {
+    skipWithout(this, "sleep");
+  });
+
   it("is not a later process with its pid", () => {
     expect(isRunning(identityOf(process.pid), { asGroup: false })).to.equal(true);
     expect(isRunning(`${process.pid}-1`, { asGroup: true })).to.equal(false);

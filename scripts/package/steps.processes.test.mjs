@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { expect } from "chai";
+import { skipWithout } from "../../tests/kit/dist/index.js";
 import { inTemporaryFolder, startGroup, step } from "./steps.mjs";
 
 /** The second step interrupts its caller, as a user would. */
@@ -17,6 +18,10 @@ process.exitCode = await interruptible(() => inTemporaryFolder(async () => {
 }));`;
 
 describe("a step of a check", () => {
+  before(function () {
+    skipWithout(this, "echo", "sleep", "true");
+  });
+
   it("fails at its time limit", async () => {
     const error = await step(["sh", "-c", "sleep 600; true"], { limitMs: 20, graceMs: 20 }).catch(
       (reason) => reason,

@@ -4,8 +4,12 @@ import { syncBuiltinESMExports } from "node:module";
 import { Server } from "node:net";
 import { marksOf } from "../../scripts/suite/marks.mjs";
 
-/** Whatever the test does, the store may ask stat(1) for the size of a block, and the kit keeps a shell that clears up. */
-const UNASKED = /\/store\/dist\/disk\/file-system-space\.js|\/kit\/dist\/directory\.js/;
+/**
+ * Whatever the test does, the store may ask stat(1) for the size of a block, the kit keeps a shell that clears up, and
+ * the command asks ps(1) where there is no /proc.
+ */
+const UNASKED =
+  /\/store\/dist\/disk\/file-system-space\.js|\/kit\/dist\/directory\.js|\/cli\/dist\/cluster-dir\/process\.js/;
 const FRAMES = 40;
 
 let started = {};

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryDirectory } from "@raftkv/kit";
+import { skipWithout, temporaryDirectory } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { ROOT_LOGIN } from "./asking.js";
@@ -16,8 +16,9 @@ for (const { archive, version } of RECORDED) {
     let folder: string;
     let expected: Expected;
 
-    before(async () => {
+    before(async function () {
       folder = temporaryDirectory();
+      skipWithout(this, "tar", "gzip");
       await runTool("tar", ["-xzf", archive], folder);
       expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
     });

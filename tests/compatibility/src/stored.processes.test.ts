@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { skipWithout, temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
@@ -17,7 +17,7 @@ import { ROOT_LOGIN, statusOf } from "./asking.js";
 import { TODAY } from "./build.js";
 import { RELEASES, carried } from "./releases.js";
 import type { Release } from "./releases.js";
-import { complaintOf, runTool } from "./run-tool.js";
+import { runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
 import type { Expected, Shown, UnconfirmedWrite } from "./stored/carried.js";
 import { readContents } from "./stored/contents.js";
@@ -138,11 +138,7 @@ function storedTests(release: Release): void {
 
   before(async function () {
     folder = temporaryDirectory();
-    const complaint = complaintOf("tar", ["--version"], folder);
-    if (complaint !== null) {
-      process.stderr.write(`skipped: tar is needed to unpack ${ARCHIVE} (${complaint})\n`);
-      this.skip();
-    }
+    skipWithout(this, "tar", "gzip");
     await runTool("tar", ["-xzf", carried(release, ARCHIVE)], folder);
     expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
   });

@@ -4,6 +4,7 @@ import { existsSync, rmSync } from "node:fs";
 import { expect } from "chai";
 import { temporaryDirectory } from "./directory.js";
 import { closeWithTest } from "./open-things.js";
+import { skipWithout } from "./skip-without.js";
 import { until } from "./until.js";
 
 const PROGRAM = `
@@ -19,6 +20,7 @@ const removing = (path: string) => ({ close: () => rmSync(path, { recursive: tru
 
 describe("a temporary directory", () => {
   it("leaves the memory when its process is killed (needs room in /dev/shm)", async function () {
+    skipWithout(this, "rm");
     const child = spawn(process.execPath, ["--input-type=module", "--eval", PROGRAM]);
     closeWithTest({ close: () => child.kill("SIGKILL") });
     const directory = String((await once(child.stdout, "data"))[0]);

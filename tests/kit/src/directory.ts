@@ -47,7 +47,7 @@ function writable(path: string): StatsFs | null {
  */
 function guardedPrefix(): string {
   const prefix = join(realpathSync(MEMORY), `raftkv-test-${randomBytes(6).toString("hex")}-`);
-  const guard = spawn("/bin/sh", ["-c", 'read -r line; rm -rf "$0"*', prefix], {
+  const guard = spawn("/bin/sh", ["-c", 'read -r line; PATH="$PATH:/bin"; rm -rf "$0"*', prefix], {
     cwd: "/",
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],

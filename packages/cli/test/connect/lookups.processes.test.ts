@@ -1,13 +1,15 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
 import { startCommand } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a command whose lookup is never answered (C25)", () => {
-  const directory = temporaryDirectory();
+  const directory = temporaryDirectory({ disk: true });
 
-  it("ends at its limit, and names the lookup", async () => {
+  it("ends at its limit, and names the lookup", async function () {
+    skipWithout(this, "sleep");
     // This resolver lasts until it is killed, or until the command has gone.
     const script = "#!/bin/sh\nwhile kill -0 $PPID; do sleep 0.1; done\n";
     writeFileSync(join(directory(), "getent"), script, { mode: 0o755 });

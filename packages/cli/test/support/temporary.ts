@@ -2,10 +2,10 @@ import { rmSync } from "node:fs";
 import { temporaryDirectory as makeDirectory } from "@raftkv/kit";
 
 /** A directory for each test of the surrounding suite, gone afterwards. */
-export function temporaryDirectory(): () => string {
+export function temporaryDirectory(options?: { readonly disk: boolean }): () => string {
   let directory = "";
   beforeEach(() => {
-    directory = makeDirectory();
+    directory = makeDirectory(options);
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
   return () => directory;

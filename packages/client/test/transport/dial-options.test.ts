@@ -1,3 +1,4 @@
+import { Socket } from "node:dgram";
 import dns from "node:dns";
 import { EventEmitter } from "node:events";
 import { readFileSync } from "node:fs";
@@ -75,6 +76,8 @@ describe("a host name whose addresses all fail", () => {
     mock.method(dns, "lookup", (_name: string, _options: unknown, done: (...all: unknown[]) => void) =>
       setImmediate(done, null, found),
     );
+    // The client leaves out an address without a route, and this machine may have no IPv6.
+    mock.method(Socket.prototype, "connect", (_port: number, _address: string, done: () => void) => done());
     // A slow machine may need more than one try to hear the refusals in time.
     let message = "no answer yet";
     for (let timeoutMs = 50; message.includes("no answer yet") && timeoutMs < 10_000; timeoutMs *= 2)

@@ -165,17 +165,17 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     try {
       // Create the node's directory first, without any mount or marker.
       await (await startNode({ ...options, dataDir: join(source, "n1") })).close();
-      if (run("mount", "--bind", source, disk) !== 0) {
-        console.warn("      skipped: this user may not mount");
+      if (process.platform !== "linux" || run("mount", "--bind", source, disk) !== 0) {
+        console.warn("      skipped: this takes Linux, and the right to mount");
         this.skip();
       }
       await (await startNode(options)).close();
-      expect(run("umount", "--lazy", disk)).to.equal(0);
+      expect(run("umount", "-l", disk)).to.equal(0);
       const ending = await startNode(options).then((node) => node.close(), exitCodeOf);
       expect(ending).to.equal(69);
       expect(readdirSync(disk)).to.deep.equal([]);
     } finally {
-      run("umount", "--lazy", disk);
+      run("umount", "-l", disk);
       await nodes.close();
     }
   });

@@ -31,8 +31,8 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
   ftruncateSync(file, mib * 1024 * 1024);
   closeSync(file);
   const remove = (): void => {
-    // A node that has just been killed may still have files open.
-    run("umount", "--lazy", path);
+    // A node that has just been killed may still have files open. BusyBox knows only the short form of `--lazy`.
+    run("umount", "-l", path);
     rmSync(dir, { recursive: true, force: true });
     leaveAtExit();
   };
