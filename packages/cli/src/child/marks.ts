@@ -5,24 +5,25 @@ import { idOf } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 
 /**
- * Prints the files that contain `$0`, and then an empty line. One `grep` reads them all. If that takes a second, each
+ * Prints the files that match `$0`, and then an empty line. One `grep` reads them all. If that takes a second, each
  * file gets its own, so that a hung one hides no other. A file that has not been read 9 seconds later has no mark.
  */
 const SEARCH = `end() { echo; kill -9 0; }
-  (sleep 1; for file; do grep -lF "$0" "$file" & done; sleep 9; end) &
-  grep -lF "$0" "$@"; end`;
+  (sleep 1; for file; do grep -l "$0" "$file" & done; sleep 9; end) &
+  grep -l "$0" "$@"; end`;
 
 type OnFound = (rows: readonly ProcessRow[]) => void;
 
 /** Asks once for each process whether it has the mark, and remembers the answers. */
 export class Marks {
-  readonly #mark: string;
+  readonly #pattern: string;
   readonly #answers = new Map<string, boolean>();
   /** Each running search has a list of listeners. */
   readonly #searches = new Set<OnFound[]>();
 
   constructor(mark: string) {
-    this.#mark = mark;
+    // The mark becomes a pattern, because `grep -F` of some builds of BusyBox reads only up to the first NUL.
+    this.#pattern = mark.replaceAll(/[$*.[\\^]/g, "\\$&");
   }
 
   get isAsking(): boolean {
@@ -39,7 +40,7 @@ export class Marks {
     for (const row of rows) this.#answers.set(idOf(row), false);
     const listeners: OnFound[] = [];
     this.#searches.add(listeners);
-    const search = spawn("/bin/sh", ["-c", SEARCH, this.#mark, ...rows.map(fileOf)], {
+    const search = spawn("/bin/sh", ["-c", SEARCH, this.#pattern, ...rows.map(fileOf)], {
       // In its own session, it is safe from Ctrl-C, and `kill 0` reaches nobody else.
       detached: true,
       stdio: ["ignore", "pipe", "ignore"],

@@ -2,7 +2,7 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { closeWithTest } from "@raftkv/kit";
+import { closeWithTest, skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
 import { processRow, programOf } from "../../dist/child/process-table.js";
 import { Service } from "../../dist/child/service.js";
@@ -12,9 +12,10 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 describe("the work of a command (C24)", () => {
   const below = temporaryDirectory();
-  const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
+  // A tag may hold characters that mean something to `grep`.
+  const mark = `RAFTKV_LOCK_RUN=${randomUUID()},[a]`;
   before(function () {
-    if (process.platform === "linux") return;
+    if (process.platform === "linux") return skipWithout(this, "grep", "seq", "setsid", "sleep");
     console.log("      skipped: there is no /proc");
     this.skip();
   });
@@ -110,7 +111,8 @@ describe("the work of a command (C24)", () => {
       ["& wait; wait", false, "all"],
       ["& wait; wait", true, "half"],
     ] as const)
-      it(`\`x ${ending}\` in a trapping ${shell} gets SIGTERM after ${expected} of the grace${isLost ? " if a lock is lost" : ""}`, async () => {
+      it(`\`x ${ending}\` in a trapping ${shell} gets SIGTERM after ${expected} of the grace${isLost ? " if a lock is lost" : ""}`, async function () {
+        skipWithout(this, shell);
         const run = start(`trap : TERM; echo main=$$; sh -c 'echo x=$$; exec sleep 300' ${ending}`, shell);
         const [main, x] = [await run.pid("main"), await run.pid("x")];
         const waits = (): boolean =>
