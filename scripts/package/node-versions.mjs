@@ -15,7 +15,7 @@ import {
 } from "./steps.mjs";
 import { tryProject } from "./trial.mjs";
 
-const VERSIONS = ["20", "22", "24", "26"];
+export const VERSIONS = ["20", "22", "24", "26"];
 const PAGE = "contrib/README.md";
 const TABLE = /^\| Node\.js \|.*\n(?:\|.*\n)+/m;
 

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { copyCheckout, refuseBusyPorts, repositoryIn } from "../package/fresh.mjs";
 import { Failure, Skipped, attempt, inTemporaryFolder, userEnvironment } from "../package/steps.mjs";
 import { tryTypes } from "../package/typed.mjs";
+import { bareCheckout } from "../platforms/bare.mjs";
 import { sumUp } from "../test.mjs";
 import { followContrib } from "./contrib.mjs";
 import { followFirstScreen, followReadme, readmeBlocks } from "./readme.mjs";
@@ -14,8 +15,13 @@ const PAGES = {
   },
   // CI has time only for this part of the README.
   async "first-screen"(folder, check) {
-    const shell = { cwd: await copyCheckout(join(folder, "raftkv")), env: userEnvironment() };
-    await check("the README's first screen, and its program", () => followFirstScreen(readmeBlocks(), shell));
+    const [{ cwd, env }, blocks] = [await bareCheckout(folder), readmeBlocks()];
+    // Bash judges the block, so the PATH becomes bare only once that has started.
+    const shell = { cwd, env: { ...env, PATH: userEnvironment().PATH, BARE_PATH: env.PATH } };
+    const firstScreen = `PATH=$BARE_PATH\n${blocks.firstScreen}`;
+    await check("the README's first screen and its program, on a bare machine", () =>
+      followFirstScreen({ ...blocks, firstScreen }, shell),
+    );
   },
   async contrib(folder, check) {
     await followContrib({ context: await copyCheckout(join(folder, "context")), folder, check });

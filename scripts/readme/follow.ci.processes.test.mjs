@@ -1,23 +1,8 @@
-import { expect } from "chai";
-import { run } from "../child.mjs";
-
-const MISSING_TOOL = 77;
-
-async function expectToPass(test, ...check) {
-  test.timeout(1_500_000);
-  // The runner has hidden the extra certificates, which the registry may need.
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.RAFTKV_TEST_CA_CERTS ?? "" };
-  let output = "";
-  const onOutput = (chunk) => (output += chunk);
-  const code = await run(process.execPath, ["scripts/run.mjs", "check", ...check], { env, onOutput });
-  for (const line of output.match(/^\s*skipped\b.*$/gim) ?? []) console.log(line);
-  if (code === MISSING_TOOL) test.skip();
-  expect(code, output).to.equal(0);
-}
+import { expectToPass } from "../suite/expect-check.mjs";
 
 // The commands use the README's ports, so these tests share a file and take turns.
 describe("the commands of the manual work as printed", () => {
-  it("on the README's first screen, in a fresh clone", function () {
+  it("on the README's first screen, in a fresh clone on a bare machine", function () {
     return expectToPass(this, "readme", "first-screen");
   });
 
