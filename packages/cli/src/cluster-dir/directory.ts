@@ -18,6 +18,8 @@ export interface ClusterNode {
   readonly peer: string;
   /** The most recently started process. It may have exited, and its pid may have been reused. */
   readonly pid: number | null;
+  /** What `identityOf` said of that process. Versions before 0.10.0 record none. */
+  readonly identity?: string | undefined;
   /** Whether the node has initialized its data directory, which must then never be initialized again (R25). */
   readonly created: boolean;
 }
@@ -68,7 +70,7 @@ function parseAddress(path: string, value: unknown): string {
 }
 
 function parseNode(path: string, value: unknown): ClusterNode {
-  const { name, client, peer, pid, created } = (value ?? {}) as Record<string, unknown>;
+  const { name, client, peer, pid, identity, created } = (value ?? {}) as Record<string, unknown>;
   if (typeof name !== "string" || !/^n[1-9]\d*$/.test(name)) throw badFileError(path, "a node has no name");
   const isPid = pid === null || (Number.isSafeInteger(pid) && (pid as number) > 1);
   if (!isPid) throw badFileError(path, `${name} has the pid ${JSON.stringify(pid)}`);
@@ -77,6 +79,7 @@ function parseNode(path: string, value: unknown): ClusterNode {
     client: parseAddress(path, client),
     peer: parseAddress(path, peer),
     pid: pid as number | null,
+    ...(typeof identity === "string" ? { identity } : {}),
     created: created === true,
   };
 }
@@ -156,9 +159,9 @@ export function writeCluster(directory: string, state: ClusterState): void {
   if (!existsSync(ignored)) writeFileSync(ignored, GIT_IGNORE);
 }
 
-/** A directory counts as empty with our own files, such as `cluster.lock`, and a new file system's lost+found. */
+/** A directory counts as empty with our own files, such as `cluster.lock`, and those that a system adds by itself. */
 export function isForeignFile(name: string): boolean {
-  return !name.startsWith("cluster.") && name !== ".gitignore" && name !== "lost+found";
+  return !name.startsWith("cluster.") && ![".gitignore", ".DS_Store", "lost+found"].includes(name);
 }
 
 /** Applies `change` to the recorded state under the cluster lock, and returns the new state. */

@@ -1,6 +1,7 @@
 // The system reuses pids, so these helpers check whether a recorded pid still belongs to a node.
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
+import { dirname } from "node:path";
 
 /** Checks whether a process with this pid exists, regardless of its owner. */
 export function isAlive(pid: number): boolean {
@@ -23,10 +24,10 @@ export function commandLineOf(pid: number): string | null {
   }
 }
 
-function fromPs(pid: number, field: string): string | null {
+function fromPs(pid: number, field: string, env = process.env): string | null {
   try {
     const args = ["-ww", "-o", `${field}=`, "-p", String(pid)];
-    const text = execFileSync("ps", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim();
+    const text = execFileSync("ps", args, { encoding: "utf8", env, stdio: "pipe" }).trim();
     return text === "" ? null : text;
   } catch {
     return null;
@@ -62,12 +63,25 @@ export function isPaused(pid: number | null): boolean {
 /** `ending` means that the process is exiting but may still hold its ports and its data directory. */
 export type NodeProcessState = "running" | "ending" | "gone";
 
-/** Pids are reused, so process `pid` counts as the node only if its command line names `dataDir`. */
-export function nodeProcessState(pid: number, dataDir: string): NodeProcessState {
+/**
+ * Identifies a node without its path, since `ps` garbles the letters that its locale lacks, and macOS takes a path in
+ * any letter case. The inode keeps a copy of the cluster's directory from claiming the original's nodes.
+ */
+export function identityOf(pid: number | null, directory: string): string | undefined {
+  if (pid === null || process.platform === "linux") return undefined;
+  const started = fromPs(pid, "lstart", { ...process.env, LC_ALL: "C", TZ: "UTC" });
+  const stats = statSync(directory, { bigint: true, throwIfNoEntry: false });
+  return started === null || stats === undefined ? undefined : `${pid} ${started} ${stats.dev}:${stats.ino}`;
+}
+
+/** Pids are reused, so a node counts only if its command line names `dataDir`, or if it has the recorded identity. */
+export function nodeProcessState(pid: number, dataDir: string, identity?: string): NodeProcessState {
   if (!isAlive(pid)) return "gone";
   const commandLine = commandLineOf(pid);
   if (commandLine === null) return hasEnded(pid) ? "gone" : "ending";
-  return ` ${commandLine} `.includes(` node start --data-dir ${dataDir} `) ? "running" : "gone";
+  if (` ${commandLine} `.includes(` node start --data-dir ${dataDir} `)) return "running";
+  if (identity === undefined || !commandLine.includes(" node start --data-dir ")) return "gone";
+  return identity === identityOf(pid, dirname(dataDir)) ? "running" : "gone";
 }
 
 export function sendSignal(pid: number, signal: NodeJS.Signals): void {

@@ -4,8 +4,8 @@ import { nodeProcessState, sendSignal } from "./process.js";
 import type { NodeProcessState } from "./process.js";
 import { waitUntil } from "./wait.js";
 
-function stateOf(directory: string, { name, pid }: ClusterNode): NodeProcessState {
-  return pid === null ? "gone" : nodeProcessState(pid, nodeDirectory(directory, name));
+function stateOf(directory: string, { identity, name, pid }: ClusterNode): NodeProcessState {
+  return pid === null ? "gone" : nodeProcessState(pid, nodeDirectory(directory, name), identity);
 }
 
 export function isRunning(directory: string, node: ClusterNode): boolean {

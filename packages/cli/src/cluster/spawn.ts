@@ -109,7 +109,9 @@ export function describeEnding({ code, signal }: Ending): string {
 export function isWiped(directory: string, node: ClusterNode): boolean {
   if (!node.created) return false;
   try {
-    return readdirSync(nodeDirectory(directory, node.name)).every((name) => name === "node.log");
+    return readdirSync(nodeDirectory(directory, node.name)).every(
+      (name) => name === "node.log" || name === ".DS_Store",
+    );
   } catch {
     // A folder that cannot be read, or a link to a disk that is not mounted, may still hold the data.
     return lstatSync(nodeDirectory(directory, node.name), { throwIfNoEntry: false }) === undefined;

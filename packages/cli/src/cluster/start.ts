@@ -27,7 +27,7 @@ import type { ClusterWish } from "./plan.js";
 import { requireFreePorts } from "./ports.js";
 import { probeReady } from "../connect/probe.js";
 import { Recovery, lateLine, recoveryLine } from "./recovery.js";
-import { isPaused } from "../cluster-dir/process.js";
+import { identityOf, isPaused } from "../cluster-dir/process.js";
 import { isRunning, runningNodes, waitUntilGone } from "../cluster-dir/running.js";
 import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
@@ -130,7 +130,7 @@ function startUnderLock(
     for (const node of plan.nodes) {
       const process = spawnNode(directory, plan, node, nodeEnv);
       started.push(process);
-      state = withNode(state, node.name, { pid: process.pid });
+      state = withNode(state, node.name, { pid: process.pid, identity: identityOf(process.pid, directory) });
       writeCluster(directory, state);
     }
     return { directory, state, resumed: savedState !== null, started, ...settings };
@@ -334,7 +334,8 @@ export async function startNode(
     const tls = tlsOfNodes(options, env);
     await requireFreePorts(wantedPorts([nodeToStart]), RELEASE_PORTS_ADVICE);
     const started = spawnNode(directory, state, nodeToStart, withLogStyle(env, options, logReader));
-    writeCluster(directory, withNode(state, name, { pid: started.pid }));
+    const identity = identityOf(started.pid, directory);
+    writeCluster(directory, withNode(state, name, { pid: started.pid, identity }));
     return { node: nodeToStart, process: started, tls };
   });
   const recovery = new Recovery(directory, node, process, tls);

@@ -14,6 +14,7 @@ import {
 } from "../../dist/cluster-dir/directory.js";
 import { withClusterLock } from "../../dist/cluster-dir/lock.js";
 import { findFreePorts, listenFault, portHolder, requireFreePorts } from "../../dist/cluster/ports.js";
+import { isWiped } from "../../dist/cluster/spawn.js";
 import { isAlive, nodeProcessState } from "../../dist/cluster-dir/process.js";
 import { nextSteps } from "../../dist/commands/cluster/start.js";
 import { CliError } from "../../dist/base/errors.js";
@@ -170,6 +171,19 @@ describe("cluster.json", () => {
       expect(code).to.equal(2);
     }
     expect(readFileSync(join(directory(), ".raftkv", "cluster.json"), "utf8")).to.equal(before);
+  });
+});
+
+describe("a node's directory", () => {
+  const directory = temporaryDirectory();
+
+  it("is wiped if only its log and a .DS_Store remain (R25)", () => {
+    mkdirSync(join(directory(), "n1"));
+    const answers = ["node.log", ".DS_Store", "node.json"].map((name) => {
+      writeFileSync(join(directory(), "n1", name), "");
+      return isWiped(directory(), { ...NODE, created: true });
+    });
+    expect(answers).to.deep.equal([true, true, false]);
   });
 });
 

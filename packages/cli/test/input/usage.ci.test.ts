@@ -299,9 +299,9 @@ describe("a wrong command line exits with 2 and says what is wrong:", () => {
     expect(readdirSync(cwd())).to.deep.equal([]);
   });
 
-  it("a directory that is not empty and holds no cluster, where lost+found does not count", async () => {
+  it("a directory that is not empty and holds no cluster, where lost+found and .DS_Store do not count", async () => {
     mkdirSync(join(cwd(), "mine", "lost+found"), { recursive: true });
-    writeFileSync(join(cwd(), "mine", "thesis.txt"), "");
+    for (const name of [".DS_Store", "thesis.txt"]) writeFileSync(join(cwd(), "mine", name), "");
     const { code, err } = await raftkv(["cluster", "start", "--dir", "mine"], { cwd: cwd() });
     expect(err).to.match(/mine holds no cluster, but it is not empty \(thesis\.txt/);
     expect(code).to.equal(2);
