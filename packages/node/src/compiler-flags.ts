@@ -21,8 +21,10 @@ export function compilerFlags(nodeVersion: string): CompilerFlags {
   // Node.js 20 has only the slow optimizing compiler. These flags start it earlier and turn off loop peeling.
   if (major === 20)
     return { light: [], heavy: [...INLINING, "--interrupt-budget=16000", "--no-turbo-loop-peeling"] };
-  // Node.js 24 also has the Maglev compiler, which is cheap enough to use early, even under light load.
+  // Node.js 24 and 26 also have the Maglev compiler, which is cheap enough to use early, even under light load.
   const early = ["--invocation-count-for-maglev=50", "--minimum-invocations-after-ic-update=50"];
+  // On Node.js 26, more inlining costs time to compile and gains nothing afterwards.
+  if (major === 26) return { light: early, heavy: [] };
   return { light: major === 24 ? early : [], heavy: INLINING };
 }
 

@@ -17,6 +17,8 @@ const GROWTH_FLAG = "--heap-growing-percent=300";
  * grown by 64 MiB. From Node.js 24 on the default is 32, so large values would cause only the costly kind.
  */
 const YOUNG_BUFFERS_FLAG = "--scavenger-max-new-space-capacity-mb=8";
+/** Node.js 26 lacks that flag. With this one, buffers count towards the limit that `GROWTH_FLAG` has raised. */
+const BUFFERS_AS_HEAP_FLAG = "--external-memory-accounted-in-global-limit";
 
 const COLLECT_MS = 3 * 60_000;
 /** A busier node reaches V8's own threshold soon enough. */
@@ -32,6 +34,8 @@ export function tuneCollector(memoryBytes: number, collectMs = COLLECT_MS): Peri
   if (!isMemoryTight(memoryBytes)) setFlagsFromString(GROWTH_FLAG);
   // V8 prints an error for a flag that it does not know.
   if (process.versions.v8.startsWith("13.")) setFlagsFromString(YOUNG_BUFFERS_FLAG);
+  if (process.versions.v8.startsWith("14.6.") && !isMemoryTight(memoryBytes))
+    setFlagsFromString(BUFFERS_AS_HEAP_FLAG);
   let collect: (() => void) | null = null;
   let before = performance.eventLoopUtilization();
   return new Periodic(() => {

@@ -16,6 +16,7 @@ function isCollected(utilization: number): boolean {
     tuneCollector(2 ** 32, 1);`;
   const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program]);
   expect(status, String(stderr)).to.be.oneOf([10, 11]);
+  expect(String(stderr)).to.not.contain("unrecognized flag");
   return status === 10;
 }
 
