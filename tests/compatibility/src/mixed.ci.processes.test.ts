@@ -9,7 +9,7 @@ import { MixedCluster } from "./mixed/mixed-cluster.js";
 import { useCommand, useLibrary } from "./mixed/programs.js";
 import { RELEASES } from "./releases.js";
 
-/** The releases from this log format on send and take a snapshot as copied files. */
+/** The releases from this log format on send a snapshot as copied files. */
 const FORMAT_OF_COPIES = 13;
 
 /** Enables authentication, and makes each build's client use all the features of log format 6. */
@@ -72,8 +72,6 @@ for (const release of RELEASES) {
       it("is upgraded node by node under load, loses nothing, and raises its log format last (R23, F1, F3, F6, F10)", async () => {
         const builds = { released, today: TODAY };
         const old = release.logFormat;
-        const bringBack = (name: string, build: Build): Promise<void> =>
-          old >= FORMAT_OF_COPIES ? cluster.returnByCopy(name, build) : cluster.returnBySnapshot(name, build);
         await cluster.reachFormat(old);
         for (const [name, build] of Object.entries(builds)) {
           const client = await cluster.connect(build);
@@ -87,14 +85,18 @@ for (const release of RELEASES) {
 
         // A current node receives a snapshot from a leader that runs the release.
         await cluster.kill("n1");
-        await bringBack("n1", TODAY);
+        await cluster.returnBySnapshot("n1", TODAY);
+        expect(["n2", "n3"].some((name) => cluster.hasSentFiles(name))).to.equal(old >= FORMAT_OF_COPIES);
         await cluster.expectServing(old);
         await cluster.expectSameState();
 
         // The current node leads the released nodes, and sends a snapshot to one of them.
         await cluster.lead("n1");
         await cluster.stop("n2");
-        await bringBack("n2", released);
+        await cluster.returnBySnapshot("n2", released);
+        expect(cluster.hasSentFiles("n1"), "no release verifies files before it installs them").to.equal(
+          false,
+        );
         await cluster.expectServing(old);
         await cluster.expectSameState();
 

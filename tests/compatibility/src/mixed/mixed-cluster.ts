@@ -25,9 +25,6 @@ const SETTINGS = {
 /** Asking all nodes at every look of a wait would cost more than the load. */
 const LOOKS_PER_STATUS = 10;
 
-/** A member takes records if its snapshot begins before it has reached both others, so a copy may need a new try. */
-const COPY_TRIES = 10;
-
 /** Three nodes of mixed builds under load. All builds get the same settings, as they would in a real upgrade. */
 export class MixedCluster {
   readonly nodes: NodeProcesses;
@@ -116,18 +113,9 @@ export class MixedCluster {
     });
   }
 
-  /** Brings `name` back by a copy of the leader's files, and waits until it has verified them (S22). */
-  async returnByCopy(name: string, build: Build): Promise<void> {
-    for (let tries = 0; tries < COPY_TRIES; tries += 1) {
-      await this.returnBySnapshot(name, build);
-      await this.#reach(`the store of ${name} is verified`, async () => {
-        return (await this.nodes.status(name)).unverified === false;
-      });
-      const log = readFileSync(this.#logOf(name), "utf8");
-      if (log.includes("verified the store's files")) return;
-      await this.stop(name);
-    }
-    expect.fail(`${name} has received only records`);
+  /** Returns whether `name` has sent a snapshot as a copy of its files (S22). */
+  hasSentFiles(name: string): boolean {
+    return readFileSync(this.#logOf(name), "utf8").includes(", as files");
   }
 
   /** Waits until every running node uses this log format or a later one. */
