@@ -1,3 +1,4 @@
+import { expect } from "chai";
 import { LOG_FORMAT } from "@raftkv/fsm";
 import type { RunningNode } from "@raftkv/node";
 import { ROOT_LOGIN } from "./asking.js";

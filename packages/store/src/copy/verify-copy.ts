@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { StoreCorruptError } from "../bytes/errors.js";
 import { nextTurn } from "../bytes/turns.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
@@ -34,7 +35,8 @@ export async function verifyRecords(
   } catch (error) {
     throw levelFailure(location, error);
   } finally {
-    await records.close().finally(() => parts.database.close());
+    await records.close().catch(() => undefined);
+    await parts.database.close();
   }
 }
 
@@ -59,8 +61,9 @@ export async function verifyIfMarked(
     await verifyLevelFiles(location, (blocks) => options.onOpening?.(blocks));
     await verifyRecords(location, checkpoint, options);
   } catch (error) {
-    if (!mayHeal) await fileSystem.remove(marker);
-    throw readFailure(location, error);
+    const failure = readFailure(location, error);
+    if (failure instanceof StoreCorruptError && !mayHeal) await fileSystem.remove(marker);
+    throw failure;
   }
   await fileSystem.remove(marker);
 }

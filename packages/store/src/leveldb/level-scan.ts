@@ -2,6 +2,8 @@
 // hand over a record, which would be two thirds of a snapshot's cost.
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { StoreCorruptError } from "../bytes/errors.js";
+import { readFailure } from "../disk/level-failure.js";
 import { LevelManifest, levelTableName } from "./level-manifest.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
@@ -74,6 +76,7 @@ async function sizeOf(path: string): Promise<number> {
 class LevelScan implements DatabaseIterator {
   readonly #level: SeekingLevel;
   readonly #prefix: ManifestPrefix;
+  readonly #manifest = new LevelManifest();
   readonly #fallback: SeekingIterator;
   readonly #options: IteratorOptions;
   /** Each run that has not ended is in one of these two lists. */
@@ -104,7 +107,8 @@ class LevelScan implements DatabaseIterator {
       const entries = await this.#read(count);
       this.#lastReturnedKey = entries.at(-1)?.[0] ?? this.#lastReturnedKey;
       return entries;
-    } catch {
+    } catch (error) {
+      await this.#requireMappable(error);
       this.#usesFallback = true;
       if (this.#lastReturnedKey !== null)
         this.#fallback.seek(Buffer.concat([this.#lastReturnedKey, Buffer.alloc(1)]));
@@ -117,8 +121,20 @@ class LevelScan implements DatabaseIterator {
     await this.#fallback.close();
   }
 
+  /** LevelDB maps its tables, so its iterator would end the process with SIGBUS at a page that cannot be read. */
+  async #requireMappable(error: unknown): Promise<void> {
+    const { location } = this.#level;
+    if ((error as NodeJS.ErrnoException).code === "EIO") throw readFailure(location, error);
+    for (const { bytes, number } of this.#manifest.tables.values()) {
+      const path = join(location, levelTableName(number));
+      // A table that is gone may still be mapped whole.
+      const found = await sizeOf(path).catch(() => bytes);
+      if (found < bytes) throw new StoreCorruptError(path, `${bytes} bytes`, String(found));
+    }
+  }
+
   async #listRuns(): Promise<void> {
-    const manifest = new LevelManifest();
+    const manifest = this.#manifest;
     await readManifest(manifest, this.#prefix.path, this.#prefix.bytes);
     this.#lastSequence = manifest.lastSequence;
     for (const run of runsOf(manifest))

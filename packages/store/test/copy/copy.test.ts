@@ -197,7 +197,7 @@ describe("A copy of the store's files (S22)", () => {
     await source.close();
   });
 
-  it("stops its store if a table of LevelDB is truncated, since reading its records would end the process", async () => {
+  it("fails if a table of LevelDB is truncated, and the records then find the damage without a SIGBUS", async () => {
     const { location, source } = await filled();
     await writeFile(
       join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? ""),
@@ -206,6 +206,7 @@ describe("A copy of the store's files (S22)", () => {
     const reader = await source.openCopy(durableNow);
     expect(await codeOf(reader.chunk(0))).to.equal("STORE_CORRUPT");
     await reader.close();
+    expect(await codeOf(source.verify())).to.equal("STORE_CORRUPT");
     expect(source.damage?.file).to.match(/\.ldb$/);
     await source.close();
   });

@@ -101,9 +101,12 @@ export class VitalsExchange {
     const receivers = receiversNow();
     const stays = (member: { readonly name: string }): boolean => member.name !== name;
     const hasSpareStore = (all: readonly MemberVitals[]): boolean => {
-      const holders = statusesOf(all).filter((one) => stays(one) && !receivers.includes(one.name));
-      // A member of 0.9.0 may serve from an unverified copy, whose source is then in doubt too (S22).
-      return holders.filter(hasVerifiedStore).length > Number(holders.some(({ unverified }) => unverified));
+      const staying = statusesOf(all).filter(stays);
+      const spare = staying.filter((one) => !receivers.includes(one.name) && hasVerifiedStore(one));
+      // A member of 0.9.0 installs a copy unverified, so one of the stores may be about to prove damaged with it (S22).
+      return (
+        spare.length > Number(staying.some(({ unverified, version }) => unverified && version === "0.9.0"))
+      );
     };
     let answers = await this.gather(0);
     if (!hasSpareStore(answers) && answers.filter(stays).some(({ state }) => state === "late")) {

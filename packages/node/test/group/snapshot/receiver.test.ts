@@ -252,6 +252,16 @@ describe("SnapshotReceiver (R23, S10)", () => {
     expect(node.asksForFiles).to.equal(true);
   });
 
+  for (const hasFailed of [false, true])
+    it(`S22: still asks for ${hasFailed ? "records" : "files"} after an election has ended a stream`, async () => {
+      for (const transfer of hasFailed ? [1, 2, 3] : [1]) beginStream({ transfer });
+      await drainActions();
+      deposeLeader();
+      receiver.tick(IDLE_MS);
+      announce({ term: 2 });
+      expect([receiver.arriving, node.asksForFiles]).to.deep.equal([null, !hasFailed]);
+    });
+
   it("keeps a new stream when a write of its predecessor fails", async () => {
     node.beforeWrite = () => {
       announce({ index: 20 });
