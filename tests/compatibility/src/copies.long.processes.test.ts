@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { failure, metricOf, temporaryDirectory, until } from "@raftkv/kit";
+import { metricOf, temporaryDirectory, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -24,11 +24,11 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
     afterEach(() => rmSync(logs, { recursive: true }));
 
     /** Starts n1 and n2 with the release, and n3 with this build. */
-    async function start(settings = {}) {
+    async function start() {
       const { executable } = await releasedBuild(release);
       const nodes = await planCluster({
         processes: true,
-        settings: { ...SETTINGS, ...settings },
+        settings: SETTINGS,
         builds: { n1: executable, n2: executable },
         env: { RAFTKV_LOG_LEVEL: "info" },
         logOf: (name) => join(logs, name),
@@ -62,7 +62,7 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
         await client.close();
         await nodes.close();
       };
-      return { client, expectEqual, largestTable, nodes, replace };
+      return { expectEqual, largestTable, nodes, replace };
     }
 
     const hasSaid = (name: string, text: string): boolean =>
@@ -84,18 +84,6 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
       rmSync(largestTable("n1"));
       await replace("n3", "n1");
       expect(hasSaid("n1", "ENOENT")).to.equal(true);
-      await expectEqual();
-    });
-
-    it("keep the only other store from being removed while they go from one released member to another", async () => {
-      const { client, expectEqual, nodes, replace } = await start({ snapshotBytesPerSecond: "64KiB" });
-      const replaced = replace("n2", "n1");
-      await until("the files are on their way", async () => (await nodes.look("n2"))?.unverified === true);
-      await client.members.transferLeadership({ to: "n3" });
-      await failure(client.members.remove("n3", { timeoutMs: 2_000 }));
-      // A leader that agrees to its removal hands over first.
-      expect(await nodes.status("n3")).to.include({ role: "leader" });
-      await replaced;
       await expectEqual();
     });
 

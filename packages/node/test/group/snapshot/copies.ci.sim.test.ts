@@ -94,6 +94,24 @@ describe("the removal of a member (S12)", () => {
       expect((await client.members.list()).map(({ name }) => name)).to.have.members([other, silent]);
     }));
 
+  it("waits beside a copy that a member of 0.9.0 takes, if only its source would remain (S22)", () => {
+    const file = "packages/node/src/service/vitals/vitals-exchange.ts";
+    const patches = [{ file, original: '"0.9.0"', replacement: "version" }];
+    return simulate({ settings, patches }, async (cluster, { name: leader }) => {
+      const [receiver = "", other = ""] = cluster.others(leader);
+      await putMany(cluster, 200, 1_200);
+      await leaveBehind(cluster, receiver);
+      cluster.launch(receiver);
+      await until(
+        "the files are on their way",
+        async () => (await cluster.status(receiver)).unverified === true,
+      );
+      const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
+      const refusal = await failure(client.members.remove(other, { timeoutMs: 1_000 }));
+      expect(refusal.message).to.include(`until ${receiver} reports a verified store`);
+    });
+  });
+
   for (const need of ["heals", "is outdated"])
     it(`waits only if it holds the last intact store, while another ${need}`, () =>
       simulate({ nodes: 4, witnesses: 1, settings }, async (cluster, { name: leader }) => {
