@@ -95,7 +95,7 @@ export class VitalsExchange {
     return statuses.filter(hasVerifiedStore).map(({ appliedIndex }) => appliedIndex);
   }
 
-  /** Returns a member that needs a snapshot for which `name` holds the last intact store, or null (S12). */
+  /** Returns a member that needs a snapshot for which `name` may hold the last intact store, or null (S12). */
   async dependentOf(name: string): Promise<string | null> {
     const receiversNow = (): string[] => this.#options.group()?.members.snapshotReceivers() ?? [];
     const receivers = receiversNow();
@@ -103,10 +103,10 @@ export class VitalsExchange {
     const hasSpareStore = (all: readonly MemberVitals[]): boolean => {
       const staying = statusesOf(all).filter(stays);
       const spare = staying.filter((one) => !receivers.includes(one.name) && hasVerifiedStore(one));
-      // A member of 0.9.0 installs a copy unverified, so one of the stores may be about to prove damaged with it (S22).
-      return (
-        spare.length > Number(staying.some(({ unverified, version }) => unverified && version === "0.9.0"))
-      );
+      // A snapshot is about to show whether its sender is intact, so that store is not enough (S22).
+      const isOneInDoubt =
+        receivers.some((other) => other !== name) || staying.some(({ unverified }) => unverified);
+      return spare.length > Number(isOneInDoubt);
     };
     let answers = await this.gather(0);
     if (!hasSpareStore(answers) && answers.filter(stays).some(({ state }) => state === "late")) {

@@ -94,45 +94,46 @@ describe("the removal of a member (S12)", () => {
       expect((await client.members.list()).map(({ name }) => name)).to.have.members([other, silent]);
     }));
 
-  it("waits beside a copy that a member of 0.9.0 takes, if only its source would remain (S22)", () => {
-    const file = "packages/node/src/service/vitals/vitals-exchange.ts";
-    const patches = [{ file, original: '"0.9.0"', replacement: "version" }];
-    return simulate({ settings, patches }, async (cluster, { name: leader }) => {
+  it("keeps the only intact store through a damaged leader's files, records and healing (S22)", () =>
+    simulate({ settings }, async (cluster, { name: leader }) => {
       const [receiver = "", other = ""] = cluster.others(leader);
-      await putMany(cluster, 200, 1_200);
       await leaveBehind(cluster, receiver);
+      await pause(300);
+      flipInRecord(cluster, leader);
+      const healed = whoSays(cluster, /the store is whole again/);
       cluster.launch(receiver);
       await until(
         "the files are on their way",
         async () => (await cluster.status(receiver)).unverified === true,
       );
-      const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
-      const refusal = await failure(client.members.remove(other, { timeoutMs: 1_000 }));
-      expect(refusal.message).to.include(`until ${receiver} reports a verified store`);
-    });
-  });
+      await (await cluster.connect()).members.remove(other, { timeoutMs: 60_000 });
+      await until("the leader has healed", () => healed.includes(leader));
+    }));
 
   for (const need of ["heals", "is outdated"])
-    it(`waits only if it holds the last intact store, while another ${need}`, () =>
-      simulate({ nodes: 4, witnesses: 1, settings }, async (cluster, { name: leader }) => {
-        const [needy = "", spare = ""] = cluster.others(leader);
-        await putMany(cluster, 400, 1_200);
-        const { lastIndex } = await cluster.settled();
-        await cluster.stop(needy);
-        if (need === "heals") flipInFooters(cluster, needy);
-        else
-          await until("the leader's log begins after that member's", async () => {
-            await putMany(cluster, 100, 1_200);
-            return (await cluster.metric(leader, "raftkv_raft_first_index")) > lastIndex + 1;
-          });
-        const receiving = whoSays(cluster, /receiving a snapshot of/);
-        cluster.launch(needy);
-        await until("the snapshot is on its way", () => receiving.length > 0);
-        const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
-        await client.members.remove(spare, { timeoutMs: 1_000 });
-        const refusal = await failure(client.members.remove(leader, { timeoutMs: 1_000 }));
-        expect(refusal.message).to.include(`until ${needy} reports a verified store`);
-      }));
+    it(`waits only if it may hold the last intact store, while another ${need}`, () =>
+      simulate(
+        { nodes: 4, witnesses: Number(need === "heals"), settings },
+        async (cluster, { name: leader }) => {
+          const [needy = "", spare = ""] = cluster.others(leader);
+          await putMany(cluster, 400, 1_200);
+          const { lastIndex } = await cluster.settled();
+          await cluster.stop(needy);
+          if (need === "heals") flipInFooters(cluster, needy);
+          else
+            await until("the leader's log begins after that member's", async () => {
+              await putMany(cluster, 100, 1_200);
+              return (await cluster.metric(leader, "raftkv_raft_first_index")) > lastIndex + 1;
+            });
+          const receiving = whoSays(cluster, /receiving a snapshot of/);
+          cluster.launch(needy);
+          await until("the snapshot is on its way", () => receiving.length > 0);
+          const client = await cluster.connect({ endpoints: [cluster.endpoint(leader)] });
+          await client.members.remove(spare, { timeoutMs: 1_000 });
+          const refusal = await failure(client.members.remove(leader, { timeoutMs: 1_000 }));
+          expect(refusal.message).to.include(`until ${needy} reports a verified store`);
+        },
+      ));
 });
 
 describe("a snapshot that copies files (S22)", () => {
