@@ -9,7 +9,10 @@ export interface StoppedClock {
   nowMs: number;
   /** Lets time pass, and fires each timer that comes due at its own time. */
   pass(this: void, ms: number): void;
-  /** Lets time pass as in a suspended process. The timers that came due fire only when more time passes. */
+  /**
+   * Lets time pass as in a suspended process. As in Node.js, the timers that came due then fire in their order, each
+   * with its microtasks. They fire before the sockets are read, unless a real timer has woken the caller, as in `until`.
+   */
   standStill(this: void, ms: number): void;
   /** Fires the timers that are pending, however distant, and leaves `nowMs` as it is. */
   fire(this: void): void;
@@ -26,6 +29,10 @@ export const timeSource: { fake: Clock | null } = { fake: null };
 let aheadMs = 0;
 /** The value of `nowMs` while timers fire early. */
 let heldMs: number | null = null;
+/** The number of timers that `standStill` has yet to fire. The stepping clock leaves those to it. */
+let overdueCount = 0;
+/** The fake timers of node:test leave `scheduler.wait` broken, so it is captured before any test runs. */
+const realWait = scheduler.wait.bind(scheduler);
 
 function fake(): Clock {
   if (timeSource.fake === null) throw new Error("this test has not stopped the clock");
@@ -52,8 +59,21 @@ export const clock: StoppedClock = {
   },
   pass: (ms) => void fake().tick(ms),
   standStill(ms) {
-    const now = (fake().now += ms);
-    for (const timer of fake().timers?.values() ?? []) timer.callAt = Math.max(timer.callAt ?? 0, now);
+    const own = fake();
+    const now = (own.now += ms);
+    const overdue = [...(own.timers?.values() ?? [])]
+      .filter(({ callAt = 0 }) => callAt <= now)
+      .sort((a, b) => (a.callAt ?? 0) - (b.callAt ?? 0));
+    for (const [at, timer] of overdue.entries()) {
+      Object.assign(timer, { callAt: now, order: at - overdue.length });
+      overdueCount += 1;
+      void realWait(1).then(() => {
+        overdueCount -= 1;
+        return timeSource.fake === own && clock.delays().includes(0) && own.next();
+      });
+    }
+    // The real timers above must be due when the event loop next looks at its timers.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
   },
   fire: () => whileHeld(() => fake().runToLast()),
   async fireUntil(promise) {
@@ -80,8 +100,6 @@ export function stoppedClock(): StoppedClock {
 
 /** A connection on loopback needs about ten turns of the event loop, so it takes a few virtual milliseconds. */
 const TURNS_PER_MS = 4;
-/** The fake timers of node:test leave `scheduler.wait` broken, so it is captured before any test runs. */
-const realWait = scheduler.wait.bind(scheduler);
 
 /**
  * Gives the running test a clock that counts the turns of the event loop, and is never faster than the real one. Servers
@@ -93,7 +111,8 @@ export function stepClock(): void {
   const step = async (): Promise<void> => {
     for (let turn = 1; timeSource.fake === own; turn += 1) {
       // A timer that throws then fails the test as an uncaught exception, and the clock goes on.
-      if (turn % TURNS_PER_MS === 0) setImmediate(() => timeSource.fake === own && clock.pass(1));
+      if (turn % TURNS_PER_MS === 0)
+        setImmediate(() => timeSource.fake === own && overdueCount === 0 && clock.pass(1));
       await (turn % TURNS_PER_MS === 1 ? realWait(1) : nextTurn());
     }
   };
