@@ -1,5 +1,5 @@
 import { connect } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { clock, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { getEventListeners } from "node:events";
@@ -74,7 +74,10 @@ describe("Client.close (C4)", () => {
     const node = await silent();
     const client = await connected({ endpoints: [node.address] });
     node.freeze();
+    const startMs = clock.nowMs;
     await client.close();
+    // The library `ws` gives up by itself, but only after 30 s.
+    expect(clock.nowMs - startMs).to.be.below(2_000);
   });
 
   it("stops the client from reconnecting", async () => {

@@ -81,7 +81,8 @@ describe("the marginPercent of a lease", () => {
       // Timers fire in order however late they are, so this does not depend on the machine's speed.
       const first = await new Promise((resolve) => {
         const keeper = { renew: () => resolve("tried again"), forget: () => {}, dispatcher: { hedge: null } };
-        void new Lease(standIn(keeper), { lease: 1, ttlMs, sentAt, marginPercent }, () => resolve("lost"));
+        const granted = { lease: 1, ttlMs, sentAt, marginPercent };
+        new Lease(standIn(keeper), granted, () => resolve("lost")).notRenewed();
       });
       expect(first).to.equal("tried again");
     });

@@ -84,6 +84,9 @@ describe("leases that are kept alive in one request", () => {
       const leases = await three(cluster);
       cluster.state.endLease(leases[gone]!.id);
       await until("one is lost", () => leases.some(({ signal }) => signal.aborted));
+      expect(
+        cluster.leader.requests.find((request) => request.op === Op.leaseKeepAlive)?.leases,
+      ).to.have.length(3);
       expect(leases.map(({ signal }) => signal.aborted)).to.deep.equal(leases.map((_, at) => at === gone));
     });
   }

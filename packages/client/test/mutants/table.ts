@@ -1,6 +1,7 @@
 import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { QUEUE_MUTANTS } from "./queue.js";
+import { TIMING_MUTANTS } from "./timing.js";
 
 /** Errors that show only with two of something: batches, leases, watches, waiters, sessions or endpoints. */
 export const MUTANTS: readonly Mutant[] = [
@@ -357,6 +358,7 @@ export const MUTANTS: readonly Mutant[] = [
     ["isPatient(signal) || call.op === Op.watch", "isPatient(signal)"],
   ),
   ...QUEUE_MUTANTS,
+  ...TIMING_MUTANTS,
   {
     rule: "F6",
     says: "a mirror skips a deletion to reach a revision",

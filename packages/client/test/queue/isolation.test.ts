@@ -62,6 +62,9 @@ describe("Isolation (C15)", () => {
     clock.nowMs += 60_000;
     held.delete(slowJob as Entry);
     expect(take(LONER, ORDINARY), "the loner waits again, for the second job").to.deep.equal([]);
+
+    clock.nowMs += 31_000;
+    expect(take(LONER, ORDINARY), "the second wait is longer").to.deep.equal([]);
   });
 });
 

@@ -109,13 +109,18 @@ describe("waiting for a lock", () => {
     expect(state.keys.size).to.equal(0);
   });
 
-  it("does not return a lock whose lease ran out while the process was suspended", async () => {
-    const { leader, state, connect } = await fakeCluster();
+  /**
+   * Asks for a free lock, and calls `act` after the reply that shows it as free has arrived, but before the waiter sees
+   * it. That reply is sent in one frame with the reply to a get, whose caller acts.
+   */
+  async function lockAround(
+    { connect, leader, state }: FakeCluster,
+    act: () => void,
+    signal?: AbortSignal,
+  ): Promise<Lock> {
     const client = await connect();
     const serve = state.script();
     const free: { reply: WireReply | null } = { reply: null };
-    // The reply that shows the lock as free is sent in one frame with the reply to a get. The get's caller suspends the
-    // process, so the waiter sees its reply after the TTL, but before any timer has fired.
     leader.script = (request, node, origin) => {
       const reply = serve(request, node, origin);
       if (request.op === Op.range) {
@@ -127,12 +132,33 @@ describe("waiting for a lock", () => {
       node.sendReplies([reply, free.reply]);
       return null;
     };
-    const waiting = client.lock("job", { ttlSeconds: 0.5 });
+    const waiting = client.lock("job", { ttlSeconds: 0.5, signal });
     await until("it is asked who has it", () => free.reply !== null);
-    await client.get("k").then(() => clock.standStill(600));
-    const lock = await waiting;
-    await client.get("k"); // timers that were due have had their turn
+    await client.get("k").then(act);
+    return waiting;
+  }
+
+  it("does not return a lock whose lease ran out while the process was suspended", async () => {
+    const cluster = await fakeCluster();
+    const { state } = cluster;
+    const lock = await lockAround(cluster, () => {
+      // A process can be suspended at any instant, so no timer may get the chance to report the loss.
+      clock.nowMs += 600;
+      for (const lease of state.leases.keys()) state.endLease(lease);
+    });
+    expect(lock.remainingMs).to.be.above(0);
+    expect(await (await cluster.connect()).lock("job", { wait: false }), "a second holder").to.equal(null);
     expect(lock.signal.aborted).to.equal(false);
+  });
+
+  it("leaves the line if it is aborted just as its turn has come", async () => {
+    const cluster = await fakeCluster();
+    const stop = new AbortController();
+    const outcome = await lockAround(cluster, () => stop.abort(), stop.signal).catch(
+      (error: unknown) => error,
+    );
+    expect(outcome).to.equal(stop.signal.reason);
+    expect(cluster.state.keys.size).to.equal(0);
   });
 
   it("ignores a stale read of the line from before it joined (C22)", async () => {

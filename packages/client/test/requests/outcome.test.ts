@@ -99,14 +99,13 @@ describe("the outcome of a request without a session (C1)", () => {
   it("requests end at their own deadlines, in whatever order those were given", async () => {
     const node = await leader(() => null);
     const client = await connected({ endpoints: [node.address] });
-    const ended: number[] = [];
+    const startMs = clock.nowMs;
     await Promise.all(
-      [120, 30, 90, 60, 30].map(async (timeoutMs) => {
+      [120, 30, 60, 90, 30].map(async (timeoutMs) => {
         await failure(client.get("k", { timeoutMs }), "TIMEOUT");
-        ended.push(timeoutMs);
+        expect(clock.nowMs - startMs).to.be.within(timeoutMs, timeoutMs + 5);
       }),
     );
-    expect(ended).to.deep.equal([30, 30, 60, 90, 120]);
   });
 
   it("a put that is refused with OVERLOADED is resent after retryAfterMs", async () => {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { stopClock, until } from "@raftkv/kit";
 import { Timed, Timeouts } from "../../dist/requests/timeouts.js";
 
 class Item extends Timed {
@@ -31,6 +31,17 @@ describe("Timeouts", () => {
     await until("all are due", () => due.length === 5);
     expect(due).to.deep.equal(names);
     expect(Math.min(...late)).to.be.at.least(0);
+  });
+
+  it("keeps the order after a stall, and spares what came due only while the sockets were read", async () => {
+    const clock = stopClock();
+    const { timeouts, due } = recorder();
+    for (const ms of [30, 10, 20, 100]) timeouts.add(new Item(`${ms}`), ms);
+    clock.nowMs += 40;
+    clock.pass(10);
+    clock.nowMs += 100;
+    await until("some are due", () => due.length > 0);
+    expect(due).to.deep.equal(["10", "20", "30"]);
   });
 
   it("does not fire a removed item, and tolerates a second removal", async () => {

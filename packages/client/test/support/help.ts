@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { connect } from "@raftkv/client";
 import type { Client, ConnectOptions, ErrorCode } from "@raftkv/client";
 import { RaftKvError } from "@raftkv/client";
-import { clearInterval, setInterval } from "@raftkv/protocol/timers";
+import { clearInterval, setInterval, setTimeout } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { PATIENCE_MS, stepClock } from "@raftkv/kit";
 import { stopFakeNodes } from "./fake-node.js";
@@ -26,7 +26,11 @@ export async function connected(options: ConnectOptions): Promise<Client> {
 
 /** Runs each test of a suite in virtual time, and cleans up after it. */
 export function withFakeNodes(): void {
-  beforeEach(stepClock);
+  beforeEach(() => {
+    stepClock();
+    // The client's long timeouts would otherwise do the work of a shorter one that is broken, and the test would pass.
+    setTimeout(() => expect.fail("the test has waited for the client's long timeouts"), PATIENCE_MS - 1);
+  });
   afterEach(cleanUp);
 }
 

@@ -1,6 +1,7 @@
 import { connect } from "@raftkv/client";
 import { PATIENCE_MS, clock, until } from "@raftkv/kit";
 import { Op, PROTOCOL_VERSION_MAX, decodeHelloAnswer, answerHello, DEFAULT_LIMITS } from "@raftkv/protocol";
+import { delay } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { FakeNode, followingScript, refusal, servingScript } from "../support/fake-node.js";
 import type { Script } from "../support/fake-node.js";
@@ -35,12 +36,12 @@ describe("a client and its endpoints", () => {
     const holes = [await blackHole(), await blackHole()];
     const endpoints = [...holes.map((hole) => hole.address), node.address];
     // A dial's timeout is longer than that of `connect`, so only dialling in parallel can succeed.
-    const client = await connected({
-      endpoints,
-      connectTimeoutMs: 2 * PATIENCE_MS,
-      headStartMs: 20,
-    });
-    expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
+    const options = { endpoints, timeoutMs: 2_000, connectTimeoutMs: PATIENCE_MS, headStartMs: 20 };
+    const startMs = clock.nowMs;
+    // A client that names its cluster dials one endpoint after another, in a random order. Any other dials all at once.
+    for (const clusterId of [undefined, ...Array<string>(6).fill(node.clusterId)])
+      await (await connected({ ...options, clusterId })).put("k", "v");
+    expect(clock.nowMs - startMs).to.be.below(options.timeoutMs);
   });
 
   it("fails with UNAVAILABLE and each endpoint's error if all refuse connections", async () => {
@@ -136,6 +137,8 @@ describe("a client and its endpoints", () => {
     const node = await lone();
     const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 40 });
     for (let round = 0; round < 5; round += 1) {
+      // The last reply's bytes count as a sign of life at the next check, which must therefore come before the stall.
+      await delay(12);
       clock.standStill(100);
       await client.put("k", "v");
     }
