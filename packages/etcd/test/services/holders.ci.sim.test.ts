@@ -39,6 +39,27 @@ describe("etcd's clients as holders (F18)", () => {
       expect(await cluster.metric("n1", "raftkv_client_connections")).to.equal(2);
     }));
 
+  for (const when of ["before", "just after"])
+    it(`keep a proxy's connection that serves another user ${when} the deletion of its first`, () =>
+      simulate({ nodes: 1 }, async (cluster) => {
+        const { Auth } = etcdOf(cluster);
+        const { logIn, root } = await withTeams(cluster);
+        const { token } = await simulatedClient(cluster, "n1").call(Auth.Authenticate, {
+          name: "shop",
+          password: bytes("p"),
+        });
+        const put = await logIn("reports");
+        const putAsShop = async () => expect(await put({ metadata: { token } })).to.equal(SUCCESS);
+        expect(await put()).to.equal(SUCCESS);
+        if (when === "before") await putAsShop();
+        await root.auth.deleteUser("reports");
+        await pause(200);
+        if (when === "just after") await putAsShop();
+        await pause(1_000);
+        expect(await cluster.metric("n1", "raftkv_client_connections")).to.equal(3);
+        await putAsShop();
+      }));
+
   it("are held to their user's connections and rate", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { logIn, root } = await withTeams(cluster);

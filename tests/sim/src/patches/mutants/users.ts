@@ -1,5 +1,10 @@
-import { mutant } from "@raftkv/kit";
+import { mutant, mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
+
+const inSeat = mutantsIn(
+  "node/src/service/holders/seat.ts",
+  "packages/etcd/test/services/holders.ci.sim.test.ts",
+);
 
 export const USER_MUTANTS: readonly Mutant[] = [
   mutant("A5", "a new password leaves the old logins valid", "fsm/src/auth/users.ts", [
@@ -37,5 +42,13 @@ export const USER_MUTANTS: readonly Mutant[] = [
   mutant("A2", "a watch gets the batch that revokes its permission", "node/src/service/watch/watches.ts", [
     "      this.#endDenied();\n      if (first",
     "      if (first",
+  ]),
+  inSeat("F18", "deleting one user cuts a proxy's connection for all its users", [
+    "if (this.#isShared) return;",
+    "",
+  ]),
+  inSeat("F18", "a proxy's connection is cut although another user has taken it over", [
+    "if ((this.tenant?.user ?? 0) === 0) this",
+    "this",
   ]),
 ];
