@@ -251,6 +251,10 @@ describe("replaying a backup (B8)", () => {
       cluster.machine(name).wallErrorMs = -DAY_MS;
       await client.members.transferLeadership({ to: cluster.others(name)[0] ?? "" });
       await backedUp(cluster);
+      // A restore copes with one wrong date, so the dates themselves are compared.
+      const { logs, snapshots } = await cluster.backup.latest();
+      for (const { timeMs } of [...logs, ...snapshots])
+        expect(timeMs).to.be.closeTo(between.getTime(), DAY_MS / 24);
       expect(await restoredValue(cluster, between, "history")).to.equal("before");
       await expectSound(cluster);
     }));

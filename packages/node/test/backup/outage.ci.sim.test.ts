@@ -23,6 +23,8 @@ const LAG = "raftkv_backup_lag_seconds";
 /** The alert fires once the lag of any member exceeds this. */
 const ALERT_SECONDS = 120;
 const COMPACTED = /compacted the log/;
+/** A wiped member remembers that it had a cluster, so it looks for a backup only if it may restore one. */
+const REPLACING = { ...SHORT_PERIODS, auto: true, autoRestore: true, replaceAfterMs: 1_000 };
 
 async function lagSeconds(cluster: SimulatedCluster): Promise<number> {
   const lags = cluster.running.map((name) => cluster.metric(name, LAG));
@@ -134,13 +136,19 @@ describe("a cluster whose backup location is unavailable", () => {
   });
 
   it("replaces a wiped member while its listing hangs, and resumes the backup under it (B5, B10)", () =>
-    simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {
+    simulate({ settings: REPLACING }, async (cluster) => {
       const { bucket } = cluster.backup;
       const client = await cluster.connect();
       await backedUp(cluster);
-      // The name "" is the location's root, which an empty node lists to look for a backup.
-      const endRootOutage = bucket.impair({ kind: "hangs", hits: ({ names }) => names[0] === "" });
+      // The name "" is the location's root, which an empty node lists to look for a backup. Only that listing hangs,
+      // because a new leader lists the root too, and would then make no other request.
+      let listings = 0;
+      const endRootOutage = bucket.impair({
+        kind: "hangs",
+        hits: ({ machine, names }) => machine.name === "n1" && names[0] === "" && ++listings === 1,
+      });
       restartEmpty(cluster, "n1");
+      await until("n1 lists the root", () => listings > 0);
       await until("n1 votes", async () => (await cluster.page("n1", "/voting")).status === 200, SLOWLY);
       await client.members.transferLeadership({ to: "n1" });
       const endPartsOutage = bucket.impair({

@@ -65,6 +65,17 @@ describe("pruning a backup (B7)", () => {
       await expectSound(cluster);
     }));
 
+  it("deletes nothing for as long as all clocks disagree", () =>
+    simulate(OPTIONS, async (cluster) => {
+      const { client, first } = await untilSecondSnapshot(cluster);
+      for (const [at, machine] of [...cluster.machines.values()].entries())
+        machine.wallErrorMs = (at + 1) * 30 * DAY_MS;
+      await client.members.transferLeadership();
+      // A leader's first pruning only notes the time, so this lasts for several.
+      await writeFor(cluster, client, 1.5 * KEEP_MS, 2_000);
+      expect(cluster.backup.bucket.names("/snapshots/")).to.have.length.above(2).and.include(first);
+    }));
+
   it("keeps the snapshot before a damaged one, until an intact one is old enough", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;

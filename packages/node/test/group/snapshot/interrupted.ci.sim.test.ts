@@ -25,8 +25,11 @@ describe("an interrupted snapshot transfer", () => {
   it("R35: is not followed by a second one if the next leader has compacted its log meanwhile", async () => {
     const outcome = await interrupted(1, async (scene) => {
       await pause(600);
-      for (let times = 0; times < 6; times += 1) await putMany(scene.cluster, 50);
-      await pause(500);
+      // A burst would cause only one checkpoint, too close to the snapshot for a compaction to pass it.
+      for (let times = 0; times < 6; times += 1) {
+        await putMany(scene.cluster, 50);
+        await pause(250);
+      }
       await elect(scene, scene.other);
     });
     expect(outcome).to.equal("went on");
