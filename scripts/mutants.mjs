@@ -1,6 +1,14 @@
-// `npm run mutants NAME`, for the mutants of a package.
+// `npm run mutants NAME`, for the mutants of a package, and `npm run mutants -- --share K/N`.
 import { availableParallelism } from "node:os";
-import { ProgramError, UsageError, option, runProgram } from "../tests/kit/dist/index.js";
+import {
+  ProgramError,
+  SHARE_OPTION,
+  UsageError,
+  log,
+  option,
+  runProgram,
+  shareOf,
+} from "../tests/kit/dist/index.js";
 import { MutantError, judge, misfits, mutantsOf, recordKillers } from "./mutant-judge.mjs";
 
 const OPTIONS = {
@@ -8,6 +16,7 @@ const OPTIONS = {
     "only the mutants of these rules, or with this text in their descriptions, or below this path",
     [],
   ),
+  share: SHARE_OPTION,
   jobs: option.integer("mutants at a time", availableParallelism()),
   seeds: option.integer("the most seeds that raft's simulator tries on a mutant", 4_000, 1, 1_000_000),
   table: option.flag("print a table of what caught each mutant"),
@@ -23,12 +32,29 @@ Exits with 3 if a mutant does not apply or compile.`;
   );
 }
 
-async function run(name, { jobs, only, record, seeds, table: withTable }) {
-  const chosen = (await mutantsOf(name)).filter(
+/** Runs one share of each list, also after a failure. `runList(name, args)` resolves with the list's exit code. */
+export function shareOfAll(names, runList, args) {
+  const about = "Runs one share of every list of mutants. Exits with the highest code of any list.";
+  async function runAll({ jobs, share }) {
+    let highest = 0;
+    for (const name of names) {
+      const own = ["--share", share, "--jobs", String(jobs)];
+      log(`npm run mutants ${name} -- ${own.join(" ")}`);
+      highest = Math.max(highest, await runList(name, own));
+    }
+    return highest;
+  }
+  const options = { share: SHARE_OPTION, jobs: OPTIONS.jobs };
+  return runProgram({ name: "mutants", about, options, run: runAll }, args);
+}
+
+async function run(name, { jobs, only, record, seeds, share, table: withTable }) {
+  const matching = (await mutantsOf(name)).filter(
     ({ file, rule, says }) =>
       only.length === 0 || only.some((part) => rule === part || says.includes(part) || file.startsWith(part)),
   );
-  if (chosen.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
+  if (matching.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
+  const chosen = shareOf(matching, share);
   const stale = misfits(name, chosen);
   if (stale.length > 0) throw new ProgramError(stale.join("\nerror: "), 3);
   try {

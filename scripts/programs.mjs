@@ -98,6 +98,7 @@ export function listing(group) {
   if (group === "mutants")
     notes.push(
       "`npm run mutants -- --fit` checks that every list still applies, and runs no test.",
+      "`npm run mutants -- --share 2/7` runs the second seventh of every list.",
       "`npm run mutants -- --draw 150` tries mutants that a program draws; add `--help` for its options.",
     );
   return [usage, "", ...rows, "", ...notes].join("\n");

@@ -87,6 +87,15 @@ function runNamed(group, args) {
     return buildAndRun(group, async () => (await import("./mutants-fit.mjs")).fit(), []);
   if (group === "mutants" && !hasName && args.some((flag) => /^--(?:draw|at)\b/.test(flag)))
     return buildAndRun(group, "scripts/draw/main.mjs", args);
+  if (group === "mutants" && !hasName && args.some((flag) => /^--share\b/.test(flag))) {
+    const runList = (name, own) => runNamed(group, [name, ...own]);
+    const names = Object.keys(PROGRAMS.mutants);
+    return buildAndRun(
+      group,
+      async () => (await import("./mutants.mjs")).shareOfAll(names, runList, args),
+      [],
+    );
+  }
   if (args.length === 0 || args[0] === "--help") {
     console.log(listing(group));
     return 0;

@@ -6,7 +6,7 @@ export { codeOf, failure } from "./failure.js";
 export { Heap } from "./heap.js";
 export { httpGet } from "./http.js";
 export { metricOf } from "./metric.js";
-export { mutant, mutantsIn, noticedBy } from "./mutant.js";
+export { SHARE_OPTION, mutant, mutantsIn, noticedBy, shareOf } from "./mutant.js";
 export type { Change, Mutant } from "./mutant.js";
 export { closeEverything, closeWithTest } from "./open-things.js";
 export { ProgramError, UsageError, among, numberIn, option, readOptions } from "./options.js";

@@ -1,3 +1,6 @@
+import { UsageError } from "./options.js";
+import type { Option } from "./options.js";
+
 /** A deliberate bug that breaks one rule: a snippet of a package's source, and its replacement. */
 export interface Mutant {
   readonly rule: string;
@@ -24,6 +27,25 @@ export function mutantsIn(file: string, ...tests: string[]) {
     ...mutant(rule, says, file, change),
     ...(tests.length > 0 ? { tests } : {}),
   });
+}
+
+/** The value is null, or the text `K/N` that `shareOf` takes. */
+export const SHARE_OPTION: Option<string | null> = {
+  placeholder: "K/N",
+  about: "only the K-th of N shares of the mutants, with K from 1",
+  read(texts, flag) {
+    const text = texts.at(-1);
+    if (text === undefined) return null;
+    const [, which, count] = /^([1-9]\d*)\/(\d+)$/.exec(text) ?? [];
+    if (Number(which) <= Number(count)) return text;
+    throw new UsageError(`${flag} is "${text}", but must be K/N, with K from 1 to N`);
+  },
+};
+
+/** Neighbours in a list cost about the same, so they are dealt out in turn. */
+export function shareOf<T>(mutants: readonly T[], share: string | null): T[] {
+  const [which = 1, count = 1] = share?.split("/").map(Number) ?? [];
+  return mutants.filter((_, at) => at % count === which - 1);
 }
 
 /** Returns the same mutants, restricted to one test file. */

@@ -2,7 +2,16 @@
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
-import { ProgramError, UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
+import {
+  ProgramError,
+  SHARE_OPTION,
+  UsageError,
+  commandOf,
+  log,
+  option,
+  runProgram,
+  shareOf,
+} from "@raftkv/kit";
 import type { Mutant, Values } from "@raftkv/kit";
 import { ROOT, misfitOf } from "@raftkv/kit/sim";
 import type { Bundle } from "@raftkv/kit/sim";
@@ -19,6 +28,7 @@ const EXIT_MISFIT = 3;
 
 const OPTIONS = {
   only: option.list("only the mutants of these rules, or with this text in their descriptions", []),
+  share: SHARE_OPTION,
   from: option.integer("the first seed (default: a random one)", null, 0, 2 ** 31),
   seconds: option.integer("the time after which a mutant has survived", 600, 1, 86_400),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
@@ -122,11 +132,12 @@ function runTests(mutant: Mutant, tests: readonly string[], seed: number): boole
 }
 
 async function run(options: Options): Promise<boolean> {
-  const { jobs, only, seconds } = options;
-  const chosen = MUTANTS.filter(
+  const { jobs, only, seconds, share } = options;
+  const matching = MUTANTS.filter(
     ({ rule, says }) => only.length === 0 || only.some((part) => rule === part || says.includes(part)),
   );
-  if (chosen.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
+  if (matching.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
+  const chosen = shareOf(matching, share);
   const from = options.from ?? randomInt(1, 2 ** 30);
   log(`again: ${commandOf("mutants whole", { ...options, from })}`);
   const brokenSeeds = new Set<number>();
