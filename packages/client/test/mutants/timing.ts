@@ -59,4 +59,14 @@ export const TIMING_MUTANTS: readonly Mutant[] = [
     "!wasSafe || ",
     "",
   ]),
+  mutantsIn("queue/worker/starter.ts", "queue/blocked")(
+    "C15",
+    "a job starts under a lease that ran out in a stall",
+    ["lease.remainingMs <= leftMsMin", "lease.signal.aborted"],
+  ),
+  mutantsIn("queue/worker/starter.ts", "queue/blocking")(
+    "C15",
+    "a job starts under a lease that is half spent",
+    ["lease.remainingMs <= leftMsMin", "lease.remainingMs <= 0"],
+  ),
 ];

@@ -2,6 +2,9 @@ import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 
+/** A worker pauses for this many turns of the event loop after a slow handler. */
+const REST_TURNS = 3;
+
 /** Blocks the event loop. The tests block for 1,100 ms, which is longer than the worker's lease of 1 s. */
 function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -9,7 +12,9 @@ function block(ms: number): void {
 
 /** Blocks between the worker's pause after a slow handler and its next start, where no timer can fire. */
 function blockBeforeNextStart(): void {
-  setImmediate(() => block(1_100));
+  const blockAfter = (turns: number): unknown =>
+    setImmediate(() => (turns === 0 ? block(1_100) : blockAfter(turns - 1)));
+  blockAfter(REST_TURNS);
   block(30);
 }
 

@@ -57,6 +57,22 @@ describe("code that blocks the event loop for longer than a lease's TTL", () => 
 });
 
 describe("code that blocks the event loop for less than half of a lease's TTL keeps the lease", () => {
+  it("starts no handler that could block beyond the lease, until a renewal has succeeded (C15)", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const jobs = (await cluster.connect()).queue("jobs");
+      for (const name of ["first", "second"]) await jobs.add(name);
+      let runs = 0;
+      function handler(): void {
+        if (++runs > 1) return;
+        cluster.kill("n1");
+        cluster.driver.nowMs += 980;
+      }
+      jobs.work(handler, { concurrency: 2, ttlSeconds: 2, onError: () => undefined });
+      await until("a handler has run", () => runs > 0);
+      await pause(3_000);
+      expect(runs).to.equal(1);
+    }));
+
   for (const moment of ["at once", "after a read", "after the client's own call", "after a timer"])
     it(
       `runs each job once if its handler blocks ${moment} (C15)`,
