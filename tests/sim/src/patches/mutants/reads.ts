@@ -83,4 +83,13 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "Math.min(quorumSentMicros, state.nowMicros)",
     "Math.max(quorumSentMicros, state.nowMicros)",
   ]),
+  {
+    ...mutant(
+      "R19",
+      "a leader answers a read although its lease ended in a stall",
+      "node/src/group/group-parts.ts",
+      ["raft.leaseHolds(grant, monotonicMicros())", "raft.leaseHolds(grant, 1)"],
+    ),
+    tests: ["packages/node/test/service/service.ci.sim.test.ts"],
+  },
 ];
