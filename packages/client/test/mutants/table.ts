@@ -357,6 +357,11 @@ export const MUTANTS: readonly Mutant[] = [
     "a watch is opened again behind its own events",
     ["isPatient(signal) || call.op === Op.watch", "isPatient(signal)"],
   ),
+  mutantsIn("mirror/mirror.ts", "watch/mirror")(
+    "F6",
+    "a mirror keeps the keys that were deleted during a compaction",
+    ["this.#contents.replace(writes)", "this.#contents.apply(writes)"],
+  ),
   ...QUEUE_MUTANTS,
   ...TIMING_MUTANTS,
   {

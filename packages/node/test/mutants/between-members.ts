@@ -59,6 +59,10 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
       "isLabelUnsupported ? { ...sentEnvelope } : sentEnvelope",
     ],
   ),
+  forwarder("C1", "a forwarded write that expires under way is reported as not done", [
+    "call.mayBeDone = changesSomething(call);\n      this.#toSend.push(call);",
+    "this.#toSend.push(call);",
+  ]),
   forwarder("F10", "an older leader is sent a client", ["call.dropClient();", "void 0;"]),
   forwarder("C10", "a forwarded write gets a new number each time that it is sent", [
     "if (call.session !== this.#session.id) this.#session.add(call);",

@@ -8,10 +8,6 @@ const MIRROR = "client/src/mirror/mirror.ts";
 const RELAY_TEST = "packages/client/test/transport/relay.ci.sim.test.ts";
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
-  mutant("F6", "a mirror keeps the keys that were deleted during a compaction", MIRROR, [
-    "this.#contents.replace(writes)",
-    "this.#contents.apply(writes)",
-  ]),
   mutant("F6", "a mirror skips a put to reach a revision", MIRROR, [
     "if (entries.length > 0) return null;",
     "",

@@ -33,10 +33,6 @@ export const FORWARDING_MUTANTS: readonly Mutant[] = [
     "const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };",
     "const place = NO_SESSION;",
   ]),
-  mutant("C1", "a forwarded write that expires under way is reported as not done", FORWARDER, [
-    "call.mayBeDone = changesSomething(call);\n      this.#toSend.push(call);",
-    "this.#toSend.push(call);",
-  ]),
   mutant("C10", "a member's session confirms writes that are still open", SESSION, [
     "return this.#answeredBelow;",
     "return Math.max(this.#answeredBelow, this.#next - 1);",
