@@ -58,8 +58,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     ["    term: granted ? message.term : state.currentTerm,", "    term: state.currentTerm,"],
   ),
   receive("R2", "a pre-candidate does not adopt the later term that a refusal carries", [
-    "      if (message.granted) return true;\n      break;",
-    "      return true;",
+    "if (message.granted) return true;",
+    "if (message.term > 0) return true;",
   ]),
   receive("R3", "a pre-vote request of an earlier term is not answered (etcd #8501)", [
     'replyOnceTermIsDurable(state, { ...reply, kind: "preVoteResponse", granted: false });',
