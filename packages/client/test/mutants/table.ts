@@ -362,6 +362,16 @@ export const MUTANTS: readonly Mutant[] = [
     "a mirror keeps the keys that were deleted during a compaction",
     ["this.#contents.replace(writes)", "this.#contents.apply(writes)"],
   ),
+  mutantsIn("requests/dispatcher.ts", "requests/dispatcher")(
+    "C1",
+    "a resent write forgets that its first copy may have been applied",
+    ["request.hasLostReply ||= request.call.isWrite;", ""],
+  ),
+  mutantsIn("requests/dispatcher.ts", "requests/dispatcher")(
+    "F3",
+    "a write gets a new number when it moves to a new leader",
+    ["if (!request.call.isWrite) request.id = 0;", "if (request.chain === null) request.id = 0;"],
+  ),
   ...QUEUE_MUTANTS,
   ...TIMING_MUTANTS,
   {

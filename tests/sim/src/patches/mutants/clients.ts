@@ -20,14 +20,6 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "if (request.isRepeatable) this.#resend(request);",
     "if (!request.ended) this.#resend(request);",
   ]),
-  mutant("C1", "a resent write forgets that its first copy may have been applied", DISPATCHER, [
-    "request.hasLostReply ||= request.call.isWrite;",
-    "",
-  ]),
-  mutant("F3", "a write gets a new number when it moves to a new leader", DISPATCHER, [
-    "if (!request.call.isWrite) request.id = 0;",
-    "if (request.chain === null) request.id = 0;",
-  ]),
   mutant("F3", "a write whose reply was lost is resent in a new session", "client/src/requests/retry.ts", [
     'if (state.hasLostReply) return { kind: "unknown" };',
     "",
