@@ -81,6 +81,33 @@ describe("elections (thesis §3.4, §9.6)", () => {
     ]);
   });
 
+  it("a vote or an acknowledgement from an earlier term does not count (R16)", () => {
+    const cluster = new Cluster(["a", "b", "c"]);
+    const a = cluster.get("a");
+    for (let terms = 0; terms < 2; terms += 1) {
+      startCandidacy(cluster, "a");
+      cluster.network = [];
+    }
+    const answer = (message: Message, inTerm: number) => {
+      a.step({ kind: "receive", message: { ...message, term: term(inTerm) } });
+      return a.status;
+    };
+    const fromB = { from: serverId("b"), to: a.id, term: term(0) };
+    const vote: Message = { ...fromB, kind: "voteResponse", granted: true };
+    expect([1, 2].map((inTerm) => answer(vote, inTerm).role)).to.deep.equal(["candidate", "leader"]);
+    a.persist(1);
+    const stored: Message = {
+      ...fromB,
+      kind: "appendResponse",
+      success: true,
+      prevLogIndex: logIndex(0),
+      matchIndex: logIndex(1),
+      hintIndex: logIndex(0),
+      hintTerm: term(0),
+    };
+    expect([1, 2].map((inTerm) => answer(stored, inTerm).commitIndex)).to.deep.equal([0, 1]);
+  });
+
   it("a pre-vote request does not change the receiver's term, vote or timer (R2)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.tick("b", 4);

@@ -13,7 +13,7 @@ const proposeTested = mutantsIn("core/propose.ts", "core/replication");
 const outbox = mutantsIn("core/outbox.ts");
 const outboxTested = mutantsIn("core/outbox.ts", "core/outbox");
 const raft = mutantsIn("core/raft.ts");
-const receive = mutantsIn("core/receive.ts");
+const receive = mutantsIn("core/receive.ts", "core/election");
 
 /** Mutants of the rules for replication and commitment (R9 to R17). */
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
