@@ -372,6 +372,14 @@ export const MUTANTS: readonly Mutant[] = [
     "a write gets a new number when it moves to a new leader",
     ["if (!request.call.isWrite) request.id = 0;", "if (request.chain === null) request.id = 0;"],
   ),
+  mutantsIn("transport/leader-finder.ts", "transport/leader-finder")(
+    "C13",
+    "any node at the leader's advertised address counts as the leader",
+    [
+      "connection.isDirectTo(leader.address) && this.#isLeader(connection, leader)",
+      "connection.isDirectTo(leader.address)",
+    ],
+  ),
   ...QUEUE_MUTANTS,
   ...TIMING_MUTANTS,
   {
