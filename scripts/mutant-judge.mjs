@@ -120,7 +120,10 @@ export async function judge(name, mutants, { jobs, onVerdict = () => undefined, 
       onVerdict(verdicts[i]);
     }
   };
-  await Promise.all(Array.from({ length: jobs }, work));
+  const workers = Array.from({ length: jobs }, work);
+  // A failure waits for the other workers, which would otherwise run beside the next list.
+  await Promise.allSettled(workers);
+  await Promise.all(workers);
   return verdicts;
 }
 

@@ -17,7 +17,7 @@ const OPTIONS = {
     [],
   ),
   share: SHARE_OPTION,
-  jobs: option.integer("mutants at a time", availableParallelism()),
+  jobs: option.integer("mutants at a time", Math.min(availableParallelism(), 64)),
   seeds: option.integer("the most seeds that raft's simulator tries on a mutant", 4_000, 1, 1_000_000),
   table: option.flag("print a table of what caught each mutant"),
   record: option.flag("write each mutant's killer to test/mutants/killers.json, so that it is tried first"),

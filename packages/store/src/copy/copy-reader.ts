@@ -1,5 +1,5 @@
 import { invariant } from "../bytes/errors.js";
-import type { PinnedFile, PinnedFiles } from "../disk/pinned-files.js";
+import type { PinnedFiles } from "../disk/pinned-files.js";
 import type { Position } from "../record/position.js";
 import { encodeCopyChunk } from "./copy-chunk.js";
 
@@ -10,6 +10,8 @@ const READS_AHEAD = 8;
 
 export interface CopyReaderOptions extends PinnedFiles {
   readonly position: Position;
+  /** Called when a file has opened, but a piece of it cannot be read. */
+  readonly onUnreadable: (name: string, error: unknown) => void;
 }
 
 /**
@@ -30,7 +32,7 @@ export class CopyReader {
     this.#options = options;
     this.position = options.position;
     this.fileBytes = options.files.reduce((sum, { bytes }) => sum + bytes, 0);
-    this.#unmade = chunksOf(options.files);
+    this.#unmade = chunksOf(options);
   }
 
   /** Returns the chunk with this number, or null after the last chunk. */
@@ -58,7 +60,7 @@ export class CopyReader {
 }
 
 /** Each step starts the read of one chunk. */
-function* chunksOf(files: readonly PinnedFile[]): Generator<Promise<Buffer>, void, void> {
+function* chunksOf({ files, onUnreadable }: CopyReaderOptions): Generator<Promise<Buffer>, void, void> {
   let number = 0;
   for (const file of files) {
     const opened = file.open();
@@ -67,7 +69,12 @@ function* chunksOf(files: readonly PinnedFile[]): Generator<Promise<Buffer>, voi
       for (let from = 0; from < file.bytes; from += PIECE_BYTES) {
         const to = Math.min(file.bytes, from + PIECE_BYTES);
         const place = { number: number++, name: file.name, endsFile: to === file.bytes };
-        const chunk = encodeCopyChunk(place, to - from, async (piece) => (await opened).read(piece, from));
+        const chunk = encodeCopyChunk(place, to - from, async (piece) =>
+          (await opened).read(piece, from).catch((error: unknown) => {
+            onUnreadable(file.name, error);
+            throw error;
+          }),
+        );
         // The result is dropped, so that a released chunk is freed before its file has ended.
         reads = Promise.allSettled([reads, chunk]).then(() => undefined);
         yield chunk;
