@@ -8,6 +8,7 @@ import { expect } from "chai";
 import { encodeCopyChunk } from "../../dist/copy/copy-chunk.js";
 import type { CopyReader } from "../../dist/copy/copy-reader.js";
 import { CopyWriter } from "../../dist/copy/copy-writer.js";
+import { verifyIfMarked } from "../../dist/copy/verify-copy.js";
 import { levelChecksum } from "../../dist/leveldb/level-manifest.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectContents } from "../support/expect-contents.js";
@@ -132,6 +133,19 @@ describe("A copy of the store's files (S22)", () => {
     await copy.close();
   });
 
+  it("keeps the marker of 0.9.0 until a verification has come to a verdict", async () => {
+    const { location, source } = await filled();
+    await source.close();
+    const marker = join(location, "unverified");
+    await writeFile(marker, "");
+    const verify = (onOpening: () => void) =>
+      verifyIfMarked(join(location, ".."), { onOpening }, { mayHeal: false });
+    await verify(() => expect.fail("interrupted")).catch(() => undefined);
+    expect(existsSync(marker)).to.equal(true);
+    await verify(() => undefined);
+    expect(existsSync(marker)).to.equal(false);
+  });
+
   it("is refused if a bit flips on the way, in any file or header, or a chunk is left out", async () => {
     const { source } = await filled();
     const chunks = await chunksOf(await source.openCopy(durableNow));
@@ -197,19 +211,19 @@ describe("A copy of the store's files (S22)", () => {
     await source.close();
   });
 
-  it("fails if a table of LevelDB is truncated, and the records then find the damage without a SIGBUS", async () => {
-    const { location, source } = await filled();
-    await writeFile(
-      join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? ""),
-      "",
-    );
-    const reader = await source.openCopy(durableNow);
-    expect(await codeOf(reader.chunk(0))).to.equal("STORE_CORRUPT");
-    await reader.close();
-    expect(await codeOf(source.verify())).to.equal("STORE_CORRUPT");
-    expect(source.damage?.file).to.match(/\.ldb$/);
-    await source.close();
-  });
+  for (const form of ["files", "records"])
+    it(`finds a truncated table of LevelDB without a SIGBUS, when it is sent as ${form}`, async () => {
+      const { location, source } = await filled();
+      await writeFile(
+        join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? ""),
+        "",
+      );
+      const reader = await (form === "files" ? source.openCopy(durableNow) : source.openSnapshot());
+      expect(await codeOf(reader.chunk(form === "files" ? 0 : 1))).to.equal("STORE_CORRUPT");
+      await reader.close();
+      expect(source.damage?.file).to.match(/\.ldb$/);
+      await source.close();
+    });
 
   it("fails without stopping its store, if a file is missing or LevelDB's manifest is damaged", async () => {
     const { location, source } = await filled();

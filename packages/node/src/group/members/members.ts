@@ -129,9 +129,12 @@ export class Members {
   /** Returns the running members with data that need a snapshot. Only the leader knows them. */
   snapshotReceivers(): string[] {
     const view = this.#view();
-    return view.directory.members.flatMap(({ id, name, witness }) =>
-      id !== null && !witness && view.isAlive(id) && view.progressOf(id)?.state === "snapshot" ? name : [],
-    );
+    const { base } = this.#options.raft.status();
+    return view.directory.members.flatMap(({ id, name, witness }) => {
+      const progress = id !== null && !witness && view.isAlive(id) ? view.progressOf(id) : null;
+      // A member is probed again between a failed snapshot and the next.
+      return progress?.state === "snapshot" || (progress?.nextIndex ?? Infinity) <= base.index ? name : [];
+    });
   }
 
   /** Lists the members once the leader's configuration is committed. An uncommitted one may be truncated (R21). */
