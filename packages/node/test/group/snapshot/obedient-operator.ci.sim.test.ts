@@ -12,10 +12,15 @@ const SETTINGS = {
   checkpointIntervalMs: 100,
   logKeepEntries: 10,
 };
+/** A small store then takes as many steps to read as a large one. */
+const patches = [
+  { file: "packages/store/src/snapshot/snapshot-chunk.ts", original: "128 * 1024", replacement: "1024" },
+];
+/** CI runs the damage with which a cluster is lost if copies are installed unverified. */
 const SHAPES = {
-  "three members": { nodes: 3, witnesses: 0 },
-  "five members": { nodes: 5, witnesses: 0 },
-  "two members and a witness": { nodes: 3, witnesses: 1 },
+  "three members": { nodes: 3, witnesses: 0, inCi: flipInRecord },
+  "five members": { nodes: 5, witnesses: 0, inCi: null },
+  "two members and a witness": { nodes: 3, witnesses: 1, inCi: flipInFooters },
 };
 
 const dataMembers = (cluster: SimulatedCluster): string[] =>
@@ -36,7 +41,7 @@ async function probesPass(
 
 /** A slow disk lets the operator act before any work in the background has ended. */
 function launchSlow(cluster: SimulatedCluster, name: string): void {
-  cluster.machine(name).disk.syncMs = 30;
+  cluster.machine(name).disk.drawMs = () => 10;
   cluster.launch(name);
 }
 
@@ -74,12 +79,12 @@ async function move(cluster: SimulatedCluster, name: string): Promise<void> {
 }
 
 describe("an operator who obeys only the probes, while the leader's store has unnoticed damage (S22)", () => {
-  for (const [shape, members] of Object.entries(SHAPES))
+  for (const [shape, { inCi, ...members }] of Object.entries(SHAPES))
     for (const [place, flip] of Object.entries({ "a record": flipInRecord, "a footer": flipInFooters }))
-      it(`loses no key with ${shape}, and a flipped bit in ${place}${members.nodes > 3 ? " @long" : ""}`, () =>
-        simulate({ ...members, settings: SETTINGS }, async (cluster, { name: leader }) => {
+      it(`loses no key with ${shape}, and a flipped bit in ${place}${flip === inCi ? "" : " @long"}`, () =>
+        simulate({ ...members, patches, settings: SETTINGS }, async (cluster, { name: leader }) => {
           const { random } = cluster.world;
-          await putMany(cluster, 100, 1_200);
+          await putMany(cluster, 1_000, 1_200);
           await outrunStopped(cluster);
           await pause(300);
           const { keys } = await cluster.settled();
