@@ -122,9 +122,9 @@ class LevelScan implements DatabaseIterator {
   }
 
   /** LevelDB maps its tables, so its iterator would end the process with SIGBUS at a page that cannot be read. */
-  async #requireMappable(error: unknown): Promise<void> {
+  async #requireMappable(cause: unknown): Promise<void> {
     const { location } = this.#level;
-    if ((error as NodeJS.ErrnoException).code === "EIO") throw readFailure(location, error);
+    if ((cause as NodeJS.ErrnoException).code === "EIO") throw readFailure(location, cause);
     for (const { bytes, number } of this.#manifest.tables.values()) {
       const path = join(location, levelTableName(number));
       // A table that is gone may still be mapped whole.
