@@ -47,6 +47,30 @@ describe("a holder whose key is gone (C23)", () => {
     }));
 });
 
+describe("a waiter whose key sorts before those of older entries (C22)", () => {
+  it("still waits for the holder after the entry between them has left", () =>
+    alone(async (client) => {
+      // etcd's clients do not pad the lease's id, so their keys sort after this client's.
+      const enter = async (): Promise<string> => {
+        const lease = await client.lease({ ttlSeconds: 600 });
+        const key = `m/${lease.id.toString(16)}`;
+        await client.put(key, "", { lease });
+        return key;
+      };
+      const holder = await enter();
+      const between = await enter();
+      let isHeld = false;
+      const taken = client.lock("m").then(() => (isHeld = true));
+      await inLine(client, "m", 3);
+      await pause(RENEWAL_MS);
+      await client.delete(between);
+      await pause(RENEWAL_MS);
+      expect(isHeld).to.equal(false);
+      await client.delete(holder);
+      await taken;
+    }));
+});
+
 describe("data under a lock's name (C22)", () => {
   it("is no entry, whatever it is called and whichever lease it has", () =>
     alone(async (client) => {

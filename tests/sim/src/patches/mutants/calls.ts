@@ -1,5 +1,5 @@
 // Bugs in the calls and options that few workloads use.
-import { mutant } from "@raftkv/kit";
+import { mutant, mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const CANDIDATE = "client/src/recipes/candidate.ts";
@@ -31,10 +31,11 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     "this.writable.covers(streamRange(name))",
     "this.#appendable.covers(streamRange(name))",
   ]),
-  mutant("C22", "a candidate overlooks older entries with higher keys", LINE, [
-    "end: keyAfter(highest?.key ?? ownKey)",
-    "end: keyAfter(ownKey)",
-  ]),
+  mutantsIn(LINE, "packages/client/test/recipes/lines.ci.sim.test.ts")(
+    "C22",
+    "a candidate overlooks older entries with higher keys",
+    ["end: keyAfter(highest?.key ?? ownKey)", "end: keyAfter(ownKey)"],
+  ),
   mutant("C22", "a data key counts as an entry", LINE, [
     "return namesLease(text.slice(this.prefix.length), lease);",
     "return /^-?[0-9a-f]+$/.test(text.slice(this.prefix.length));",

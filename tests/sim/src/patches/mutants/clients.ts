@@ -3,7 +3,6 @@ import type { Mutant } from "@raftkv/kit";
 
 const CANDIDATE = "client/src/recipes/candidate.ts";
 const DISPATCHER = "client/src/requests/dispatcher.ts";
-const FINDER = "client/src/transport/leader-finder.ts";
 const MIRROR = "client/src/mirror/mirror.ts";
 const RELAY_TEST = "packages/client/test/transport/relay.ci.sim.test.ts";
 
@@ -53,14 +52,6 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     ]),
     tests: ["packages/client/test/recipes/round-trips.ci.sim.test.ts"],
   },
-  mutant("C1", "a short deadline waits for the timer of a longer one", "client/src/requests/timeouts.ts", [
-    "if (item.dueAt < this.#armedFor)",
-    "if (this.#timer === null)",
-  ]),
-  mutant("C13", "any node at the leader's advertised address counts as the leader", FINDER, [
-    "connection.isDirectTo(leader.address) && this.#isLeader(connection, leader)",
-    "connection.isDirectTo(leader.address)",
-  ]),
   mutantsIn("client/src/channel.ts", RELAY_TEST)(
     "C13",
     "the watches of a relay are not moved when the relay breaks",

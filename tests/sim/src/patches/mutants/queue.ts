@@ -1,4 +1,4 @@
-import { mutant, noticedBy } from "@raftkv/kit";
+import { mutant, mutantsIn, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const at = (file: string): string => `client/src/queue/worker/${file}.ts`;
@@ -43,10 +43,11 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     ".if(compare(key).modRevision.equals(kv?.modRevision ?? 0))",
     "",
   ]),
-  mutant("C21", "a finished run is discarded for another transaction", "client/src/recipes/stm.ts", [
-    "return turns.noteReads(prefix, attempt.reads);",
-    "return true;",
-  ]),
+  mutantsIn("client/src/recipes/stm.ts", "packages/client/test/queue/runs.ci.sim.test.ts")(
+    "C21",
+    "a finished run is discarded for another transaction",
+    ["return turns.noteReads(prefix, attempt.reads);", "return true;"],
+  ),
   // A job seldom becomes due during the one request that holds it back.
   ...noticedBy(
     "packages/client/test/queue/runs.ci.sim.test.ts",
