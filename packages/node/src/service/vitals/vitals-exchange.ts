@@ -99,14 +99,14 @@ export class VitalsExchange {
   async dependentOf(name: string): Promise<string | null> {
     const receiversNow = (): string[] => this.#options.group()?.members.snapshotReceivers() ?? [];
     const receivers = receiversNow();
+    const baseIndex = this.#options.group()?.status.base.index ?? 0;
     const stays = (member: { readonly name: string }): boolean => member.name !== name;
     const hasSpareStore = (all: readonly MemberVitals[]): boolean => {
       const staying = statusesOf(all).filter(stays);
       const spare = staying.filter((one) => !receivers.includes(one.name) && hasVerifiedStore(one));
       // A snapshot is about to show whether its sender is intact, so that store is not enough (S22).
-      const isOneInDoubt =
-        receivers.some((other) => other !== name) || staying.some(({ unverified }) => unverified);
-      return spare.length > Number(isOneInDoubt);
+      const isOneInDoubt = receivers.length > 0 || staying.some(({ unverified }) => unverified);
+      return spare.length > Number(isOneInDoubt && !receivers.includes(name));
     };
     let answers = await this.gather(0);
     if (!hasSpareStore(answers) && answers.filter(stays).some(({ state }) => state === "late")) {
@@ -117,6 +117,8 @@ export class VitalsExchange {
     // A snapshot may have begun or ended during the polls.
     receivers.push(...receiversNow());
     const statuses = statusesOf(answers);
+    // A new leader learns only from a refused append that a member needs a snapshot.
+    for (const one of statuses) if (!one.witness && one.lastIndex < baseIndex) receivers.push(one.name);
     const own = statuses.find((status) => status.name === name);
     if (hasSpareStore(answers) || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })))
       return null;

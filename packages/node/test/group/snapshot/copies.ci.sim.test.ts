@@ -110,6 +110,44 @@ describe("the removal of a member (S12)", () => {
       await until("the leader has healed", () => healed.includes(leader));
     }));
 
+  it("waits for an outdated member that has not refused an append yet (S22)", () =>
+    simulate({ nodes: 4, witnesses: 1, settings }, async (cluster, { name: first }) => {
+      const [outdated = "", next = ""] = cluster.others(first);
+      const { lastIndex } = await cluster.settled();
+      await cluster.stop(outdated);
+      await until("the next leader's log begins after that member's", async () => {
+        await putMany(cluster, 200, 1_200);
+        return (await cluster.metric(next, "raftkv_raft_first_index")) > lastIndex + 1;
+      });
+      const client = await cluster.connect();
+      await client.members.transferLeadership({ to: next });
+      cluster.launch(outdated);
+      await until("it has started", () => cluster.running.includes(outdated), { everyMs: 0.1 });
+      // The member answers no append before it has stored the new term.
+      cluster.holdLog(outdated);
+      await pause(1_000);
+      const refusal = await failure(client.members.remove(first, { timeoutMs: 1_000 }));
+      expect(refusal.message).to.include(`until ${outdated} reports a verified store`);
+    }));
+
+  it("does not wait if it is one of two members that need a snapshot", () =>
+    simulate({ nodes: 1, settings }, async (cluster) => {
+      await putMany(cluster, 400, 1_200);
+      await outrunStopped(cluster);
+      const client = await cluster.connect();
+      const receiving = whoSays(cluster, /receiving a snapshot of/);
+      for (const name of ["n2", "n3"]) {
+        cluster.plan(name, { join: true, initialCluster: `n1=${cluster.peer("n1")}` });
+        await client.members.add(name, { peer: cluster.peer(name) });
+        cluster.launch(name);
+      }
+      await until("both snapshots are on their way", () => receiving.length === 2);
+      // An empty member that answers is known to hold nothing.
+      cluster.cut("n2", "n1", "snapshot");
+      await client.members.remove("n2", { timeoutMs: 2_000 });
+      expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n1", "n3"]);
+    }));
+
   for (const need of ["heals", "is outdated"])
     it(`waits only if it may hold the last intact store, while another ${need}`, () =>
       simulate(
