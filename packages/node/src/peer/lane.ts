@@ -56,6 +56,9 @@ export interface LaneOptions {
   /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
   readonly onFrame?: (bytes: Buffer) => void;
   readonly onDown: () => void;
+  /** Called when an attempt has ended without a connection. */
+  readonly onMissed?: (address: string) => void;
+  readonly onPong?: (data: Buffer) => void;
   readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
 }
 
@@ -145,7 +148,7 @@ export class LaneConnection {
     if (this.#closed) return;
     this.#dialled = addresses ?? [];
     if (addresses) this.#connect({ lookup: lookupBy(() => addresses) });
-    else this.#retryLater();
+    else this.#missed();
   }
 
   #connect(route: { readonly lookup?: LookupFunction }): void {
@@ -166,6 +169,7 @@ export class LaneConnection {
         this.#tripsMs = [...this.#tripsMs.slice(1 - TRIPS.most), performance.now() - this.#pingedAtMs];
         this.#pingedAtMs = null;
       }
+      this.#options.onPong?.(data);
       this.#pingsUnanswered = 0;
       this.#hasSkippedPings = false;
       // Reset the backoff on a pong rather than on connecting. A peer that accepts every connection and closes it at
@@ -368,9 +372,16 @@ export class LaneConnection {
     this.#pingTimer?.stop();
     const wasUp = this.#up;
     this.#up = false;
-    if (wasUp && !this.#closed) this.#options.onDown();
+    if (this.#closed) return;
+    if (!wasUp) return this.#missed();
+    this.#options.onDown();
     // `onDown` may have closed this connection.
     if (!this.#closed) this.#retryLater();
+  }
+
+  #missed(): void {
+    this.#retryLater();
+    this.#options.onMissed?.(this.address);
   }
 
   #retryLater(): void {

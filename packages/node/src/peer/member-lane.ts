@@ -22,6 +22,7 @@ export class MemberLane {
   readonly #connections = new Map<string, LaneConnection>();
   /** The connection that is up, if any. */
   #serving: LaneConnection | null = null;
+  #lastWelcome: PeerIdentity | null = null;
   /** The member's address in the configuration. */
   #address: string;
   /** The member's previous address, or null once it has answered at the current one. */
@@ -36,6 +37,16 @@ export class MemberLane {
 
   get up(): boolean {
     return this.#serving !== null;
+  }
+
+  /** The server that answers at the member's recorded address, or null. */
+  get resident(): PeerIdentity | null {
+    return this.#serving?.address === this.#address ? this.#lastWelcome : null;
+  }
+
+  /** Whether the very first attempt has yet to succeed or fail. */
+  get isUntried(): boolean {
+    return this.#lastWelcome === null && this.lastError === null;
   }
 
   get tripMs(): number | null {
@@ -122,6 +133,7 @@ export class MemberLane {
       meet: (peer) => meet(peer, address),
       onUp: (peer) => {
         this.#serving = connection;
+        this.#lastWelcome = peer;
         if (address === this.#address) this.#formerAddress = null;
         this.dial();
         onUp(peer, address);

@@ -23,9 +23,11 @@ import { largestWriteBytes } from "../group/inflight-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
-import { clusterIn } from "./formation/check-peer.js";
+import { Clones, isOtherRun } from "./clones.js";
+import { checkPeer, clusterIn } from "./formation/check-peer.js";
 import { foreignWarning } from "./formation/foreign-members.js";
 import type { ForeignMember } from "./formation/foreign-members.js";
+import { hasMissedRemoval } from "./formation/member-lists.js";
 import { misdialled } from "./formation/strangers.js";
 import { NonMemberProbe } from "./non-member-probe.js";
 import { ForwardLane } from "./forward-lane.js";
@@ -71,6 +73,9 @@ export class PeerTransport {
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
+  readonly #clones = new Clones();
+  /** These hellos stop this node, unless another run answers at their member's address. It hears no Raft meanwhile. */
+  readonly #accusers = new Map<string, PeerIdentity>();
   readonly #nonMembers: NonMemberProbe;
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
@@ -108,7 +113,10 @@ export class PeerTransport {
       meet: (peer) =>
         (this.certificates === null ? misdialled(formation.identity(), peer) : null) ??
         this.#meet(peer, null),
-      onMisdirected: (peer) => formation.overhear(peer),
+      onMisdirected: (peer) => {
+        const control = this.#laneToCheck(peer, null);
+        if (control === null || this.#clones.check(peer, control) === null) formation.overhear(peer);
+      },
       onGreeted: ({ lane, name }) => {
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
@@ -173,6 +181,7 @@ export class PeerTransport {
     for (const lane of LANES) link.lanes[lane].close();
     link.forward.close();
     this.#links.delete(name);
+    this.#accusers.delete(name);
   }
 
   #ensureLink(member: MemberRecord): void {
@@ -322,11 +331,49 @@ export class PeerTransport {
   #identity(): PeerIdentity {
     const status = this.#options.status();
     const end = status && { logEnd: { term: status.lastTerm, index: status.lastIndex } };
-    return { ...this.#options.formation.identity(), floors: this.#watermarks.all(), ...end };
+    const runId = this.#clones.ownRunId;
+    return { ...this.#options.formation.identity(), floors: this.#watermarks.all(), runId, ...end };
+  }
+
+  /** Returns the control lane of the member whose id the peer has, unless the peer was dialled at that one's address. */
+  #laneToCheck({ clusterId, name, serverId: id }: PeerIdentity, address: string | null): MemberLane | null {
+    const link = this.#links.get(name);
+    const isOfCluster = clusterId !== null && clusterId === this.#options.formation.record.clusterId;
+    return isOfCluster && link?.serverId === id && address !== link.address ? link.lanes.control : null;
+  }
+
+  /** Keeps clones out (R41), and judges any other peer. `address` is null if the peer has dialled. */
+  #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
+    const { formation } = this.#options;
+    const control = this.#laneToCheck(peer, address);
+    const refusal = control && this.#clones.check(peer, control);
+    // A roll call, as by `recover`, has no watermarks. It only asks, so it gets its answer, and nothing is noted.
+    if (refusal !== null) return peer.floors?.length ? refusal : checkPeer(formation, peer);
+    const accuses = hasMissedRemoval(formation.record, peer) || this.#watermarks.evidenceOf(peer) !== null;
+    if (control === null || control.up || !accuses) return this.#judge(peer, address);
+    this.#accusers.set(peer.name, peer);
+    control.hurry();
+    return { code: "WRONG_NODE", message: `it first asks who answers at the address of ${peer.name}` };
+  }
+
+  #hearAccuser(name: string, resident: PeerIdentity | null): void {
+    const peer = this.#accusers.get(name);
+    this.#accusers.delete(name);
+    if (peer === undefined || (resident !== null && isOtherRun(peer, resident))) return;
+    try {
+      this.#judge(peer, null);
+    } catch (error) {
+      this.#options.onFailed(error as Error);
+    }
+  }
+
+  /** Until this node has tried a member's address, a caller of that name may be a clone. */
+  #isUntried({ name }: PeerIdentity): boolean {
+    return this.#links.get(name)?.lanes.control.isUntried === true;
   }
 
   /** Checks a peer. If the peer proves this data directory outdated, the node fails before it can vote (R27). */
-  #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
+  #judge(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);
     const { advertisePeer, clusterId, name } = peer;
@@ -335,7 +382,8 @@ export class PeerTransport {
       return refusal;
     }
     formation.foreign.forget(name);
-    const evidence = this.#watermarks.meet(peer);
+    const mayBeClone = address === null && this.#isUntried(peer);
+    const evidence = mayBeClone ? this.#watermarks.evidenceOf(peer) : this.#watermarks.meet(peer);
     if (evidence === null) return null;
     try {
       formation.foundOlder(evidence);
@@ -391,12 +439,17 @@ export class PeerTransport {
     const { formation, onDataMessage, onFrame } = this.#options;
     const from = serverId(peer.serverId);
     if (peer.lane === "snapshot") onDataMessage(from, decodeDataMessage(bytes));
-    else onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
+    else if (this.#accusers.size === 0 && !this.#isUntried(peer))
+      onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
   }
 
   #pinged(peer: PeerHello, data: Buffer): void {
     const watermark = decodeFloorPing(peer.serverId, data);
-    if (watermark !== null && this.#options.formation.member(peer.serverId) !== null)
+    if (
+      watermark !== null &&
+      this.#options.formation.member(peer.serverId) !== null &&
+      !this.#isUntried(peer)
+    )
       this.#watermarks.heard(watermark);
     if (peer.lane !== "control") return;
     const standing = decodeStandingPing(data);
@@ -459,6 +512,11 @@ export class PeerTransport {
       address: member.peer,
       onUp: ({ version }, address) => this.#laneUp(member.name, lane, address, version),
       onDown: () => this.#laneDown(member.name, lane),
+      onMissed: (address) => {
+        if (lane === "control" && address === this.#links.get(member.name)?.address)
+          this.#hearAccuser(member.name, null);
+      },
+      onPong: (data) => this.#clones.echoed(data),
     });
   }
 
@@ -466,6 +524,9 @@ export class PeerTransport {
   #laneUp(name: string, lane: Lane, address: string, version: number): void {
     this.#options.logger.debug({ peer: name, lane }, `connected to ${name}`);
     if (lane === "control") {
+      const resident = this.#links.get(name)?.lanes.control.resident ?? null;
+      this.#hearAccuser(name, resident);
+      if (resident) this.#acceptor.cut((peer) => isOtherRun(peer, resident));
       this.#warnIfMoved(name, address);
       this.forwardLane(name)?.found(address, version);
     }

@@ -79,14 +79,14 @@ export class Watermarks {
   }
 
   /** Handles the watermarks in a handshake. Returns the evidence if this server has lost state, otherwise null. */
-  meet({
-    floors = [],
-    name,
-    serverId: peer,
-  }: Pick<PeerIdentity, "floors" | "name" | "serverId">): string | null {
-    const { recovered, serverId: own, status } = this.#options;
-    const peerWatermark = floors.find(({ serverId }) => serverId === peer);
+  meet(peer: Pick<PeerIdentity, "floors" | "name" | "serverId">): string | null {
+    const peerWatermark = peer.floors?.find(({ serverId }) => serverId === peer.serverId);
     if (peerWatermark !== undefined) this.heard(peerWatermark);
+    return this.evidenceOf(peer);
+  }
+
+  evidenceOf({ floors = [], name }: Pick<PeerIdentity, "floors" | "name">): string | null {
+    const { recovered, serverId: own, status } = this.#options;
     const { index = 0, term = 0 } = floors.find(({ serverId }) => serverId === own) ?? {};
     const { currentTerm, lastIndex } = status() ?? recovered;
     if (currentTerm < term) return `it is in term ${currentTerm}, and ${name} remembers it in term ${term}`;

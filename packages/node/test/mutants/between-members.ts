@@ -7,6 +7,8 @@ const asking = mutantsIn("service/forward/forward-connection.ts", "service/servi
 const answered = mutantsIn("service/forward/answered-writes.ts", "service/service");
 const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
 const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
+const clones = mutantsIn("peer/clones.ts", "peer/clones");
+const transport = mutantsIn("peer/transport.ts", "peer/clones");
 const pace = mutantsIn("group/raft-options.ts", "pace/quiet");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
@@ -32,6 +34,16 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "backupTo: _location, ",
     "",
   ]),
+  clones("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
+  clones("R41", "a clone is forgotten when its member stops", [
+    '!this.#proven.includes(runId ?? "")',
+    "true",
+  ]),
+  transport("R41", "a clone that calls first is believed", [
+    "control.up || !accuses",
+    "control.up || accuses !== null",
+  ]),
+  transport("R41", "an accused node goes on voting", ["this.#accusers.size === 0 && ", ""]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),
   pace("R34", "a leader with a lease is quiet", [
     "(configuration.lease ?? null) === null",

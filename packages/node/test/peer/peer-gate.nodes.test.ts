@@ -1,3 +1,4 @@
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
@@ -197,12 +198,17 @@ describe("the peer address (R25, C6)", () => {
   });
 
   // This test ends n1, so it comes last.
-  it("fails with OLDER_COPY on a member's evidence of lost data, but not on a stranger's (R27)", async () => {
+  it("fails with OLDER_COPY on a member's evidence of lost data, but not on a stranger's or a clone's (R27, R41)", async () => {
     // A floor is a term and index that a server is known to have synced. This one is far beyond the log of n1.
     const floors = [{ serverId: status.serverId, term: 1e6, index: 1e6 }];
     expect(await refusalOf({ ...honest(), clusterId: "0".repeat(32), floors })).to.equal("WRONG_CLUSTER");
+    expect(await refusalOf({ ...honest(), floors })).to.equal("WRONG_NODE");
     expect((await nodes.status("n1")).failure).to.equal(null);
-    await refusalOf({ ...honest(), floors });
-    expect((await nodes.status("n1")).failure).to.include({ code: "OLDER_COPY" });
+    await nodes.kill("n2");
+    const failure = await until("n1 fails", async () => {
+      await refusalOf({ ...honest(), floors });
+      return (await nodes.status("n1")).failure;
+    });
+    expect(failure).to.include({ code: "OLDER_COPY" });
   });
 });

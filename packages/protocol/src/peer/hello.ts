@@ -79,6 +79,8 @@ export interface PeerIdentity {
   readonly replaces?: readonly string[];
   /** Present only in a hello to a last known address that no lookup confirms (C25). */
   readonly dialsFromMemory?: true;
+  /** @internal A node draws this at each start. Commands and versions before 0.10.0 omit it (R41). */
+  readonly runId?: string;
 }
 
 /** Nodes with --auto start forming again, in a new round, if one of them loses its disk before they have formed. */
@@ -159,7 +161,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 }
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
-  const { clusterId, name, serverId, advertisePeer, advertiseClient, members, replaces } = identity;
+  const { clusterId, name, serverId, advertisePeer, advertiseClient, members, replaces, runId } = identity;
   const { membersIndex, restored, logFormat, floors, auto, voters, quietMs, dialsFromMemory } = identity;
   const wireMembers = members.map((member) => [
     member.name,
@@ -168,10 +170,11 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
     member.client,
     member.witness,
   ]);
+  const wireFloors = floors && floorsToWire(floors);
   const rounds = auto && [auto.round, auto.nextRound];
   const end = identity.logEnd && [identity.logEnd.term, identity.logEnd.index];
   // The optional fields are identified by position, so an absent one is sent as a placeholder if a later one follows.
-  const optional = [floors && floorsToWire(floors), rounds, voters, quietMs, dialsFromMemory, end, replaces];
+  const optional = [wireFloors, rounds, voters, quietMs, dialsFromMemory, end, replaces, runId];
   const sent = optional.slice(0, optional.findLastIndex((field) => field !== undefined) + 1);
   const tailFields = [
     membersIndex,
@@ -195,6 +198,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     dialsFromMemory,
     logEnd = null,
     replaces = null,
+    runId = null,
   ] = fields.slice(5);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
@@ -213,6 +217,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     ...(dialsFromMemory === true ? { dialsFromMemory } : {}),
     ...(logEnd === null ? {} : { logEnd: logEndFromWire(logEnd) }),
     ...(replaces === null ? {} : { replaces: list(replaces, "the clusters").map((id) => text(id, "an id")) }),
+    ...(runId === null ? {} : { runId: text(runId, "the run id") }),
   };
 }
 
