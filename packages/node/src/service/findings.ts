@@ -110,7 +110,15 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
     };
 }
 
-function* certificateFindings({ certificateEnd, name }: NodeStatus, nowMs: number): Generator<Finding> {
+function* certificateFindings(status: NodeStatus, nowMs: number): Generator<Finding> {
+  const { certificateEnd, certificateKept, name } = status;
+  if (certificateKept)
+    yield {
+      ...headline(name, "warn", "certificate", "keeps its old certificate"),
+      reason: certificateKept,
+      advice:
+        "A restart would load the new one. Add its CA to that file on every member, or put the old certificate and key back.",
+    };
   if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_WARNING_MS) return;
   const { atMs, issuer } = certificateEnd;
   const whichCertificate = issuer === null ? "its certificate" : `the certificate of its CA (${issuer})`;

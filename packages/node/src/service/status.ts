@@ -111,6 +111,8 @@ export interface NodeStatus {
   readonly setAside?: readonly string[];
   /** The earliest expiry among the certificates of both addresses and their CAs, or null without TLS. */
   readonly certificateEnd?: CertificateEnd | null;
+  /** Why the node goes on with its old peer certificate, or null. */
+  readonly certificateKept?: string | null;
   readonly nearLimits?: readonly NearLimit[];
   /** The members whose host names this node cannot look up, or only slowly. */
   readonly lookupTroubles?: readonly LookupTrouble[];
@@ -138,6 +140,7 @@ export interface StatusSource {
   readonly hungDisks?: () => readonly string[];
   readonly snapshotShortage?: () => SnapshotShortage | null;
   readonly certificateEnd: () => CertificateEnd | null;
+  readonly certificateKept: () => string | null;
   readonly serving: () => {
     readonly group: Group;
     readonly store: Store | null;
@@ -214,6 +217,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     snapshotShortage,
     setAside: (snapshotShortage ?? source.space().low) === null ? [] : setAsideFolders(options.dataDir),
     certificateEnd: source.certificateEnd(),
+    certificateKept: source.certificateKept(),
     nearLimits: source.nearLimits?.() ?? [],
     lookupTroubles: source.lookupTroubles?.() ?? [],
     members: formation.members,

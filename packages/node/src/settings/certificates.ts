@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
-import { certificateEndOf } from "./certificate-end.js";
+import { certificateEndOf, isTrusted } from "./certificate-end.js";
 import type { CertificateEnd } from "./certificate-end.js";
 import { ConfigurationError } from "./settings.js";
 
@@ -31,7 +31,7 @@ export interface Certificates {
   readonly certificate: X509Certificate;
   readonly end: CertificateEnd;
   /** The TLS options, shared by the servers and by `context`. */
-  readonly contextOptions: SecureContextOptions;
+  readonly contextOptions: SecureContextOptions & { readonly cert: Buffer; readonly ca?: Buffer };
   /** The context for outgoing connections. */
   readonly context: SecureContext;
 }
@@ -52,7 +52,7 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
   if (!certificate.checkPrivateKey(privateKeyIn(key, keyPem)))
     throw fileError(key, `the private key of the certificate in ${cert.path}`);
   const caPem = ca === null ? null : certificatesIn(ca);
-  const contextOptions: SecureContextOptions = {
+  const contextOptions: Certificates["contextOptions"] = {
     cert: certPem,
     key: keyPem,
     ...(caPem === null ? {} : { ca: caPem }),
@@ -68,6 +68,15 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
     context: contextOf(cert, contextOptions),
     end: certificateEndOf(certPem, caPem),
   };
+}
+
+/** Returns the old certificate with the new CA file, if that accepts the old one and refuses the new one. */
+export function oldIfOnlyTrusted(old: Certificates, renewed: Certificates): Certificates | null {
+  const { ca, cert } = renewed.contextOptions;
+  if (ca === undefined || isTrusted(cert, ca) || !isTrusted(old.contextOptions.cert, ca)) return null;
+  const contextOptions = { ...old.contextOptions, ca };
+  const end = certificateEndOf(contextOptions.cert, ca);
+  return { ...old, contextOptions, context: createSecureContext(contextOptions), end };
 }
 
 /** Returns warnings about certificate problems that let the node start but make others refuse to connect. */

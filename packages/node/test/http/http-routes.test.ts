@@ -62,6 +62,7 @@ function leader() {
     serving: () => ({ group, data: null }),
     space: () => ({}),
     certificateEnd: () => null,
+    certificateKept: () => null,
     backup: { accept: () => true },
     service: () => ({ ledger: { list: () => [] } }),
   };

@@ -33,6 +33,7 @@ describe("findingsOf", () => {
     [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64 MiB.*raftkv admin compact/],
     [{ diskLow: "inodes", diskFull: true }, /^alarm of n2: its disk is full: few inodes.*other programs/],
     [{ certificateEnd: { atMs: DAY_MS, issuer: null } }, /within a week.*1970-01-02.*raftkv setup renew/],
+    [{ certificateKept: "no CA accepts it" }, /keeps its old certificate: no CA accepts it.*Add its CA/],
     [{ certificateEnd: { atMs: 0, issuer: "CN=root" } }, /expired.*CN=root.*Change the CA/],
     [{ diskFull: true }, /leaves it full, add space or replace the member\.$/],
     [{ expiryHeld: true }, /nothing expires or is trimmed until: raftkv admin resume-expiry/],

@@ -43,6 +43,7 @@ function node(differences: Differences = {}): StatusSource {
     formation: { record: { name: "n1", members: [] }, isVoter: true, foreign: {}, ...formation },
     space: () => ({}),
     certificateEnd: () => null,
+    certificateKept: () => null,
     serving: () => (isServing ? { group, data, store } : null),
     failure: () => failure ?? null,
     backup: {},

@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import {
   appendFileSync,
   copyFileSync,
@@ -34,7 +35,7 @@ describe("LiveCertificates", () => {
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   /** Replaces the certificate or key file with a fixture by an atomic rename, as renewal tools do. */
-  function install(name: "cert" | "key", from: string): void {
+  function install(name: "cert" | "key" | "ca", from: string): void {
     copyFileSync(pemFile(from), join(folder, "new"));
     renameSync(join(folder, "new"), join(folder, name));
   }
@@ -137,4 +138,65 @@ describe("LiveCertificates", () => {
     look(live, 2);
     expect(live.expiresAtMs).to.equal(EXPIRED_MS);
   });
+
+  /** Opens files that both addresses use, as in a folder from `raftkv setup`. */
+  function openShared(from: string): LiveCertificates {
+    install("ca", "ca");
+    const [peerCertFile, peerKeyFile, ca] = ["cert", "key", "ca"].map((name) => join(folder, name));
+    return open(from, {
+      peerCertFile,
+      peerKeyFile,
+      peerTrustedCaFile: ca,
+      trustedCaFile: ca,
+      clientCertAuth: true,
+    });
+  }
+
+  function shownBy({ memberDial }: LiveCertificates): string {
+    const context = memberDial.secureContext.context as { getCertificate(): Buffer };
+    return new X509Certificate(context.getCertificate()).subject;
+  }
+
+  for (const order of [
+    "cert key ca",
+    "key cert ca",
+    "cert ca key",
+    "key ca cert",
+    "ca cert key",
+    "ca key cert",
+  ])
+    for (const how of ["appended", "replaced"])
+      it(`changes to a CA that is ${how} once its files have arrived in the order ${order}`, () => {
+        const live = openShared("server");
+        for (const name of order.split(" ")) {
+          expect(shownBy(live)).not.to.include("stranger");
+          expect(live.whyKept !== null).to.equal(name === "ca" && order.endsWith("ca"));
+          if (name === "cert") install(name, "stranger");
+          else if (name === "key") install(name, "stranger-key");
+          else if (how === "replaced") install("ca", "other-ca");
+          else appendFileSync(join(folder, "ca"), readFileSync(pemFile("other-ca")));
+          look(live, 3);
+        }
+        expect(shownBy(live)).to.include("stranger");
+        expect(live.whyKept).to.equal(null);
+      });
+
+  for (const [what, begin, renewal, isKept] of [
+    ["keeps a valid certificate in place of an expired one", () => openShared("server"), "expired", true],
+    ["gives up an expired certificate for any other", () => openShared("expired"), "stranger", false],
+    [
+      "takes any CA's certificate if only clients see it",
+      () => open("server", { trustedCaFile: pemFile("ca"), clientCertAuth: true }),
+      "stranger",
+      false,
+    ],
+  ] as const)
+    it(what, () => {
+      const live = begin();
+      install("cert", renewal);
+      install("key", `${renewal}-key`);
+      look(live, 4);
+      expect(shownBy(live).includes(renewal)).to.equal(!isKept);
+      expect(logged.filter((line) => line.includes("stays"))).to.have.length(Number(isKept));
+    });
 });

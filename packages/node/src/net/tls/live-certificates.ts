@@ -7,7 +7,7 @@ import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { NodeOptions } from "../../settings/options.js";
 import type { CertificateEnd } from "../../settings/certificate-end.js";
-import { readCertificates, warningsAbout } from "../../settings/certificates.js";
+import { oldIfOnlyTrusted, readCertificates, warningsAbout } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 
 /** The `tls.connect` options for connecting to another member. */
@@ -18,13 +18,17 @@ export interface MemberDial {
 
 /** Holds the certificates of one address, and reloads them for new connections when their files change. */
 export class LiveCertificates {
+  /** Says why the old certificate stays in use although its file holds a new one. It is null otherwise. */
+  whyKept: string | null = null;
   readonly #files: CertificateFiles;
   /** The host that clients or peers connect to, which the certificate should cover. */
   readonly #advertisedHost: string;
   readonly #checkMs: number;
+  /** Only the members' CA file tells whom the other side trusts. The client address may use the same files. */
+  readonly #hasMembersFiles: boolean;
   readonly #logger: Logger;
   #certificates: Certificates;
-  #server: Server | null = null;
+  readonly #servers: Server[] = [];
   /** The files' fingerprint at the last attempt to load them, even a failed one. */
   #loadedFingerprint: string;
   /** The files' fingerprint at the last check. */
@@ -32,10 +36,12 @@ export class LiveCertificates {
   #checkedAtMs = 0;
   #loggedWarnings: readonly string[] = [];
 
-  private constructor(files: CertificateFiles, advertisedHost: string, checkMs: number, logger: Logger) {
+  private constructor(files: CertificateFiles, advertisedHost: string, options: NodeOptions, logger: Logger) {
+    const { ca, cert } = options.peerCertificates ?? {};
+    this.#hasMembersFiles = files.cert.path === cert?.path && files.ca?.path === ca?.path;
     this.#files = files;
     this.#advertisedHost = advertisedHost;
-    this.#checkMs = checkMs;
+    this.#checkMs = options.certCheckMs;
     this.#logger = logger;
     this.#loadedFingerprint = fingerprintOf(files);
     this.#checkedFingerprint = this.#loadedFingerprint;
@@ -45,16 +51,16 @@ export class LiveCertificates {
 
   /** Returns null if the client address does not use TLS. @throws {ConfigurationError} if a file is unusable. */
   static ofClientAddress(options: NodeOptions, logger: Logger): LiveCertificates | null {
-    const { advertiseClient, certCheckMs, clientCertificates: files, listenClient } = options;
+    const { advertiseClient, clientCertificates: files, listenClient } = options;
     warnIfUnprotected("clients", files, listenClient, logger);
-    return files === null ? null : new LiveCertificates(files, advertiseClient.host, certCheckMs, logger);
+    return files === null ? null : new LiveCertificates(files, advertiseClient.host, options, logger);
   }
 
   /** Returns null if the peer address does not use TLS. @throws {ConfigurationError} if a file is unusable. */
   static ofPeerAddress(options: NodeOptions, logger: Logger): LiveCertificates | null {
-    const { advertisePeer, certCheckMs, listenPeer, peerCertificates: files } = options;
+    const { advertisePeer, listenPeer, peerCertificates: files } = options;
     warnIfUnprotected("members", files, listenPeer, logger);
-    return files === null ? null : new LiveCertificates(files, advertisePeer.host, certCheckMs, logger);
+    return files === null ? null : new LiveCertificates(files, advertisePeer.host, options, logger);
   }
 
   get expiresAtMs(): number {
@@ -75,14 +81,14 @@ export class LiveCertificates {
     return { secureContext: this.#certificates.context, rejectUnauthorized: true };
   }
 
-  /** Creates the address's server. Call this only once, because renewals update only the latest server. */
   createServer(options: ServerOptions): Server {
     const { contextOptions } = this.#certificates;
     // With `rejectUnauthorized`, Node.js would silently drop a connection with an untrusted certificate. The option is
     // off so that ConnectionGate can reject the connection with an explanation.
     const verification = { requestCert: this.areWanted, rejectUnauthorized: false };
-    this.#server = createServer({ ...options, ...contextOptions, ...verification });
-    return this.#server;
+    const server = createServer({ ...options, ...contextOptions, ...verification });
+    this.#servers.push(server);
+    return server;
   }
 
   look(nowMs: number): void {
@@ -92,30 +98,39 @@ export class LiveCertificates {
     // A renewal writes several files one by one, so reload only once all files have been unchanged for one interval.
     const isSettled = fingerprint === this.#checkedFingerprint;
     this.#checkedFingerprint = fingerprint;
-    if (isSettled && fingerprint !== this.#loadedFingerprint) this.#renew(fingerprint);
+    // Time alone can make the new certificate valid, or the kept one invalid.
+    if (isSettled && (fingerprint !== this.#loadedFingerprint || this.whyKept !== null))
+      this.#renew(fingerprint);
     this.#logWarnings();
   }
 
   #renew(fingerprint: string): void {
-    const { cert, who } = this.#files;
+    const { ca, cert, who } = this.#files;
     const { path } = cert;
     this.#loadedFingerprint = fingerprint;
+    this.whyKept = null;
     try {
-      const certificates = readCertificates(this.#files);
-      this.#server?.setSecureContext(certificates.contextOptions);
+      const renewed = readCertificates(this.#files);
+      const kept = this.#hasMembersFiles ? oldIfOnlyTrusted(this.#certificates, renewed) : null;
+      const certificates = kept ?? renewed;
+      for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
+      if (kept !== null) this.whyKept = `no CA in ${ca?.path} accepts the new one in ${path}`;
       this.#certificates = certificates;
     } catch (error) {
       const why = (error as Error).message;
       this.#logger.error({ path }, `the certificate for ${who} is not renewed, the old one stays: ${why}`);
       return;
     }
+    if (this.whyKept !== null) return;
     const { validTo } = this.#certificates.certificate;
     this.#logger.info({ path, validTo }, `the certificate for ${who} is renewed, and valid until ${validTo}`);
   }
 
   /** Logs each new warning once, for example when the certificate expires while the node runs. */
   #logWarnings(): void {
-    const warnings = warningsAbout(this.#files, this.#certificates, this.#advertisedHost);
+    const warnings = [...warningsAbout(this.#files, this.#certificates, this.#advertisedHost)];
+    if (this.whyKept !== null)
+      warnings.push(`the old certificate for ${this.#files.who} stays: ${this.whyKept}`);
     for (const warning of warnings)
       if (!this.#loggedWarnings.includes(warning))
         this.#logger.warn({ path: this.#files.cert.path }, warning);
