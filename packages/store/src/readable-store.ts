@@ -111,6 +111,25 @@ export abstract class ReadableStore {
     return this.parts.position.floor;
   }
 
+  /**
+   * @internal Returns the revision to which a restore has jumped over this one, or else this one. In a node's store,
+   * only a jump leaves revisions without a change (S8).
+   */
+  afterJump(revision: number): number {
+    if (revision <= this.compactionFloor) return revision;
+    return Math.max(revision, this.parts.emptyRevisions.skip(revision) - 1);
+  }
+
+  /**
+   * @internal Returns a revision that a client wants to read. Entries do not ask, because they must replay as before.
+   * @throws {CompactedError} a restore has skipped it.
+   */
+  unlessSkipped(revision: number): number {
+    const next = this.afterJump(revision);
+    if (next > revision) throw new CompactedError(revision, next);
+    return revision;
+  }
+
   /** The size of the changes that are in memory and in the log, but not in LevelDB yet. */
   get unwrittenBytes(): number {
     return this.parts.queue.unwrittenBytes;

@@ -61,7 +61,7 @@ export class KeyRead implements Read<Entry | null> {
   run({ store }: ServiceData): Entry | null {
     const { key, revision } = this.#request;
     this.#revision = store.revision;
-    return store.view(key, revision > 0 ? clamped(revision) : undefined);
+    return store.view(key, revision > 0 ? store.unlessSkipped(clamped(revision)) : undefined);
   }
 
   /**

@@ -37,7 +37,8 @@ export class RangeScan {
       linearizable,
       isLarge: false,
       needs: range ?? "login",
-      run: ({ store }) => new RangeScan(caller, store.hold(revision || store.revision), store.revision),
+      run: ({ store }) =>
+        new RangeScan(caller, store.hold(store.unlessSkipped(revision || store.revision)), store.revision),
       discard: (scan) => scan.release(),
     });
   }

@@ -247,6 +247,7 @@ describe("Watches, when a user loses the permission (A2)", () => {
     const store = {
       revision: REVOKED_AT - 1,
       compactionFloor: 0,
+      afterJump: (revision: number) => revision,
       holdHistory: (): HeldHistory => unheldHistory(store),
       get: () => expect.fail("no previous value is wanted"),
       onChanges: null as WatchedStore["onChanges"],

@@ -49,6 +49,10 @@ export class ScriptedStore implements WatchedStore {
     for (const batch of this.#unpublished.splice(0)) if (batch !== null) this.onChanges?.(batch);
   }
 
+  afterJump(revision: number): number {
+    return revision;
+  }
+
   get compactionFloor(): number {
     return this.floor;
   }

@@ -294,7 +294,8 @@ function tokensNoteOf(context: Context, argv: RestoreArguments, revision: number
   if (bumpOf(argv) !== 0) return null;
   return (
     `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
-    `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`
+    "A watcher of etcd's API may keep values that are gone, so restart all watchers and holders. " +
+    `To keep the tokens rising and end such watches, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`
   );
 }
 

@@ -78,7 +78,7 @@ export function list(target: Target, ifNoneMatch: string | undefined, access: Re
   const taggedKeysMax = hasWait || ifNoneMatch !== undefined ? Infinity : TAGGED_PAGES * limit;
 
   const run: Query["run"] = async ({ store }) => {
-    const held = store.hold(requestedRevision ?? store.revision);
+    const held = store.hold(store.unlessSkipped(requestedRevision ?? store.revision));
     try {
       const { revision } = held;
       const page = await held.range({ range, limit, maxBytes: PAGE_BYTES });

@@ -168,7 +168,10 @@ export class Reads {
     const query = { ...queryOf(request, this.#options.limits), isWanted: () => context.isWanted() };
     const page = await (revision === 0
       ? store.rangeList(query)
-      : this.#pinnedRevisions.rangeList(requester, store, { ...query, revision }));
+      : this.#pinnedRevisions.rangeList(requester, store, {
+          ...query,
+          revision: store.unlessSkipped(revision),
+        }));
     // The scan stops early once the read is no longer wanted, so its result may be incomplete.
     return context.isWanted() ? rangeReply(requestId, page.revision, page) : TOO_LATE;
   }
@@ -270,7 +273,7 @@ class NativeRead implements PathRead<Answer> {
     if (request.op !== Op.get) return this.#reads.answerTo(request, this.#requester, data, context);
     const { store } = data;
     const { key, requestId, revision } = request;
-    const entry = store.view(key, revision === 0 ? undefined : revision);
+    const entry = store.view(key, revision === 0 ? undefined : store.unlessSkipped(revision));
     this.#valueBytes = entry === null ? 0 : entry.value.length;
     return getReply(requestId, revision === 0 ? store.revision : revision, entry);
   }

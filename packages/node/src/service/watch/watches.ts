@@ -22,7 +22,7 @@ const SLICE_CHANGES = 256;
  */
 const EVENTS_PER_BATCH = 4_096;
 
-export type WatchedStore = HistoryStore & Pick<Store, "revision" | "onChanges">;
+export type WatchedStore = HistoryStore & Pick<Store, "revision" | "onChanges" | "afterJump">;
 
 export interface WatchesOptions {
   /** A connection's watches are paused while it has more unsent bytes than this. */
@@ -255,8 +255,10 @@ export class Watches {
     sink.kept?.take(watcher.keptBytes);
     this.#progress.add(watcher, performance.now());
     this.#updateSubscription();
-    const floor =
-      isResumed || from > this.#publishedRevision ? 0 : (this.#options.store()?.compactionFloor ?? 0);
+    const store = isResumed || from > this.#publishedRevision ? null : this.#options.store();
+    // A watcher that has seen a revision which a restore has skipped holds values that no longer exist (S8).
+    const jumpedTo = store?.afterJump(from - 1) ?? 0;
+    const floor = jumpedTo > from ? jumpedTo : (store?.compactionFloor ?? 0);
     if (from < floor || (from === floor && !form.takesFloor)) {
       watcher.state = "behind";
       queueMicrotask(() => this.#endCompacted(watcher, floor));
