@@ -82,7 +82,10 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const warnings = reports.flatMap(([, warning]) => warning ?? []);
   for (const line of [...detours(nodes), ...warnings, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
   requireOneCluster(nodes, wanted);
-  if (rows.every((row) => row.ready)) return EXIT.done;
+  if (rows.every((row) => row.ready)) {
+    if (!nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED")) return EXIT.done;
+    throw new CliError("BACKUP_DIVERGED", EXIT.negative, "the backup holds writes that the cluster lacks");
+  }
   if (rows.some((row) => row.reachable)) {
     const bad = rows.filter((row) => !row.ready).map((row) => row.name ?? row.endpoint);
     throw new CliError("NOT_READY", EXIT.negative, `not ready: ${bad.join(", ")}`);
@@ -98,7 +101,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     (command) =>
       clusterOptions(command, "how long to wait for each node")
         .epilogue(
-          "Exits with 0 if every member and every given endpoint is ready, 1 if some are not, and 3 if no node answers.",
+          "Exits with 0 if every member and every given endpoint is ready, 1 if some are not or the backup holds writes that the cluster lacks, and 3 if no node answers.",
         )
         .example("$0 health", "one row per node")
         .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),

@@ -2,6 +2,7 @@
 // they agree. The "promise" is the cluster's record of the backup that it expects (location, key and retention), and a
 // "finding" is a deviation from it.
 import { BACKUP_OVERDUE_MS } from "../pace/overdue.js";
+import { restoreCommand } from "../settings/backup-location.js";
 import type { NodeStatus } from "./status.js";
 import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";
@@ -95,7 +96,10 @@ function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generato
     yield {
       ...headline(name, "cannot use the backup"),
       reason: `${backup.failure.message} (${backup.failure.code})`,
-      advice: "It keeps trying, and the cluster keeps serving.",
+      advice:
+        backup.failure.code === "BACKUP_DIVERGED"
+          ? afterRollback(backup)
+          : "It keeps trying, and the cluster keeps serving.",
     };
   const lagsAlone = backup.lagMs > BACKUP_OVERDUE_MS && clusterView.lagMs <= BACKUP_OVERDUE_MS;
   if (clusterView.promise === null && backup.location !== clusterView.location)
@@ -110,6 +114,13 @@ function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generato
       reason: `it finds none of the writes of the last ${lagOf(backup)} in ${backup.location}`,
       advice: "Check that all members share that location.",
     };
+}
+
+function afterRollback({ location }: BackupStatus): string {
+  return (
+    `To bring the backup's writes back, stop all nodes, and run \`${restoreCommand(location)}\` for each. That gives up ` +
+    `the writes since the rollback. To keep this cluster's data instead, give every member another backup-to, and run ${ACCEPT}.`
+  );
 }
 
 function headline(name: string | null, predicate: string): Pick<BackupConcern, "name" | "title"> {

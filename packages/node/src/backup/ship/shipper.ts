@@ -198,6 +198,6 @@ function diverged(evidence: string): BackupError {
   return new BackupError(
     "BACKUP_DIVERGED",
     `the backup holds another history of this cluster: ${evidence}. These machines, or others that write there, ` +
-      "are clones or were rolled back. Give this cluster another --backup-to",
+      "are clones or were rolled back",
   );
 }
