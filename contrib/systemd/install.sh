@@ -8,7 +8,8 @@
 # --bump-revision, --mark-compacted and --hold-expiry may follow it, as for `raftkv backup restore`.
 #
 # After the loss of a majority, --recover before those shows what `raftkv recover` would keep on this survivor, and
-# --recover --yes recovers. --drill, --force, --without-backup and --log-from may follow. With --rejoin ID, a member returns.
+# --recover --yes recovers. --drill, --drill-port, --force, --without-backup and --log-from may follow.
+# With --rejoin ID, a member returns.
 #
 # USER is root, or may use sudo without a password. A second run replaces the node's certificate, its key and the
 # credentials of its backup. It changes the installed settings only to add a backup. The script ends once the node
@@ -54,13 +55,13 @@ while [ $left -gt 0 ]; do
       ;;
     --hold-expiry | --mark-compacted) options="$options $word" ;;
     --recover | --yes | --drill | --force | --without-backup) recovery="$recovery $word" ;;
-    --rejoin | --log-from)
+    --rejoin | --log-from | --drill-port)
       [ $left -gt 0 ] || fail "$word needs a value"
       recovery="$recovery $word $(quoted "$1")"
       shift
       left=$((left - 1))
       ;;
-    --rejoin=* | --log-from=* | --restore=* | --at=* | --revision=* | --cluster=* | --initial-cluster=* | --bump-revision=*)
+    --rejoin=* | --log-from=* | --drill-port=* | --restore=* | --at=* | --revision=* | --cluster=* | --initial-cluster=* | --bump-revision=*)
       set -- "${word%%=*}" "${word#*=}" "$@"
       left=$((left + 2))
       ;;

@@ -2,12 +2,13 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { LeaderHint } from "@raftkv/protocol";
 import { ANONYMOUS } from "./auth/login.js";
 import type { DiskSpace } from "./data-dir/disk-space.js";
+import type { RunOptions } from "./data-dir/drill.js";
 import type { Borrower } from "./deprecated.js";
 import type { Group } from "./group/group.js";
 import { inflightBytesMax } from "./group/inflight-bytes.js";
 import { watchRefusal } from "./group/serving.js";
 import { KvRoutes } from "./http/kv/kv-routes.js";
-import { MetricsListener } from "./http/metrics-listener.js";
+import { ProbeListener, atMetricsAddress, besideDrill } from "./http/probe-listener.js";
 import type { ClientTraffic } from "./metrics/client-traffic.js";
 import { NativeDispatcher } from "./native/dispatcher.js";
 import { forwardedRequests } from "./native/forwarded-requests.js";
@@ -94,7 +95,7 @@ export class Frontend {
   readonly #findings: FindingsLog;
   readonly #rootReset: RootReset;
   readonly #kvRoutes: KvRoutes;
-  #metricsListener: MetricsListener | null = null;
+  readonly #probeListeners: ProbeListener[] = [];
 
   constructor(frontend: FrontendOptions) {
     const { authority, formation, group, logger, onFailed, options, serving, timings, whyNot } = frontend;
@@ -115,7 +116,7 @@ export class Frontend {
       onPage: this.#servePage,
       onLook: (nowMs) => {
         tripMs = frontend.peers.majorityTripMs(group()?.status.configuration.voters ?? [], 0) ?? 0;
-        this.#metricsListener?.look(nowMs);
+        for (const listener of this.#probeListeners) listener.look(nowMs);
       },
     });
     const { scheduler } = address;
@@ -240,21 +241,31 @@ export class Frontend {
 
   async listen(): Promise<HostPort> {
     const { address } = this;
-    const { listenMetrics = null, statusAccess = "anybody" } = this.#options.options;
+    const {
+      advertiseClient,
+      listenMetrics,
+      statusAccess = "anybody",
+      usualClient,
+    }: RunOptions = this.#options.options;
     const bound = await address.listen(
       this.native,
       this.#protocols.flatMap(({ handler }) => handler ?? []),
       this.#kvRoutes,
     );
-    if (listenMetrics !== null) {
-      this.#metricsListener = new MetricsListener(address.limits, {
-        areMetricsOpen: statusAccess === "anybody",
+    for (const { at, ...pages } of [
+      { at: listenMetrics, certificates: null, refuse: atMetricsAddress(statusAccess === "anybody") },
+      { at: usualClient, certificates: this.certificates, refuse: besideDrill(advertiseClient) },
+    ]) {
+      if (!at) continue;
+      const listener = new ProbeListener(address.limits, {
+        ...pages,
         lines: address.lines,
         scheduler: address.scheduler,
         onTurnedAway: () => (address.refused += 1),
         onRequest: this.#servePage,
       });
-      await this.#metricsListener.listen(listenMetrics);
+      this.#probeListeners.push(listener);
+      await listener.listen(at);
     }
     return bound;
   }
@@ -305,12 +316,12 @@ export class Frontend {
 
   async close(): Promise<void> {
     await this.address.close();
-    this.#metricsListener?.close();
+    for (const listener of this.#probeListeners) listener.close();
   }
 
   terminate(): void {
     this.address.terminate();
-    this.#metricsListener?.close();
+    for (const listener of this.#probeListeners) listener.close();
   }
 
   #flushProtocols(): void {

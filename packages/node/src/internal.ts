@@ -27,3 +27,4 @@ export { rejoin } from "./recovery/rejoin.js";
 export { positionText, withSurvey } from "./recovery/survey.js";
 export type { Survey } from "./recovery/survey.js";
 export { withNodeState } from "./recovery/read-node.js";
+export { withDrill } from "./data-dir/drill.js";

@@ -192,7 +192,9 @@ describe("the commands that a recovery prints (R37, R38, R40)", function () {
     await all.stop("n4");
     const drill = await all.run("n4", "raftkv recover --config n4.yaml --drill --yes");
     all.start("n4");
-    await all.write("n4", "drilled");
+    const address = printed(drill, /serves only at (\S+):/);
+    await until("the drill is ready", async () => (await fetch(`http://${address}/ready`)).ok, PATIENTLY);
+    await all.run("n4", `raftkv kv put drilled 1 --endpoints ${address}`);
     await all.write("n1", "meanwhile");
     expect(await all.run("n4", returnOf(drill, "n4"), 75)).to.include("n4 is running");
     await all.stop("n4");

@@ -12,10 +12,12 @@ import { unescapeText } from "../input/arguments.js";
 import { asCliError } from "../input/backup-source.js";
 import { directoryArgument } from "../input/directory-argument.js";
 import { shownMoment } from "../input/moment.js";
+import { wholeNumber } from "../input/numbers.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 import { say } from "../output/output.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import type { Progress } from "../output/progress-lines.js";
+import { addressOf } from "../setup/machines.js";
 import { nodeOptions, rawOptions, run, settingsText } from "./node.js";
 import { updateSettingsFile } from "./snapshot/restore-node.js";
 
@@ -24,6 +26,7 @@ interface RecoverArguments extends Readonly<Record<string, unknown>> {
   readonly start: boolean;
   readonly force: boolean;
   readonly drill: boolean;
+  readonly drillPort: string | undefined;
   readonly withoutBackup: boolean;
   readonly logFrom: string | undefined;
   readonly rejoin: string | undefined;
@@ -42,7 +45,7 @@ interface Job {
 function effectOf({ isDrill, isInPlace, record }: NodePackage.Survey): string | null {
   const others = record.members.flatMap(({ name }) => (name === record.name ? [] : name)).join(", ");
   if (isDrill)
-    return `this is a drill, which stops no member. Keep production's clients away from ${record.name}, because it will accept their writes, and a client that lists it with other members fails with MIXED_CLUSTERS, as health does`;
+    return `this is a drill, which stops no member. To production and its clients, ${record.name} is down meanwhile`;
   if (others === "") return null;
   return isInPlace
     ? `after this recovery, ${others} will stop as soon as they reach ${record.name}, even if they are serving. To test a failover, add --drill`
@@ -92,6 +95,11 @@ function tellOfDrill(job: Job, { clusterId, members, name, restored }: NodePacka
     job.context,
     `done:   ${name} is the only member of the drill's new cluster ${clusterId}, and its own data is unchanged`,
   );
+  const { host, port } = job.node.withDrill(job.options).advertiseClient;
+  say(
+    job.context,
+    `        The drill serves only at ${addressOf(host, port)}: give that to its clients as their endpoint`,
+  );
   say(job.context, `next:   run ${name} as usual. To end the drill, stop it, and return it to production:`);
   for (const member of members) say(job.context, `  ${returnCommand(job, member, restored?.recovers ?? "")}`);
 }
@@ -100,7 +108,8 @@ async function recover(job: Job): Promise<void> {
   const { argv, context, node, options } = job;
   const logFrom = argv.logFrom === undefined ? null : directoryArgument(context, "--log-from", argv.logFrom);
   const { drill, force, withoutBackup } = argv;
-  const sources = { options, environment: context.env, drill, force, withoutBackup, logFrom };
+  const drillPort = argv.drillPort === undefined ? undefined : wholeNumber("--drill-port", argv.drillPort, 1);
+  const sources = { options, environment: context.env, drill, drillPort, force, withoutBackup, logFrom };
   const look = async (): Promise<void> => {
     const obstacle = await node.withSurvey(sources, (survey) => (tell(job, survey), survey.obstacle));
     if (obstacle !== null) throw obstacle;
@@ -178,6 +187,7 @@ async function runRecover(context: Context, argv: RecoverArguments): Promise<Exi
   const config = raw.config ?? context.env["RAFTKV_CONFIG"] ?? null;
   if ((config ?? raw.name ?? context.env["RAFTKV_NAME"]) === undefined)
     throw usageError("give the node's settings as for node start, such as --config /etc/raftkv/n2.yaml");
+  if (argv.drillPort !== undefined && !argv.drill) throw usageError("--drill-port needs --drill");
   await withNodeErrors(async () => {
     const options = parseNodeOptions(raw, context.env);
     const job = { context, argv, options, config, node: await import("@raftkv/node/internal") };
@@ -214,6 +224,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           "drill",
           flagOption("only test a failover: stop no member, write to no backup, and let the node return"),
         )
+        .option("drill-port", textOption("the port at which the drill serves", "the client port plus 1000"))
         .option("start", flagOption("run the node afterwards, as node start does"))
         .option("without-backup", flagOption("go on although the backup cannot be read"))
         .option("force", flagOption("go on although a member or another cluster may hold newer writes"))

@@ -71,6 +71,8 @@ export interface NodeRecord {
   readonly replaces?: readonly string[];
   /** Set in a drill's data directory. The node then has no connection to any other (R40). */
   readonly isDrill?: boolean;
+  /** A drill serves at this port in place of the one that production knows. Version 0.9.0 has recorded none. */
+  readonly drillPort?: number;
 }
 
 export function recordPath(dataDir: string): string {
@@ -170,12 +172,18 @@ export function openRecord(options: NodeOptions, logHoldsData: boolean): NodeRec
   const record = withOptions(baseRecord, options);
   // The founding members are stored before they are sent to any peer.
   if (record.clusterId === null) saveRecord(dataDir, record);
-  else if (!readFields(recordPath(dataDir)).isChecked) addChecksum(dataDir, baseRecord);
+  // A later drill must know which client address to avoid (R40).
+  else if (!readFields(recordPath(dataDir)).isChecked || ownClientOf(record) !== ownClientOf(baseRecord))
+    saveIfRoom(dataDir, record);
   return record;
 }
 
-/** Adds a checksum to an older node.json. If the disk is full, the node starts anyway and retries next time. */
-function addChecksum(dataDir: string, record: NodeRecord): void {
+export function ownClientOf({ members, name }: NodeRecord): string | null {
+  return members.find((member) => member.name === name)?.client ?? null;
+}
+
+/** Adds a checksum or a new client address. If the disk is full, the node starts anyway and retries next time. */
+function saveIfRoom(dataDir: string, record: NodeRecord): void {
   try {
     saveRecord(dataDir, record);
   } catch (error) {

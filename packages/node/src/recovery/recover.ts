@@ -21,6 +21,7 @@ import { estimatedBytesOf } from "../group/snapshot/size.js";
 import { beginStaging, endStaging, recordIn, replacingData, setAside } from "../offline/replace-data.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
+import { chooseDrillPort } from "./drill-port.js";
 import { startsIn, walk } from "./remains.js";
 import type { Start } from "./remains.js";
 import { positionText, withSurvey } from "./survey.js";
@@ -57,7 +58,7 @@ export function recover(sources: Sources, reports: RecoveryReports): Promise<Rec
   const { dataDir } = sources.options;
   return replacingData(sources.options, async () => {
     const built = sources.drill === true ? null : recoveredIn(dataDir);
-    const record = built ?? (await withSurvey(sources, (survey) => build(sources.options, survey, reports)));
+    const record = built ?? (await withSurvey(sources, (survey) => build(sources, survey, reports)));
     if (record.isDrill === true) return { record, aside: beginDrill(dataDir) };
     // A store that is staged beside a finished recovery is left over from an interrupted restore.
     const isFinished = built !== null && existsSync(recordPath(dataDir));
@@ -79,16 +80,18 @@ function beginDrill(dataDir: string): string | null {
   return aside;
 }
 
-async function build(options: NodeOptions, survey: Survey, reports: RecoveryReports): Promise<NodeRecord> {
+async function build(sources: Sources, survey: Survey, reports: RecoveryReports): Promise<NodeRecord> {
+  const { options } = sources;
   const { dataDir } = options;
   reports.onSurvey(survey);
   if (survey.obstacle !== null) throw survey.obstacle;
+  const drill = survey.isDrill && { drillPort: await chooseDrillPort(sources, survey.record) };
   let failure: unknown = null;
   // A store or a snapshot that proves to be damaged is replaced by the next older one.
   for await (const start of startsIn(survey.remains)) {
     try {
       beginStaging(dataDir);
-      const record = await buildFrom(start, options, survey, reports);
+      const record = { ...(await buildFrom(start, options, survey, reports)), ...drill };
       // Building can take an hour, in which the old cluster may have come back.
       const obstacle = await survey.lookAgain();
       if (obstacle !== null) throw obstacle;

@@ -38,6 +38,7 @@ export interface Sources {
   readonly logFrom: string | null;
   /** Whether this is only a drill, which asks no member, and to which a living cluster is no obstacle (R40). */
   readonly drill?: boolean;
+  readonly drillPort?: number | undefined;
 }
 
 export interface Survey {

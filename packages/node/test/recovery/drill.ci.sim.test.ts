@@ -17,6 +17,9 @@ async function addStandby(cluster: SimulatedCluster): Promise<void> {
   await until("the standby serves", () => put(cluster, "standby", "first"), SLOWLY);
 }
 
+const connectToDrill = (cluster: SimulatedCluster, name: string) =>
+  cluster.connect({ endpoints: [`${cluster.host(name)}:8401`] });
+
 async function endDrill(cluster: SimulatedCluster, name: string, id: string): Promise<void> {
   await cluster.onMachine(name, (options) => cluster.product.rejoin(options, id));
   cluster.launch(name);
@@ -59,17 +62,21 @@ describe("a drill (R40)", () => {
           expect(await recover(cluster, name, { drill: true })).not.to.equal(clusterId);
           for (const mend of mends) await pause(random.magnitude(1, 1_000)).then(mend);
 
-          const drill = await cluster.connect({ endpoints: [cluster.endpoint(name)] });
+          const drill = await connectToDrill(cluster, name);
+          await drill.put("recovered", "value");
+          expect(await put(cluster, name, "stray")).to.equal(false);
+          expect((await cluster.page(name, "/reached")).status).to.equal(503);
           expect(await drill.get("first")).not.to.equal(null);
           const added = await failure(drill.members.add("n9", { peer: cluster.peer("n3") }));
           expect(added).to.include({ code: "INVALID_ARGUMENT" });
           expect(await cluster.status(name)).to.include({ drill: true });
           await drill.close();
           const newcomer = await cluster.connect({
-            endpoints: withData.filter((one) => one !== name).map((one) => cluster.endpoint(one)),
+            endpoints: [name, ...withData].map((one) => cluster.endpoint(one)),
           });
           await until("a new client of production writes", () => newcomer.put("new", name), SLOWLY);
           await newcomer.close();
+          expect((await client.get("new"))?.text()).to.equal(name);
           const count = acknowledged.length;
           await pause(2 * AUTO.replaceAfterMs);
           await until("production writes", () => acknowledged.length > count, SLOWLY);
@@ -96,7 +103,9 @@ describe("a drill (R40)", () => {
       await addStandby(cluster);
       await cluster.stop("standby");
       await recover(cluster, "standby", { drill: true });
-      await until("the drill writes", () => put(cluster, "standby", "drilled"), SLOWLY);
+      const drill = await connectToDrill(cluster, "standby");
+      await drill.put("drilled", "value");
+      await drill.close();
       cluster.wipe("n3");
       cluster.launch("n3");
       await until("n3 serves", () => put(cluster, "n3", "production"), SLOWLY);

@@ -16,7 +16,12 @@ export async function recover(
     cluster.product.recover({ ...PLAIN, options, ...more }, QUIET),
   );
   cluster.launch(name);
-  await until(`${name} serves`, () => put(cluster, name, "recovered"), SLOWLY);
+  await until(
+    `${name} serves`,
+    async () =>
+      more.drill ? (await cluster.page(name, "/ready")).status === 200 : put(cluster, name, "recovered"),
+    SLOWLY,
+  );
   return record.clusterId ?? "";
 }
 

@@ -133,6 +133,19 @@ function steps({ boot, builds, layers }: Ground): Step[] {
       },
     ],
     [
+      "run a drill at its own address, and end it",
+      async () => {
+        const begin = block(TROUBLESHOOT, "--recover --yes").replace("--yes", "--drill --yes");
+        const printed = await desk.run(begin);
+        const [address] = /(?<=serves only at )\S+(?=:)/.exec(printed) ?? [];
+        await desk.eventually("the drill serves", `raftkv kv put drilled yes --endpoints ${address}`);
+        await desk.run("raftkv kv put meanwhile yes");
+        await desk.run(/\S+install\.sh --rejoin .*/.exec(printed)?.[0] ?? "false");
+        await desk.eventually("all members serve", isWhole("raftkv"));
+        await desk.run("raftkv kv get meanwhile; if raftkv kv get drilled; then exit 1; fi");
+      },
+    ],
+    [
       "recover from a lost majority, with one new machine and one that has its old data",
       async () => {
         await servers[2].run("systemctl stop raftkv@n3");

@@ -1,20 +1,21 @@
 import { closeWithTest } from "@raftkv/kit";
 import { expect } from "chai";
-import { MetricsListener } from "../../dist/http/metrics-listener.js";
+import { ProbeListener, atMetricsAddress } from "../../dist/http/probe-listener.js";
 import { freePorts } from "../../dist/testing/free-ports.js";
 import { ask } from "../support/http.js";
 import { loggerInto } from "../support/plain-parts.js";
 import { RepeatedLines } from "../../dist/log-lines/repeated-lines.js";
 
-// `MetricsListener` serves the metrics and the probes at an address that checks no login.
+// `ProbeListener` serves the metrics and the probes at an address that checks no login.
 
 /** Starts a listener whose node answers every page with 200, and returns a function that requests a path. */
 async function setUp({ areMetricsOpen }: { areMetricsOpen: boolean }) {
   const listener = closeWithTest(
-    new MetricsListener(
+    new ProbeListener(
       { handshakeMs: 60_000, silenceMs: 60_000 },
       {
-        areMetricsOpen,
+        certificates: null,
+        refuse: atMetricsAddress(areMetricsOpen),
         lines: new RepeatedLines(loggerInto([]), 1_000),
         onTurnedAway() {},
         onRequest: (_, response) => response.end(),
@@ -26,7 +27,7 @@ async function setUp({ areMetricsOpen }: { areMetricsOpen: boolean }) {
   return (path: string) => ask(`127.0.0.1:${port}`, path);
 }
 
-describe("MetricsListener (C9)", () => {
+describe("ProbeListener (C9)", () => {
   it("serves the metrics and the probes, and no other page", async () => {
     const get = await setUp({ areMetricsOpen: true });
     for (const path of ["/metrics", "/ready?verbose"]) expect((await get(path)).status, path).to.equal(200);

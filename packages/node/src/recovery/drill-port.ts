@@ -1,0 +1,36 @@
+import { firstDrillPort, hasUsualAddress } from "../data-dir/drill.js";
+import type { NodeRecord } from "../data-dir/identity.js";
+import { tryAddress } from "../net/try-addresses.js";
+import { ownAddresses } from "../peer/own-addresses.js";
+import { parseHostPort } from "../settings/host-port.js";
+import { ConfigurationError } from "../settings/settings.js";
+import type { Sources } from "./survey.js";
+
+const TRIES = 20;
+
+/** Returns a free port at which production's clients expect no member (R40). */
+export async function chooseDrillPort(
+  { drillPort, options }: Sources,
+  { members }: NodeRecord,
+): Promise<number> {
+  const listed = members.flatMap(({ client, peer }) => [parseHostPort(client ?? ""), parseHostPort(peer)]);
+  const taken = [...ownAddresses(options), ...listed].map((address) => address?.port);
+  const isFree = async (port: number): Promise<boolean> =>
+    !taken.includes(port) &&
+    tryAddress({ ...options.listenClient, port }).then(
+      () => true,
+      () => false,
+    );
+  if (drillPort === undefined) {
+    const first = firstDrillPort(options.listenClient);
+    for (let port = first; port < first + TRIES; port += 1) if (await isFree(port)) return port;
+    // This command may run where it cannot listen, as in a container of its own.
+    return first;
+  }
+  const refusal = (allowed: string): Error =>
+    new ConfigurationError("--drill-port", String(drillPort), allowed);
+  if (!hasUsualAddress(options))
+    throw refusal("left out, because the settings already name a new client address");
+  if (!(await isFree(drillPort))) throw refusal("a free port that no member uses");
+  return drillPort;
+}
