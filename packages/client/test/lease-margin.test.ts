@@ -1,7 +1,7 @@
 // A client treats a lease as lost somewhat before its TTL ends. `marginPercent` says how much earlier.
 import { Lease } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
-import { clock, standIn, until } from "@raftkv/kit";
+import { clock, until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { setTimeout } from "@raftkv/protocol/timers";
 import { expect } from "chai";
@@ -80,9 +80,9 @@ describe("the marginPercent of a lease", () => {
       const sentAt = clock.nowMs - (ttlMs * spentPercent) / 100;
       // Timers fire in order however late they are, so this does not depend on the machine's speed.
       const first = await new Promise((resolve) => {
-        const keeper = { renew: () => resolve("tried again"), forget: () => {}, dispatcher: { hedge: null } };
+        const keeper = { renew: () => resolve("tried again"), keepUp: () => {}, revoke: async () => {}, forget: () => {}, dispatcher: { hedge: null } };
         const granted = { lease: 1, ttlMs, sentAt, marginPercent };
-        new Lease(standIn(keeper), granted, () => resolve("lost")).notRenewed();
+        new Lease(keeper, granted, () => resolve("lost")).notRenewed();
       });
       expect(first).to.equal("tried again");
     });
