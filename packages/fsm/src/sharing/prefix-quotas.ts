@@ -1,14 +1,15 @@
 // The rule (F19): a job's step is admitted if it does not grow the prefix, or leaves it within twice its quota. Any other
 // write that grows the prefix must leave it within the quota itself.
 //
-// - A step is measured without the queue's notes: claims, ids, delays, and the errors of jobs that will run again. They
-//   thus neither block a backlog that has failed, nor pay for a loop's next step.
+// - Queue metadata is not counted for a step: adding it never blocks a retry, and deleting it frees no quota. It consists
+//   of claims, ids, delays, and the errors of jobs that will run again.
 // - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
 //   counts. A worker can thus always claim a job, keep its result or bury it.
 //
 // A key counts for every prefix that it begins with, and its bytes are those of the key and of its current value.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
+import { prefixRange } from "@raftkv/store";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
 import { readName, writeName } from "../auth/users-change.js";
 import type { ByteReader } from "../bytes/byte-reader.js";
@@ -21,7 +22,7 @@ import type { CommandResult, Refused } from "../command/result.js";
 import { PrefixTree } from "./prefix-tree.js";
 import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
 import type { Figures } from "./quota-limits.js";
-import { ReleasedEffect } from "./released-quota-rules.js";
+import { LegacyEffect } from "./released-quota-rules.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
@@ -33,7 +34,7 @@ const QUEUE_KEY =
 /** Adds up what one entry does to one prefix, and applies the rule. */
 class Effect {
   readonly net = new Use();
-  readonly #withoutNotes = new Use();
+  readonly #withoutMetadata = new Use();
   readonly #withoutQueueGrowth = new Use();
   /** A step ends an attempt, so it deletes or rewrites a record under `due/`. */
   #isStep = false;
@@ -46,28 +47,28 @@ class Effect {
     this.net.change(before, after);
     if (queueKey === null || (after ?? 0) < (before ?? 0)) this.#withoutQueueGrowth.change(before, after);
     if (part === "due") {
-      this.#withoutNotes.change(jobSize(key, batch?.get(key)?.value), jobSize(key, value));
+      this.#withoutMetadata.change(jobSize(key, batch?.get(key)?.value), jobSize(key, value));
       this.#isStep ||= before !== null;
       this.#enqueues ||= before === null && after !== null;
     } else if (part === "payload") {
       // Only the value counts, because a job that fails may have to move its data here.
-      this.#withoutNotes.bytes += (after ?? key.length) - (before ?? key.length);
-    } else if (queueKey === null || part !== undefined) this.#withoutNotes.change(before, after);
+      this.#withoutMetadata.bytes += (after ?? key.length) - (before ?? key.length);
+    } else if (queueKey === null || part !== undefined) this.#withoutMetadata.change(before, after);
   }
 
-  /** The figure may lack notes of older log formats (see `beginNotes`), so deleting those could take it below 0. */
-  notesAfter({ notes }: PrefixQuota, limit: keyof Figures): number {
-    return Math.max(0, notes[limit] + this.net[limit] - this.#withoutNotes[limit]);
+  /** The figure may lack metadata of older log formats (see `beginMetadata`), so deleting that could take it below 0. */
+  metadataAfter({ queueMetadata }: PrefixQuota, limit: keyof Figures): number {
+    return Math.max(0, queueMetadata[limit] + this.net[limit] - this.#withoutMetadata[limit]);
   }
 
   exceeds(quota: PrefixQuota, limit: keyof Figures, max: number): boolean {
-    const [net, notes] = [this.net[limit], this.notesAfter(quota, limit)];
-    const growth = this.#enqueues ? net - (notes - quota.notes[limit]) : this.#withoutQueueGrowth[limit];
-    return growth > 0 && (this.#isStep ? quota[limit] + net - notes > 2 * max : quota[limit] + net > max);
+    const [net, queueMetadata] = [this.net[limit], this.metadataAfter(quota, limit)];
+    const growth = this.#enqueues ? net - (queueMetadata - quota.queueMetadata[limit]) : this.#withoutQueueGrowth[limit];
+    return growth > 0 && (this.#isStep ? quota[limit] + net - queueMetadata > 2 * max : quota[limit] + net > max);
   }
 }
 
-/** A record has a line of notes, and then the job's data. */
+/** A record has a line of metadata, and then the job's data. */
 function jobSize(key: Uint8Array, record: Uint8Array | null | undefined): number | null {
   return record ? key.length + record.length - (record.indexOf(0x0a) + 1) : null;
 }
@@ -80,8 +81,8 @@ export interface Count {
 
 interface PrefixQuota extends Figures {
   readonly name: string;
-  /** The part of the figures that is the queues' notes. */
-  readonly notes: Figures;
+  /** The part of the figures that is queue metadata. */
+  readonly queueMetadata: Figures;
   limits: QuotaFigures;
   /** The keys from here on are not in the figures. It is null once all are. */
   uncounted: Uint8Array | null;
@@ -89,7 +90,7 @@ interface PrefixQuota extends Figures {
 
 /** A key that is about to be written, and its value, or null if it is deleted. */
 export type PlannedWrite = readonly [key: Uint8Array, value: Uint8Array | null];
-type Effects = Map<PrefixQuota, Effect | ReleasedEffect>;
+type Effects = Map<PrefixQuota, Effect | LegacyEffect>;
 
 export class PrefixQuotas {
   readonly #byName = new Map<string, PrefixQuota>();
@@ -136,16 +137,16 @@ export class PrefixQuotas {
       for (const limit of QUOTA_LIMITS.prefix) {
         quota[limit] += effect.net[limit];
         if (this.#logFormat() < STEPS_FORMAT) continue;
-        quota.notes[limit] = Math.min(quota[limit], effect.notesAfter(quota, limit));
+        quota.queueMetadata[limit] = Math.min(quota[limit], effect.metadataAfter(quota, limit));
       }
     this.#unsettled.clear();
   }
 
-  /** Older log formats did not count the notes, so whatever is beyond a quota at the switch is taken for notes (F1). */
-  beginNotes(): void {
+  /** Older log formats did not count the metadata, so whatever is beyond a quota at the switch is taken for metadata (F1). */
+  beginMetadata(): void {
     for (const quota of this.#byName.values())
       for (const limit of QUOTA_LIMITS.prefix)
-        quota.notes[limit] = Math.max(0, quota[limit] - (quota.limits[limit] ?? Infinity));
+        quota.queueMetadata[limit] = Math.max(0, quota[limit] - (quota.limits[limit] ?? Infinity));
   }
 
   refusePut(key: Uint8Array, value: Uint8Array, batch: MutationBatch): Refused | null {
@@ -169,7 +170,7 @@ export class PrefixQuotas {
     const start = quota === undefined ? prefix : quota.uncounted;
     if (start === null || changedLimits(quota?.limits, limits) === null) return null;
     const { entries, more } = await store.range({
-      range: { start, end: endOf(prefix) },
+      range: { start, end: prefixRange(prefix).end },
       ...PAGE,
       isForEntry: true,
     });
@@ -187,7 +188,7 @@ export class PrefixQuotas {
       name,
       keys: 0,
       bytes: 0,
-      notes: new Use(),
+      queueMetadata: new Use(),
       limits: {},
       uncounted: null,
     };
@@ -210,8 +211,8 @@ export class PrefixQuotas {
       writer.blob(uncounted ?? new Uint8Array());
     });
     if (this.#logFormat() < STEPS_FORMAT) return;
-    for (const { notes } of this.#byName.values())
-      for (const limit of QUOTA_LIMITS.prefix) writer.varint(notes[limit]);
+    for (const { queueMetadata } of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix) writer.varint(queueMetadata[limit]);
   }
 
   read(reader: ByteReader): void {
@@ -219,18 +220,18 @@ export class PrefixQuotas {
       const name = readName(reader);
       const limits = changedLimits({}, readLimits(reader, "prefix")) ?? {};
       const [keys, bytes, from] = [reader.varint(), reader.varint(), Uint8Array.from(reader.blob())];
-      this.#add({ name, limits, keys, bytes, notes: new Use(), uncounted: from.length === 0 ? null : from });
+      this.#add({ name, limits, keys, bytes, queueMetadata: new Use(), uncounted: from.length === 0 ? null : from });
     });
     if (reader.isAtEnd) return;
-    for (const { notes } of this.#byName.values())
-      for (const limit of QUOTA_LIMITS.prefix) notes[limit] = reader.varint();
+    for (const { queueMetadata } of this.#byName.values())
+      for (const limit of QUOTA_LIMITS.prefix) queueMetadata[limit] = reader.varint();
   }
 
   #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
     const format = this.#logFormat();
     for (const quota of this.#tree.along(key)) {
       const effect =
-        effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new ReleasedEffect(format));
+        effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new LegacyEffect(format));
       effects.set(quota, effect);
       effect.add(key, value, batch);
     }
@@ -256,12 +257,4 @@ function refusalOf(effects: Effects): Refused | null {
       if (effect.exceeds(quota, limit, max)) return overQuota(quota.name, limit, max, quota[limit]);
     }
   return null;
-}
-
-/** Returns the lowest key above all keys with the prefix, or null if there is none. */
-function endOf(prefix: Uint8Array): Uint8Array | null {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  return last < 0
-    ? null
-    : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => (at === last ? byte + 1 : byte));
 }

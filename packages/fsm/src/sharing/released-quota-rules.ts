@@ -10,7 +10,7 @@ const QUEUE_KEY =
   /queues\/[^/]+\/v1\/(?:time\0|(?:(due|dead|result)|claim|claimed|claimer|control|cron|delay|job|payload|progress|quota|rate)\/)/;
 
 /** The growth of a queue's own keys is judged only if the entry adds a job. */
-export class ReleasedEffect {
+export class LegacyEffect {
   readonly #logFormat: number;
   readonly #net = new Use();
   readonly #withoutQueueGrowth = new Use();

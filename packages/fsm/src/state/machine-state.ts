@@ -133,7 +133,7 @@ export class MachineState {
     const begins = (format: number): boolean => logFormat < format && this.settings.logFormat >= format;
     if (begins(CALENDAR_FORMAT)) this.calendar.becomeReplicated();
     if (begins(PERMISSIONS_FORMAT)) this.users.joinAllKeys();
-    if (begins(STEPS_FORMAT)) this.sharing.prefixes.beginNotes();
+    if (begins(STEPS_FORMAT)) this.sharing.prefixes.beginMetadata();
   }
 
   /** Whether each change stores its time and its author, which together are called its stamp (F16). */

@@ -11,18 +11,18 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,
   ...PAST_MUTANTS,
-  ofQuotas("F19", "a job's notes pay for a loop's step", ["net - (notes - quota.notes[limit])", "net"]),
-  ofQuotas("F19", "the errors of a backlog block its steps", ["net - notes > 2 * max", "net > 2 * max"]),
+  ofQuotas("F19", "a job's metadata pays for a loop's step", ["net - (queueMetadata - quota.queueMetadata[limit])", "net"]),
+  ofQuotas("F19", "the errors of a backlog block its steps", ["net - queueMetadata > 2 * max", "net > 2 * max"]),
   ofQuotas("F19", "any write may fill twice the quota", ["+ net > max)", "+ net > 2 * max)"]),
-  ofQuotas("F19", "a restart forgets the notes", [
-    "notes[limit] = reader.varint()",
-    "notes[limit] = 0 * reader.varint()",
+  ofQuotas("F19", "a restart forgets the metadata", [
+    "queueMetadata[limit] = reader.varint()",
+    "queueMetadata[limit] = 0 * reader.varint()",
   ]),
   ofQuotas("F1", "the errors of log format 12 block a backlog", [
     "Math.max(0, quota[limit] - (",
     "0 * Math.max(0, quota[limit] - (",
   ]),
-  ofQuotas("F19", "deleted data stays among the notes", ["Math.min(quota[limit], ", "Math.min(Infinity, "]),
+  ofQuotas("F19", "deleted data stays among the metadata", ["Math.min(quota[limit], ", "Math.min(Infinity, "]),
   ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
     "format >= STEPS_FORMAT",
     "format >= STEPS_FORMAT - 1",

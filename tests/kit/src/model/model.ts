@@ -355,7 +355,7 @@ export class Model {
         return { kind: "hashCheck" };
       case "settingsChange":
         if (this.settings.logFormat < 13 && (command.settings.logFormat ?? 0) >= 13)
-          this.#sharing.beginNotes(this.keys);
+          this.#sharing.beginMetadata(this.keys);
         this.settings = { ...this.settings, ...command.settings };
         return { kind: "settingsChange", settings: this.settings };
     }

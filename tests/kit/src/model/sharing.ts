@@ -25,26 +25,26 @@ export function ownerOf({ client, user }: Sender): string | null {
 /** The quotas and the reserve. Nothing is counted as it changes: every figure is added up when it is needed. */
 export class ModelSharing {
   readonly #quotas = { user: new Map<string, Limits>(), prefix: new Map<string, Limits>() };
-  /** The notes of older log formats that count as data. A negative figure is data that counts as notes. */
-  readonly #oldNotes = new Map<string, Use>();
+  /** The metadata of older log formats that counts as data. A negative figure is data that counts as metadata. */
+  readonly #oldMetadata = new Map<string, Use>();
 
   change({ limits, name, scope }: Change): CommandResult {
     const quotas = this.#quotas[scope];
     const before = quotas.get(nameOf(name));
     const after = Object.entries({ ...before, ...limits }).filter(([, figure]) => figure !== null);
-    if (scope === "prefix" && before === undefined) this.#oldNotes.delete(nameOf(name));
+    if (scope === "prefix" && before === undefined) this.#oldMetadata.delete(nameOf(name));
     if (after.length === 0) quotas.delete(nameOf(name));
     else quotas.set(nameOf(name), Object.fromEntries(after) as Limits);
     return { kind: "quotaChange", existed: before !== undefined, isCounted: true };
   }
 
-  /** At the switch to log format 13, all that fits into a quota counts as data, and the rest as notes. */
-  beginNotes(keys: ModelKeys): void {
+  /** At the switch to log format 13, all that fits into a quota counts as data, and the rest as metadata. */
+  beginMetadata(keys: ModelKeys): void {
     for (const [prefix, limits] of this.#quotas.prefix) {
-      const [used, notes] = [useOf(prefix, keys), notesOf(prefix, keys)];
+      const [used, metadata] = [useOf(prefix, keys), metadataOf(prefix, keys)];
       const old = (limit: keyof Use): number =>
-        Math.min(used[limit], limits[limit] ?? Infinity) - (used[limit] - notes[limit]);
-      this.#oldNotes.set(prefix, { keys: old("keys"), bytes: old("bytes") });
+        Math.min(used[limit], limits[limit] ?? Infinity) - (used[limit] - metadata[limit]);
+      this.#oldMetadata.set(prefix, { keys: old("keys"), bytes: old("bytes") });
     }
   }
 
@@ -75,18 +75,18 @@ export class ModelSharing {
   demandWithinQuotas(before: ModelKeys, after: ModelKeys, logFormat: number): void {
     const prefixes = [...this.#quotas.prefix.keys()].sort();
     if (logFormat < 13) return this.#demandAsReleased(prefixes, before, after, logFormat);
-    const oldNotes = prefixes.map((prefix) => {
+    const oldMetadata = prefixes.map((prefix) => {
       const [dueBefore, dueAfter] = [dueIn(prefix, before), dueIn(prefix, after)];
       const isStep = dueBefore.some(({ key, modRevision }) => after.get(key)?.modRevision !== modRevision);
       const enqueues = dueAfter.some(({ key }) => before.get(key) === null);
       const [used, wanted] = [useOf(prefix, before), useOf(prefix, after)];
-      const [notesBefore, notesAfter] = [notesOf(prefix, before), notesOf(prefix, after)];
-      const old = { keys: 0, bytes: 0, ...this.#oldNotes.get(prefix) };
+      const [metadataBefore, metadataAfter] = [metadataOf(prefix, before), metadataOf(prefix, after)];
+      const old = { keys: 0, bytes: 0, ...this.#oldMetadata.get(prefix) };
       for (const limit of ["keys", "bytes"] as const) {
         const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
-        const dataBefore = used[limit] - notesBefore[limit] + old[limit];
-        old[limit] = Math.min(old[limit], notesAfter[limit]);
-        const dataAfter = wanted[limit] - notesAfter[limit] + old[limit];
+        const dataBefore = used[limit] - metadataBefore[limit] + old[limit];
+        old[limit] = Math.min(old[limit], metadataAfter[limit]);
+        const dataAfter = wanted[limit] - metadataAfter[limit] + old[limit];
         old[limit] -= Math.min(0, dataAfter);
         if (isStep ? dataAfter <= 2 * quota : wanted[limit] <= quota) continue;
         if (
@@ -98,7 +98,7 @@ export class ModelSharing {
       }
       return [prefix, old] as const;
     });
-    for (const [prefix, old] of oldNotes) this.#oldNotes.set(prefix, old);
+    for (const [prefix, old] of oldMetadata) this.#oldMetadata.set(prefix, old);
   }
 
   /** In the log formats up to 12, a queue's own keys count as if they had not grown, unless a job is added. */
@@ -179,14 +179,14 @@ function withoutQueueGrowth(before: ModelKeys, after: ModelKeys): ModelKeys {
   return judged;
 }
 
-/** The notes are the first line of a waiting job's record, the key of a payload, and a queue's keys that hold no job. */
-function notesOf(prefix: string, keys: ModelKeys): Use {
-  const notes = useOf(prefix, keys, (key) => ![null, "due", "dead", "result"].includes(partOf(key)));
+/** The metadata is the first line of a waiting job's record, the key of a payload, and a queue's keys that hold no job. */
+function metadataOf(prefix: string, keys: ModelKeys): Use {
+  const metadata = useOf(prefix, keys, (key) => ![null, "due", "dead", "result"].includes(partOf(key)));
   for (const { key, value } of keys.all().filter((one) => nameOf(one.key).startsWith(prefix))) {
-    if (partOf(key) === "payload") notes.bytes -= value.length;
-    if (partOf(key) === "due") notes.bytes += /^[^\n]*\n/.exec(nameOf(value))?.[0].length ?? 0;
+    if (partOf(key) === "payload") metadata.bytes -= value.length;
+    if (partOf(key) === "due") metadata.bytes += /^[^\n]*\n/.exec(nameOf(value))?.[0].length ?? 0;
   }
-  return notes;
+  return metadata;
 }
 
 /** Says which figures an entry raises with data outside the queues or with further jobs, or null if it enqueues nothing. */
