@@ -394,6 +394,7 @@ export class Dispatcher implements SessionTransport {
     request.connection = null;
     this.#deadlines.remove(request);
     request.forgetSignal?.();
+    this.hedge?.ended(request, failure === null);
     const { session, call, chain, waiter } = request;
     if (call.isWrite && session !== null) {
       const wasFull = session.isFull;

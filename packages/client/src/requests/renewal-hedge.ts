@@ -1,16 +1,19 @@
 // The rule: any late renewal is repeated over a second connection, which finds the leader and logs in like any other.
-// The first answer counts. A renewal is late once a tenth of its timeout has passed without a reply.
+// The first answer counts. A renewal is late once a tenth of its timeout has passed without a reply. The second
+// connection closes once the first answers a renewal in time again, unless it was the third within a minute.
 //
 // A renewal needs this because nothing can overtake the requests and replies that are already in a socket (C5).
 import { Op } from "@raftkv/protocol";
 import type { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { PendingRequest } from "./pending-request.js";
 import type { Requests } from "./requests.js";
 
-/** The second connection stays this long after its last use, so that a slow cluster is not dialed for each renewal. */
+/** The second connection stays at most this long after its last use. */
 const IDLE_MS = 10_000;
+/** A link that needs this many second connections keeps the last, or it might be dialed for every other renewal. */
+const UNSTEADY = { dials: 3, withinMs: 60_000 };
 
 interface SecondConnection {
   readonly dispatcher: Pick<Requests, "submit">;
@@ -28,6 +31,10 @@ export class RenewalHedge {
   readonly #open: () => SecondConnection;
   #second: SecondConnection | null = null;
   #idleTimer: Timer | null = null;
+  /** These renewals have been repeated, and still wait for the first connection. */
+  readonly #late = new Set<PendingRequest>();
+  /** These are the times of the latest dial, and of those in the minute before it. */
+  #dialsAtMs: number[] = [];
 
   constructor(open: () => SecondConnection) {
     this.#open = open;
@@ -45,6 +52,14 @@ export class RenewalHedge {
     setTimeout(() => setImmediate(look), renewal.timeoutMs / 10).unref();
   }
 
+  /** Must be called when a request ends on the first connection. */
+  ended(request: PendingRequest, isAnswered: boolean): void {
+    if (!isRenewal(request)) return;
+    const wasLate = this.#late.delete(request);
+    if (wasLate || !isAnswered || this.#second === null) return;
+    if (this.#late.size === 0 && this.#dialsAtMs.length < UNSTEADY.dials) void this.hangUp();
+  }
+
   /** Closes the second connection. The next late renewal opens another. */
   async hangUp(): Promise<void> {
     const second = this.#second;
@@ -53,11 +68,18 @@ export class RenewalHedge {
     await second?.close();
   }
 
+  #dial(): SecondConnection {
+    const nowMs = performance.now();
+    this.#dialsAtMs = [...this.#dialsAtMs.filter((atMs) => nowMs - atMs < UNSTEADY.withinMs), nowMs];
+    return this.#open();
+  }
+
   #repeat(renewal: PendingRequest): void {
     const { call, resolve, timeoutMs } = renewal;
     clearTimeout(this.#idleTimer);
     this.#idleTimer = setTimeout(() => void this.hangUp(), timeoutMs + IDLE_MS);
-    this.#second ??= this.#open();
+    this.#second ??= this.#dial();
+    this.#late.add(renewal);
     this.#second.dispatcher.submit(call, timeoutMs, null).then(
       (result) => {
         this.refusal = null;

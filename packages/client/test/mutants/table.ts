@@ -349,6 +349,16 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
     "C5",
+    "a second connection stays after a stall",
+    ["this.#late.size === 0", "this.#late.size < 0"],
+  ),
+  mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
+    "C5",
+    "an unsteady link is dialed again and again",
+    ["dials: 3", "dials: 300"],
+  ),
+  mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
+    "C5",
     "a loss names a quota that has had room since",
     ["this.refusal = null;\n        return resolve(result);", "return resolve(result);"],
   ),

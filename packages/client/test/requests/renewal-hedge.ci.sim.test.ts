@@ -162,6 +162,27 @@ describe("the second connection of a late renewal (C5)", () => {
       expect([sockets().open, lease.signal.aborted]).to.deep.equal([0, false]);
     }));
 
+  it("closes once the first answers in time again, but stays on a link that is slow again and again", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const client = await cluster.connect();
+      for (const name of ["a", "b"]) await client.lock(name, { ttlSeconds: 3 });
+      const sockets = watchSockets(cluster);
+      const slow = { from: cluster.machine("n1"), to: cluster.driver.machine, lane: null, delayMs: 400 };
+      const openAfterStall = async (): Promise<number> => {
+        const end = cluster.world.network.impair(slow);
+        await pause(1_500);
+        end();
+        await pause(2_500);
+        return sockets().open;
+      };
+      const open = [];
+      for (let stall = 0; stall < 6; stall += 1) open.push(await openAfterStall());
+      expect(open).to.deep.equal([0, 0, 1, 1, 1, 1]);
+      expect(sockets().dialed).to.equal(3);
+      await pause(60_000);
+      expect(await openAfterStall()).to.equal(0);
+    }));
+
   it("is not blamed for a later loss once its quota has room", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       await addUsers(await cluster.connect(), 1);
