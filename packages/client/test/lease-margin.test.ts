@@ -80,7 +80,13 @@ describe("the marginPercent of a lease", () => {
       const sentAt = clock.nowMs - (ttlMs * spentPercent) / 100;
       // Timers fire in order however late they are, so this does not depend on the machine's speed.
       const first = await new Promise((resolve) => {
-        const keeper = { renew: () => resolve("tried again"), keepUp: () => {}, revoke: async () => {}, forget: () => {}, dispatcher: { hedge: null } };
+        const keeper = {
+          renew: () => resolve("tried again"),
+          keepUp: () => {},
+          revoke: async () => {},
+          forget: () => {},
+          dispatcher: { hedge: null },
+        };
         const granted = { lease: 1, ttlMs, sentAt, marginPercent };
         new Lease(keeper, granted, () => resolve("lost")).notRenewed();
       });

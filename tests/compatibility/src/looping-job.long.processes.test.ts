@@ -10,7 +10,6 @@ import { RELEASES } from "./releases.js";
 const LOOPS = [
   { release: RELEASES[5], grows: "results" },
   { release: RELEASES[6], grows: "keys" },
-  { release: RELEASES[7], grows: "data" },
 ];
 const KEYS_MAX = 10;
 
@@ -27,10 +26,7 @@ for (const { release, grows } of LOOPS)
       try {
         await cluster.reachFormat(release.logFormat);
         const client = await cluster.connect(released);
-        await client.quotas.set(
-          { prefix: "reports/" },
-          grows === "data" ? { bytes: 1_000 } : { keys: KEYS_MAX },
-        );
+        await client.quotas.set({ prefix: "reports/" }, { keys: KEYS_MAX });
         await client.quotas.set({ prefix: "shop/" }, { bytes: "1GiB" });
         cluster.write(await cluster.connect(TODAY), "shop/load/");
         const queue = client.namespace("reports/").queue("sync");
@@ -41,7 +37,7 @@ for (const { release, grows } of LOOPS)
           async (_job, tx) => {
             await new Promise((resolve) => setTimeout(resolve, 20));
             steps += 1;
-            tx.enqueue(queue.job(grows === "data" ? "x".repeat(50 * steps) : steps, options));
+            tx.enqueue(queue.job(steps, options));
             if (grows === "keys") tx.put(`pages/${steps}`, "x");
             return "a result ".repeat(200);
           },

@@ -13,6 +13,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "a job that waits for room keeps its place in the line",
     ["this.#job.waitForRoom()", "this.#job.giveBack()"],
   ),
+  mutantsIn("queue/worker/job-run.ts", "queue/quota")("F19", "a job waits in its last attempt", [
+    "attempt < stored.attempts",
+    "attempt <= stored.attempts",
+  ]),
+  mutantsIn("queue/worker/job-run.ts", "queue/quota")("F19", "a job waits for room that cannot come", [
+    "message.includes(",
+    "message.startsWith(",
+  ]),
   mutantsIn("queue/worker/held-job.ts", "queue/quota")("F19", "a refused job never slows down", [
     "refusals: refusals + 1",
     "refusals",

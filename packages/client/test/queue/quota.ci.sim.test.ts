@@ -5,7 +5,13 @@ import { expect } from "chai";
 import { warningsOf } from "../support/simulated.js";
 import { LONG, NONE, QUIET, codeOf, onOneNode, reaches } from "./scene.js";
 
-const ONCE = { attempts: 1 };
+const TWICE = { attempts: 2 };
+
+/** Leaves no room under a prefix that could take one key. */
+async function fill(client: Client, prefix: string): Promise<void> {
+  await client.put(`${prefix}taken`, "");
+  await client.quotas.set({ prefix }, { keys: 1 });
+}
 
 /** Adds jobs until the quota of "shop/" refuses one. The first step of each stores `notes` keys, and the second deletes them. */
 async function twoStepBacklog(client: Client, limits: object, notes: number, failures = 0) {
@@ -13,7 +19,7 @@ async function twoStepBacklog(client: Client, limits: object, notes: number, fai
   const queue = client.namespace("shop/").queue<{ order: number; step: number }>("orders");
   let orders = 0;
   while (
-    (await codeOf(() => queue.add({ order: orders, step: 1 }, { attempts: failures + 1 }))) !==
+    (await codeOf(() => queue.add({ order: orders, step: 1 }, { attempts: failures + 2 }))) !==
     "QUOTA_EXCEEDED"
   )
     orders += 1;
@@ -27,7 +33,7 @@ async function twoStepBacklog(client: Client, limits: object, notes: number, fai
         for (let note = 0; note < notes; note += 1)
           if (step === 1) tx.put(`notes/${order}/${note}`, "x".repeat(200));
           else tx.delete(`notes/${order}/${note}`);
-        if (step === 1) tx.enqueue(queue.job({ order, step: 2 }, ONCE));
+        if (step === 1) tx.enqueue(queue.job({ order, step: 2 }, TWICE));
         else seen.finished.add(order);
       },
       { concurrency, onError: (_error, job) => (seen.refusals += Number(job === null)) },
@@ -72,9 +78,9 @@ describe("a job whose step a quota refuses (F19)", () => {
   it(
     "runs soon after its own quota has room, though other jobs keep the worker busy in vain",
     onOneNode(async ({ client, jobs }) => {
-      for (const prefix of ["a/", "b/"]) await client.quotas.set({ prefix }, { keys: 0 });
-      for (let job = 0; job < 10; job += 1) await jobs.add(`a/${job}`, ONCE);
-      await jobs.add("b/0", ONCE);
+      for (const prefix of ["a/", "b/"]) await fill(client, prefix);
+      for (let job = 0; job < 10; job += 1) await jobs.add(`a/${job}`, TWICE);
+      await jobs.add("b/0", TWICE);
       const tried = new Set<unknown>();
       jobs.work(async ({ data }, tx) => {
         tried.add(data);
@@ -91,8 +97,8 @@ describe("a job whose step a quota refuses (F19)", () => {
   it(
     "keeps its attempt if its time limit passes while the commit is on its way",
     onOneNode(async ({ client, cluster, jobs }) => {
-      await client.quotas.set({ prefix: "full/" }, { keys: 0 });
-      await jobs.add("", ONCE);
+      await fill(client, "full/");
+      await jobs.add("", TWICE);
       const errors: unknown[] = [];
       const worker = jobs.work(
         (_job, tx) => {
@@ -114,8 +120,8 @@ describe("a job whose step a quota refuses (F19)", () => {
     "waits with a warning, runs ever more rarely, keeps its attempt, and goes on once the quota is raised",
     onOneNode(async ({ client, cluster, jobs }) => {
       const warnings = warningsOf(cluster);
-      await client.quotas.set({ prefix: "full/" }, { keys: 0 });
-      for (let job = 0; job < 10; job += 1) await jobs.add(`full/${job}`, ONCE);
+      await fill(client, "full/");
+      for (let job = 0; job < 10; job += 1) await jobs.add(`full/${job}`, TWICE);
       const attempts: number[] = [];
       const worker = jobs.work(({ attempt, data }, tx) => {
         attempts.push(attempt);
@@ -124,22 +130,22 @@ describe("a job whose step a quota refuses (F19)", () => {
       await pause(10_000);
       expect(attempts.length).to.be.within(20, 30);
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.match(/the job \S+ waits, because the prefix "full\/" has a quota of 0 keys/);
-      await jobs.add("free", ONCE);
+      expect(warnings[0]).to.match(/the job \S+ waits, because the prefix "full\/" has a quota of 1 keys/);
+      await jobs.add("free", TWICE);
       await until("another job has passed them", () => client.get("free"));
       await client.quotas.remove({ prefix: "full/" });
       await pause(16_500);
       await reaches(jobs);
       await worker.close();
-      expect([await client.count({ prefix: "full/" }), [...new Set(attempts)]]).to.deep.equal([10, [1]]);
+      expect([await client.count({ prefix: "full/" }), [...new Set(attempts)]]).to.deep.equal([11, [1]]);
     }),
   );
 
   it(
     "doubles its delay up to a minute",
     onOneNode(async ({ client, jobs }) => {
-      await client.quotas.set({ prefix: "full/" }, { keys: 0 });
-      await jobs.add("", ONCE);
+      await fill(client, "full/");
+      await jobs.add("", TWICE);
       let refusals = 0;
       jobs.work((_job, tx) => tx.put("full/key", ""), { onError: () => (refusals += 1) });
       await pause(245_000);
@@ -148,22 +154,48 @@ describe("a job whose step a quota refuses (F19)", () => {
     }),
   );
 
+  for (const { why, attempts, keys } of [
+    { why: "it has no attempt left", attempts: 1, keys: ["full/a"] },
+    { why: "its step would not fit an empty prefix", attempts: 3, keys: ["full/a", "full/b"] },
+    {
+      why: "its step would never fit the second of two full prefixes",
+      attempts: 3,
+      keys: ["full/a", "more/a", "more/b"],
+    },
+  ])
+    it(
+      `fails the attempt if ${why}`,
+      onOneNode(async ({ client, jobs }) => {
+        for (const prefix of ["full/", "more/"]) await fill(client, prefix);
+        await jobs.add("", { attempts, backoffMs: 10 });
+        const codes: unknown[] = [];
+        jobs.work((_job, tx) => keys.forEach((key) => tx.put(key, "")), {
+          onError: (error) => codes.push((error as RaftKvError).code),
+        });
+        await reaches(jobs, { dead: 1 });
+        expect(codes).to.deep.equal(Array.from({ length: attempts }, () => "QUOTA_EXCEEDED"));
+      }),
+    );
+
   it(
-    "cannot carry growing data beyond twice the quota, and does not hold up its worker's close",
-    onOneNode(async ({ client, jobs }) => {
-      await client.quotas.set({ prefix: "queues/" }, { bytes: 3_000 });
-      for (let job = 0; job < 10; job += 1) await jobs.add("", ONCE);
-      const worker = jobs.work(
-        ({ data }, tx) => tx.enqueue(jobs.job(String(data) + "x".repeat(200), ONCE)),
-        QUIET,
+    "stops a loop that fetches a page in one step and stores it in the next, and does not hold up its worker's close",
+    onOneNode(async ({ client }) => {
+      await client.quotas.set({ prefix: "shop/" }, { bytes: 10_000 });
+      const queue = client.namespace("shop/").queue<string>("pages");
+      await queue.add("");
+      let pages = 0;
+      let isRefused = false;
+      const worker = queue.work(
+        ({ data }, tx) => {
+          if (data !== "") tx.put(`pages/${(pages += 1)}`, data.slice(0, 3_000));
+          tx.enqueue(queue.job(data === "" ? "x".repeat(4_000) : ""));
+        },
+        { onError: () => (isRefused = true) },
       );
-      await pause(10_000);
+      await until("the loop is refused or has run away", () => isRefused || pages > 20);
       await worker.close();
-      const { entries } = await client.getRange({ prefix: "queues/jobs/v1/due/" });
-      const sizes = entries.map((kv) => kv.key.length + String(kv.text().split("\n")[1]).length);
-      expect(sizes.reduce((sum, size) => sum + size)).to.be.within(5_800, 6_000);
-      const { delayed, waiting } = await jobs.counts();
-      expect(delayed + waiting).to.equal(10);
+      expect(await client.count({ prefix: "shop/pages/" })).to.equal(6);
+      expect(await queue.counts()).to.deep.equal({ ...NONE, delayed: 1 });
     }),
   );
 

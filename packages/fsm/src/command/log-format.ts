@@ -25,8 +25,11 @@ import { NewerFormatError } from "../errors.js";
  * - 11: the change described at `SUCCESSORS_FORMAT`.
  * - 12: the change described at `LOOPS_FORMAT`.
  * - 13: the change described at `STEPS_FORMAT`.
+ * - 14: the changes described at `OVERDRAFT_FORMAT`.
  */
-export const LOG_FORMAT = 13;
+export const LOG_FORMAT = 14;
+/** Always admits a step that only replaces its job, and says in a refusal if the entry can never fit its quota (F19). */
+export const OVERDRAFT_FORMAT = 14;
 /** Admits a job's step if it does not grow a prefix, or leaves it within twice its quota (F19). */
 export const STEPS_FORMAT = 13;
 /** Lets an entry that enqueues a job add to a prefix only if the result fits its quota, whatever the queue frees (F19). */

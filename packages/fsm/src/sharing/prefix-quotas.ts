@@ -1,11 +1,4 @@
-// The rule (F19): a job's step is admitted if it does not grow the prefix, or leaves it within twice its quota. Any other
-// write that grows the prefix must leave it within the quota itself.
-//
-// - Queue metadata is not counted for a step: adding it never blocks a retry, and deleting it frees no quota. It consists
-//   of claims, ids, delays, and the errors of jobs that will run again.
-// - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
-//   counts. A worker can thus always claim a job, keep its result or bury it.
-//
+// Counts what each prefix with a quota holds, and refuses the entries that break the rule in quota-rule.ts (F19).
 // A key counts for every prefix that it begins with, and its bytes are those of the key and of its current value.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
 import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
@@ -16,62 +9,18 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import { STEPS_FORMAT } from "../command/log-format.js";
+import { OVERDRAFT_FORMAT, STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { PrefixTree } from "./prefix-tree.js";
 import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
-import type { Figures } from "./quota-limits.js";
+import { Effect } from "./quota-rule.js";
+import type { PrefixUse } from "./quota-rule.js";
 import { LegacyEffect } from "./released-quota-rules.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
 /** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
-/** These are the keys of a queue's stored format. A job's record is under `due/` until the job is done or dead. */
-const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:(due|payload|dead|result)\/|time\0|(?:claim|claimed|claimer|control|cron|delay|job|progress|quota|rate)\/)/;
-
-/** Adds up what one entry does to one prefix, and applies the rule. */
-class Effect {
-  readonly net = new Use();
-  readonly #withoutMetadata = new Use();
-  readonly #withoutQueueGrowth = new Use();
-  /** A step ends an attempt, so it deletes or rewrites a record under `due/`. */
-  #isStep = false;
-  #enqueues = false;
-
-  add(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
-    const [before, after] = [batch?.sizeOf(key) ?? null, value && key.length + value.length];
-    const queueKey = QUEUE_KEY.exec(nameOf(key));
-    const part = queueKey?.[1];
-    this.net.change(before, after);
-    if (queueKey === null || (after ?? 0) < (before ?? 0)) this.#withoutQueueGrowth.change(before, after);
-    if (part === "due") {
-      this.#withoutMetadata.change(jobSize(key, batch?.get(key)?.value), jobSize(key, value));
-      this.#isStep ||= before !== null;
-      this.#enqueues ||= before === null && after !== null;
-    } else if (part === "payload") {
-      // Only the value counts, because a job that fails may have to move its data here.
-      this.#withoutMetadata.bytes += (after ?? key.length) - (before ?? key.length);
-    } else if (queueKey === null || part !== undefined) this.#withoutMetadata.change(before, after);
-  }
-
-  /** The figure may lack metadata of older log formats (see `beginMetadata`), so deleting that could take it below 0. */
-  metadataAfter({ queueMetadata }: PrefixQuota, limit: keyof Figures): number {
-    return Math.max(0, queueMetadata[limit] + this.net[limit] - this.#withoutMetadata[limit]);
-  }
-
-  exceeds(quota: PrefixQuota, limit: keyof Figures, max: number): boolean {
-    const [net, queueMetadata] = [this.net[limit], this.metadataAfter(quota, limit)];
-    const growth = this.#enqueues ? net - (queueMetadata - quota.queueMetadata[limit]) : this.#withoutQueueGrowth[limit];
-    return growth > 0 && (this.#isStep ? quota[limit] + net - queueMetadata > 2 * max : quota[limit] + net > max);
-  }
-}
-
-/** A record has a line of metadata, and then the job's data. */
-function jobSize(key: Uint8Array, record: Uint8Array | null | undefined): number | null {
-  return record ? key.length + record.length - (record.indexOf(0x0a) + 1) : null;
-}
 
 /** One more page of the keys that a prefix holds already, and the first key after it, or null if it is the last. */
 export interface Count {
@@ -79,10 +28,8 @@ export interface Count {
   readonly uncounted: Uint8Array | null;
 }
 
-interface PrefixQuota extends Figures {
+interface PrefixQuota extends PrefixUse {
   readonly name: string;
-  /** The part of the figures that is queue metadata. */
-  readonly queueMetadata: Figures;
   limits: QuotaFigures;
   /** The keys from here on are not in the figures. It is null once all are. */
   uncounted: Uint8Array | null;
@@ -133,12 +80,15 @@ export class PrefixQuotas {
   /** Must be called in the event-loop turn in which an entry takes effect. */
   settle(): void {
     if (this.#unsettled.size === 0) return;
-    for (const [quota, effect] of this.#unsettled)
+    const format = this.#logFormat();
+    for (const [quota, effect] of this.#unsettled) {
       for (const limit of QUOTA_LIMITS.prefix) {
         quota[limit] += effect.net[limit];
-        if (this.#logFormat() < STEPS_FORMAT) continue;
+        if (format < STEPS_FORMAT) continue;
         quota.queueMetadata[limit] = Math.min(quota[limit], effect.metadataAfter(quota, limit));
       }
+      if (format >= OVERDRAFT_FORMAT) effect.settleOverdraft(quota, quota.limits.bytes ?? Infinity);
+    }
     this.#unsettled.clear();
   }
 
@@ -153,7 +103,7 @@ export class PrefixQuotas {
     if (this.#byName.size === 0) return null;
     const effects: Effects = new Map();
     this.#plan(effects, [key, value], batch);
-    return refusalOf(effects);
+    return refusalOf(effects, this.#logFormat());
   }
 
   /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
@@ -161,7 +111,7 @@ export class PrefixQuotas {
     if (this.#byName.size === 0) return null;
     const effects: Effects = new Map();
     for (const write of writes) yield this.#plan(effects, write, batch);
-    return refusalOf(effects);
+    return refusalOf(effects, this.#logFormat());
   }
 
   /** Counts the next page of the keys that a prefix holds already. No entry may be applied in the meantime. */
@@ -184,14 +134,7 @@ export class PrefixQuotas {
   change(change: QuotaChange, count: Count | null): CommandResult {
     const name = nameOf(change.name);
     const existed = this.#byName.has(name);
-    const quota = this.#byName.get(name) ?? {
-      name,
-      keys: 0,
-      bytes: 0,
-      queueMetadata: new Use(),
-      limits: {},
-      uncounted: null,
-    };
+    const quota = this.#byName.get(name) ?? { ...nothingUsed(), name, limits: {}, uncounted: null };
     const limits = changedLimits(quota.limits, change.limits);
     if (limits === null) this.#remove(name);
     else if (!existed && this.size >= PREFIX_QUOTAS_MAX)
@@ -213,25 +156,36 @@ export class PrefixQuotas {
     if (this.#logFormat() < STEPS_FORMAT) return;
     for (const { queueMetadata } of this.#byName.values())
       for (const limit of QUOTA_LIMITS.prefix) writer.varint(queueMetadata[limit]);
+    if (this.#logFormat() < OVERDRAFT_FORMAT) return;
+    for (const { jobBytes, overdraftBytes } of this.#byName.values()) {
+      writer.varint(jobBytes);
+      writer.varint(overdraftBytes);
+    }
   }
 
   read(reader: ByteReader): void {
     reader.list(() => {
       const name = readName(reader);
       const limits = changedLimits({}, readLimits(reader, "prefix")) ?? {};
-      const [keys, bytes, from] = [reader.varint(), reader.varint(), Uint8Array.from(reader.blob())];
-      this.#add({ name, limits, keys, bytes, queueMetadata: new Use(), uncounted: from.length === 0 ? null : from });
+      const keys = reader.varint();
+      const bytes = reader.varint();
+      const from = Uint8Array.from(reader.blob());
+      this.#add({ ...nothingUsed(), name, limits, keys, bytes, uncounted: from.length === 0 ? null : from });
     });
     if (reader.isAtEnd) return;
     for (const { queueMetadata } of this.#byName.values())
       for (const limit of QUOTA_LIMITS.prefix) queueMetadata[limit] = reader.varint();
+    if (reader.isAtEnd) return;
+    for (const quota of this.#byName.values()) {
+      quota.jobBytes = reader.varint();
+      quota.overdraftBytes = reader.varint();
+    }
   }
 
   #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
     const format = this.#logFormat();
     for (const quota of this.#tree.along(key)) {
-      const effect =
-        effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new LegacyEffect(format));
+      const effect = effects.get(quota) ?? (format >= STEPS_FORMAT ? new Effect() : new LegacyEffect(format));
       effects.set(quota, effect);
       effect.add(key, value, batch);
     }
@@ -249,12 +203,22 @@ export class PrefixQuotas {
   }
 }
 
-/** Of several quotas that refuse an entry, the lowest is named. */
-function refusalOf(effects: Effects): Refused | null {
+function nothingUsed(): PrefixUse {
+  return { keys: 0, bytes: 0, queueMetadata: new Use(), jobBytes: 0, overdraftBytes: 0 };
+}
+
+/** Of several quotas that refuse an entry, the lowest that it can never fit is named, or else the lowest. */
+function refusalOf(effects: Effects, logFormat: number): Refused | null {
+  let lowest: Refused | null = null;
   for (const [quota, effect] of [...effects].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
     for (const limit of QUOTA_LIMITS.prefix) {
       const max = quota.limits[limit] ?? Infinity;
-      if (effect.exceeds(quota, limit, max)) return overQuota(quota.name, limit, max, quota[limit]);
+      if (!effect.exceeds(quota, limit, max, logFormat)) continue;
+      const refusal = overQuota(quota.name, limit, max, quota[limit]);
+      // Sessions keep refusals, so those of older log formats must not gain a fact (F1).
+      if (logFormat >= OVERDRAFT_FORMAT && effect instanceof Effect && effect.neverFits(limit, max))
+        return { ...refusal, facts: { ...refusal.facts, neverFits: 1 } };
+      lowest ??= refusal;
     }
-  return null;
+  return lowest;
 }

@@ -1,5 +1,5 @@
 // How log formats 10 to 12 judge an entry under a prefix's quota. Their entries must replay as they first did (F1), so
-// nothing here may change. prefix-quotas.ts has today's rule.
+// nothing here may change. quota-rule.ts has today's rule.
 import type { MutationBatch } from "@raftkv/store";
 import { nameOf } from "../bytes/bytes.js";
 import { LOOPS_FORMAT, SUCCESSORS_FORMAT } from "../command/log-format.js";

@@ -4,6 +4,7 @@ import { FORMAT_6_MUTANTS } from "./format-6.js";
 import { PAST_MUTANTS } from "./past.js";
 import { USERS_MUTANTS } from "./users.js";
 
+const ofRule = mutantsIn("sharing/quota-rule.ts", "sharing/sharing");
 const ofQuotas = mutantsIn("sharing/prefix-quotas.ts", "sharing/sharing");
 
 /** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
@@ -11,9 +12,25 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,
   ...PAST_MUTANTS,
-  ofQuotas("F19", "a job's metadata pays for a loop's step", ["net - (queueMetadata - quota.queueMetadata[limit])", "net"]),
-  ofQuotas("F19", "the errors of a backlog block its steps", ["net - queueMetadata > 2 * max", "net > 2 * max"]),
-  ofQuotas("F19", "any write may fill twice the quota", ["+ net > max)", "+ net > 2 * max)"]),
+  ofRule("F19", "a job's metadata pays for a loop's step", [
+    "net - (metadata - use.queueMetadata[limit])",
+    "net",
+  ]),
+  ofRule("F19", "the errors of a backlog block its steps", ["net - metadata - overdraft", "net - overdraft"]),
+  ofRule("F19", "any write may fill twice the quota", ["+ net > max;", "+ net > 2 * max;"]),
+  ofRule("F19", "a larger successor is refused", ["if (this.#onlyReplaces(limit)) return false;", ""]),
+  ofRule("F19", "an overdraft pays for a loop's keys", ["growth + repaid", "growth + 0 * repaid"]),
+  ofRule("F19", "an overdraft blocks the next steps", ["- overdraft > 2", "> 2"]),
+  ofRule("F19", "an overdraft covers any number of jobs", [
+    "key.length - key.lastIndexOf",
+    "0 * key.lastIndexOf",
+  ]),
+  ofRule("F19", "a large result blocks a last step", ["+ growth <= max", "+ net <= max"]),
+  ofRule("F1", "log format 13 admits any successor", [">= OVERDRAFT_FORMAT", ">= OVERDRAFT_FORMAT - 1"]),
+  ofQuotas("F19", "a restart forgets the overdraft", [
+    "overdraftBytes = reader",
+    "overdraftBytes = 0 * reader",
+  ]),
   ofQuotas("F19", "a restart forgets the metadata", [
     "queueMetadata[limit] = reader.varint()",
     "queueMetadata[limit] = 0 * reader.varint()",
@@ -22,7 +39,10 @@ export const MUTANTS: readonly Mutant[] = [
     "Math.max(0, quota[limit] - (",
     "0 * Math.max(0, quota[limit] - (",
   ]),
-  ofQuotas("F19", "deleted data stays among the metadata", ["Math.min(quota[limit], ", "Math.min(Infinity, "]),
+  ofQuotas("F19", "deleted data stays among the metadata", [
+    "Math.min(quota[limit], ",
+    "Math.min(Infinity, ",
+  ]),
   ofQuotas("F1", "an entry of log format 12 is judged by today's rule", [
     "format >= STEPS_FORMAT",
     "format >= STEPS_FORMAT - 1",

@@ -169,8 +169,8 @@ describe("a shared cluster", () => {
   describe("whose prefix holds a job that has failed once (F19)", () => {
     const Q = "a/queues/q/v1/";
     const text = (length: number): string => "v".repeat(length);
-    const record = (key: string, notes: number, data: number) =>
-      put(Q + key, `${text(notes)}\n${text(data)}`);
+    const record = (key: string, metadata: number, data: number) =>
+      put(Q + key, `${text(metadata)}\n${text(data)}`);
     const [end, next, page] = [del(`${Q}due/0`), record("due/1", 60, 100), put("a/page", text(50))];
     const STORED = [
       record("due/0", 500, 100),
@@ -195,7 +195,7 @@ describe("a shared cluster", () => {
       expect(outcomes).to.deep.equal(["QUOTA_EXCEEDED", "txn", "QUOTA_EXCEEDED", "txn"]);
     });
 
-    it("admits, however full it is, a queue's notes and a step that does not grow it", async () => {
+    it("admits, however full it is, a queue's metadata and a step that does not grow it", async () => {
       const admitted = {
         "a claim": [put(`${Q}claim/1`, text(50))],
         "a failed attempt": [end, record("due/1", 2_000, 100), put(`${Q}job/1`, "")],
@@ -207,7 +207,12 @@ describe("a shared cluster", () => {
         "a burial that moves its data": [end, record("dead/0", 60, 0), put(`${Q}payload/1`, text(100))],
         "a burial": [end, record("dead/0", 2_000, 100), put(`${Q}job/1`, "")],
         "a last step that keeps its result": [end, record("result/0", 2_000, 100)],
-        "a last step in the room of the job's notes": [end, del(`${Q}job/0`), page, put("a/more", text(600))],
+        "a last step in the room of the job's metadata": [
+          end,
+          del(`${Q}job/0`),
+          page,
+          put("a/more", text(600)),
+        ],
         "a step that replaces a key": [end, next, page, del("a/old")],
         "a step that writes to another prefix": [end, next, put("b/page", "")],
       };
@@ -217,7 +222,7 @@ describe("a shared cluster", () => {
       expect(await outcomeOf([end, record("due/1", 60, 40), page], { bytes: 1 })).to.equal("txn");
     });
 
-    it("refuses a loop beyond twice the quota, even if the notes that it frees would pay for its step", async () => {
+    it("refuses a loop beyond twice the quota, even if the metadata that it frees would pay for its step", async () => {
       const refused = {
         "a key of its own": [page],
         "a kept result": [record("result/0", 60, 0)],
@@ -227,16 +232,68 @@ describe("a shared cluster", () => {
       for (const limits of [{ keys: 1 }, { bytes: 1 }])
         for (const [name, writes] of Object.entries(refused))
           expect(await outcomeOf([...step, ...writes], limits), name).to.equal("QUOTA_EXCEEDED");
+    });
+
+    it("admits, however full it is, a larger successor", async () => {
       for (const larger of [
         [record("due/1", 60, 101)],
         [record("due/1", 60, 0), put(`${Q}payload/1`, text(101))],
       ])
-        expect(await outcomeOf([end, ...larger], { bytes: 1 })).to.equal("QUOTA_EXCEEDED");
+        expect(await outcomeOf([end, ...larger], { bytes: 1 })).to.equal("txn");
     });
 
     it("buries a job whatever the quota of the dead jobs is", async () => {
       await quota("prefix", `${Q}dead/`, { keys: 0 });
       expect(await outcomeOf([end, record("dead/0", 60, 100)], { keys: 9 })).to.equal("txn");
+    });
+  });
+
+  describe("whose jobs outgrow a quota of 500 bytes (F19)", () => {
+    const due = (number: number): string => `a/queues/q/v1/due/${number}`;
+    const job = (number: number, size: number) => put(due(number), `\n${"v".repeat(size)}`);
+    const page = (number: number, size: number) => put(`a/${number}`, "v".repeat(size));
+    const step = (ended: number, ...writes: Parameters<typeof txn>[1]) =>
+      log.apply(txn([], [del(due(ended)), ...writes]));
+    async function begin(logFormat: number, size = 0): Promise<void> {
+      await raise(logFormat);
+      await log.apply(txn([], [job(100, size), job(900, size)]));
+      await quota("prefix", "a/", { bytes: 500 });
+    }
+
+    it("refuses a larger successor in log format 13, with the facts of that format (F1)", async () => {
+      await begin(13);
+      expect(await step(100, job(101, 5_000))).to.deep.include({ facts: { bytes: 500, used: 44 } });
+    });
+
+    it("lets other steps fill twice the quota beside the overdraft, also after a restart", async () => {
+      await begin(LOG_FORMAT);
+      await step(100, job(101, 5_000));
+      await step(900, job(901, 5_000));
+      await log.restart();
+      expect(outcome(await step(101, job(102, 5_000), page(1, 900)))).to.equal("txn");
+      expect(outcome(await step(901, job(902, 0), page(2, 900)))).to.equal("QUOTA_EXCEEDED");
+    });
+
+    it("lets a job's data pay for a key if it is no overdraft", async () => {
+      await begin(LOG_FORMAT, 5_000);
+      expect(outcome(await step(100, job(101, 0), page(1, 4_000)))).to.equal("txn");
+    });
+
+    it("stops a loop whose jobs grow and multiply by turns", async () => {
+      await begin(LOG_FORMAT);
+      let rounds = 0;
+      for (; rounds < 300; rounds += 1) {
+        await step(100, job(101, 5_000));
+        if ((await step(101, job(100, 0), job(1e15 + rounds, 0))).kind === "refused") break;
+      }
+      expect(rounds).to.be.within(20, 60);
+    });
+
+    it("admits a last step whose key fits the quota, however large its result is", async () => {
+      await begin(LOG_FORMAT);
+      const result = put("a/queues/q/v1/result/1", "v".repeat(5_000));
+      expect(await step(100, result, page(1, 490))).to.deep.include({ facts: { bytes: 500, used: 44 } });
+      expect(outcome(await step(100, result, page(1, 400)))).to.equal("txn");
     });
   });
 
@@ -292,7 +349,7 @@ describe("a shared cluster", () => {
       expect(await loop()).to.equal(5);
     });
 
-    it("takes the data beyond a quota at that switch for notes only until it is deleted (F1)", async () => {
+    it("takes the data beyond a quota at that switch for metadata only until it is deleted (F1)", async () => {
       await upgrade(put("a/old", "v".repeat(5_000)));
       await log.apply(del("a/old"));
       await log.apply(txn([], [job(10), job(20), job(30)]));

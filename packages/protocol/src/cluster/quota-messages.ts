@@ -19,6 +19,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   sessions: "closing its clients frees them",
 };
 
+/** A refusal has no free field on the wire, so workers match these words, and they must never change (F19). */
+export const NEVER_FITS = ". It would not even fit an empty prefix";
+
 /** @param name the user's name or the prefix, with one character for each byte. */
 export function quotaMessage(name: string, limit: QuotaLimit, max: number, used: number): string {
   const scope = limit === "keys" || limit === "bytes" ? "prefix" : "user";
@@ -32,8 +35,10 @@ export function sharingMessage({ code, facts, key = new Uint8Array() }: Refused)
   const limit = Object.values(QUOTA_LIMITS)
     .flat()
     .find((one) => one === fact);
-  if (code === "QUOTA_EXCEEDED" && limit !== undefined)
-    return quotaMessage(Buffer.from(key).toString("latin1"), limit, max, facts["used"] ?? 0);
+  if (code === "QUOTA_EXCEEDED" && limit !== undefined) {
+    const message = quotaMessage(Buffer.from(key).toString("latin1"), limit, max, facts["used"] ?? 0);
+    return "neverFits" in facts ? message + NEVER_FITS : message;
+  }
   const things = fact.replace(/Max$/, "");
   const remedy = REMEDIES[things];
   if (remedy === undefined) return null;

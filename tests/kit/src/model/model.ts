@@ -280,7 +280,7 @@ export class Model {
       case "backupNote":
         return { kind: "upkeep", deleted: 0 };
       case "quotaChange":
-        return this.#sharing.change(command.change);
+        return this.#sharing.change(command.change, this.keys, this.settings.logFormat);
       case "authChange":
         throw new Error("users have a model of their own, in auth/plain-model.ts");
       case "alarm": {

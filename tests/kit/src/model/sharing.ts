@@ -27,12 +27,20 @@ export class ModelSharing {
   readonly #quotas = { user: new Map<string, Limits>(), prefix: new Map<string, Limits>() };
   /** The metadata of older log formats that counts as data. A negative figure is data that counts as metadata. */
   readonly #oldMetadata = new Map<string, Use>();
+  /** The bytes of each prefix's jobs that are known since log format 14, and the part that a step is not charged for. */
+  readonly #jobs = new Map<string, { bytes: number; overdraft: number }>();
 
-  change({ limits, name, scope }: Change): CommandResult {
+  change({ limits, name, scope }: Change, keys: ModelKeys, logFormat: number): CommandResult {
     const quotas = this.#quotas[scope];
     const before = quotas.get(nameOf(name));
     const after = Object.entries({ ...before, ...limits }).filter(([, figure]) => figure !== null);
-    if (scope === "prefix" && before === undefined) this.#oldMetadata.delete(nameOf(name));
+    if (scope === "prefix" && before === undefined) {
+      this.#oldMetadata.delete(nameOf(name));
+      this.#jobs.set(nameOf(name), {
+        bytes: logFormat < 14 ? 0 : jobBytesOf(nameOf(name), keys),
+        overdraft: 0,
+      });
+    }
     if (after.length === 0) quotas.delete(nameOf(name));
     else quotas.set(nameOf(name), Object.fromEntries(after) as Limits);
     return { kind: "quotaChange", existed: before !== undefined, isCounted: true };
@@ -71,34 +79,73 @@ export class ModelSharing {
       refuse(kind === "streams" ? "TOO_LARGE" : "OVERLOADED", { [`${kind}Max`]: limit });
   }
 
-  /** No prefix has grown to more than its quota, or to more than twice that in a job's step. */
+  /** No prefix has grown to more than its quota, or to more than twice that in a step that does more than replace its job. */
   demandWithinQuotas(before: ModelKeys, after: ModelKeys, logFormat: number): void {
     const prefixes = [...this.#quotas.prefix.keys()].sort();
     if (logFormat < 13) return this.#demandAsReleased(prefixes, before, after, logFormat);
-    const oldMetadata = prefixes.map((prefix) => {
-      const [dueBefore, dueAfter] = [dueIn(prefix, before), dueIn(prefix, after)];
-      const isStep = dueBefore.some(({ key, modRevision }) => after.get(key)?.modRevision !== modRevision);
-      const enqueues = dueAfter.some(({ key }) => before.get(key) === null);
-      const [used, wanted] = [useOf(prefix, before), useOf(prefix, after)];
-      const [metadataBefore, metadataAfter] = [metadataOf(prefix, before), metadataOf(prefix, after)];
-      const old = { keys: 0, bytes: 0, ...this.#oldMetadata.get(prefix) };
-      for (const limit of ["keys", "bytes"] as const) {
-        const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
-        const dataBefore = used[limit] - metadataBefore[limit] + old[limit];
-        old[limit] = Math.min(old[limit], metadataAfter[limit]);
-        const dataAfter = wanted[limit] - metadataAfter[limit] + old[limit];
-        old[limit] -= Math.min(0, dataAfter);
-        if (isStep ? dataAfter <= 2 * quota : wanted[limit] <= quota) continue;
-        if (
-          enqueues
-            ? dataAfter > dataBefore
-            : useOf(prefix, withoutQueueGrowth(before, after))[limit] > used[limit]
-        )
-          refuseAtQuota(prefix, { [limit]: quota, used: used[limit] });
+    const verdicts = prefixes.map((prefix) => this.#judge(prefix, before, after, logFormat));
+    const refusals = verdicts.flatMap((verdict) => verdict.refusals);
+    const refusal = refusals.find(({ facts }) => "neverFits" in facts) ?? refusals[0];
+    if (refusal !== undefined) refuseAtQuota(refusal.prefix, refusal.facts);
+    for (const { keep } of verdicts) keep();
+  }
+
+  /** Returns the limits of one prefix that an entry breaks, and a function that records the entry if none is broken. */
+  #judge(prefix: string, before: ModelKeys, after: ModelKeys, logFormat: number) {
+    const isChanged = (key: Uint8Array) => after.get(key)?.modRevision !== before.get(key)?.modRevision;
+    const isStep = dueIn(prefix, before).some(({ key }) => isChanged(key));
+    const enqueues = dueIn(prefix, after).some(({ key }) => before.get(key) === null);
+    const rise = (limit: keyof Use, ...parts: (string | null)[]): number => {
+      const counts = (key: Uint8Array) => parts.includes(partOf(key));
+      return useOf(prefix, after, counts)[limit] - useOf(prefix, before, counts)[limit];
+    };
+    const addsJob = rise("keys", "due") > 0 || rise("keys", "due", "dead", "result") > 0;
+    const written = after.copy();
+    for (const { key } of after.all()) if (!isChanged(key)) written.delete(key);
+    const used = useOf(prefix, before);
+    const wanted = useOf(prefix, after);
+    const metadataBefore = metadataOf(prefix, before);
+    const metadataAfter = metadataOf(prefix, after);
+    const old = { keys: 0, bytes: 0, ...this.#oldMetadata.get(prefix) };
+    const jobs = { bytes: 0, overdraft: 0, ...this.#jobs.get(prefix) };
+    const refusals: { prefix: string; facts: Limits }[] = [];
+    for (const limit of ["keys", "bytes"] as const) {
+      const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
+      const onlyReplaces = logFormat >= 14 && isStep && !addsJob && rise(limit, null) <= 0;
+      let dataBefore = used[limit] - metadataBefore[limit] + old[limit];
+      old[limit] = Math.min(old[limit], metadataAfter[limit]);
+      let dataAfter = wanted[limit] - metadataAfter[limit] + old[limit];
+      old[limit] -= Math.min(0, dataAfter);
+      if (logFormat >= 14 && limit === "bytes") {
+        const { overdraft } = jobs;
+        const jobGrowth = jobBytesOf(prefix, after) - jobBytesOf(prefix, before);
+        const grows = wanted.bytes - metadataAfter.bytes > used.bytes - metadataBefore.bytes;
+        jobs.bytes = Math.max(0, jobs.bytes + jobGrowth);
+        if (jobGrowth !== 0 && dataAfter <= quota) jobs.overdraft = 0;
+        else if (!onlyReplaces || !grows || jobGrowth <= 0) jobs.overdraft = Math.min(overdraft, jobs.bytes);
+        else if (overdraft > 0) jobs.overdraft += jobGrowth;
+        else if (dataAfter > 2 * quota) jobs.overdraft = jobs.bytes;
+        if (isStep) {
+          dataBefore -= overdraft;
+          dataAfter -= jobs.overdraft;
+        }
       }
-      return [prefix, old] as const;
-    });
-    for (const [prefix, old] of oldMetadata) this.#oldMetadata.set(prefix, old);
+      if (onlyReplaces || (isStep ? dataAfter <= 2 * quota : wanted[limit] <= quota)) continue;
+      const growth = enqueues
+        ? dataAfter - dataBefore
+        : useOf(prefix, withoutQueueGrowth(before, after))[limit] - used[limit];
+      const isLastStep = isStep && !enqueues;
+      if (growth <= 0 || (logFormat >= 14 && isLastStep && used[limit] + growth <= quota)) continue;
+      const alone = useOf(prefix, written)[limit] - metadataOf(prefix, written)[limit];
+      const couldFit = alone <= (isStep ? 2 * quota : quota) || (isLastStep && growth <= quota);
+      const mark = logFormat >= 14 && !couldFit ? { neverFits: 1 } : null;
+      refusals.push({ prefix, facts: { [limit]: quota, used: used[limit], ...mark } });
+    }
+    const keep = (): void => {
+      this.#oldMetadata.set(prefix, old);
+      this.#jobs.set(prefix, jobs);
+    };
+    return { refusals, keep };
   }
 
   /** In the log formats up to 12, a queue's own keys count as if they had not grown, unless a job is added. */
@@ -187,6 +234,17 @@ function metadataOf(prefix: string, keys: ModelKeys): Use {
     if (partOf(key) === "due") metadata.bytes += /^[^\n]*\n/.exec(nameOf(value))?.[0].length ?? 0;
   }
   return metadata;
+}
+
+/** Adds up the payloads, and each waiting job's data and its key up to the last slash. */
+function jobBytesOf(prefix: string, keys: ModelKeys): number {
+  let bytes = 0;
+  for (const { key, value } of keys.all().filter((one) => nameOf(one.key).startsWith(prefix))) {
+    if (partOf(key) === "payload") bytes += value.length;
+    if (partOf(key) === "due")
+      bytes += nameOf(key).lastIndexOf("/") + nameOf(value).replace(/^[^\n]*\n/, "").length;
+  }
+  return bytes;
 }
 
 /** Says which figures an entry raises with data outside the queues or with further jobs, or null if it enqueues nothing. */

@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { NEVER_FITS } from "@raftkv/protocol/internal";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import { invalid } from "../../base/invalid.js";
@@ -245,10 +246,16 @@ export class JobRun implements Controls {
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
     } catch (error) {
-      if (error instanceof RaftKvError && error.code === "QUOTA_EXCEEDED") return this.#waitForRoom(error);
+      if (error instanceof RaftKvError && this.#mayWaitAfter(error)) return this.#waitForRoom(error);
       this.#applyInterruptions();
       throw error;
     }
+  }
+
+  /** Waiting runs the handler again, so the job needs an attempt left, and a step for which there can be room (F19). */
+  #mayWaitAfter({ code, message }: RaftKvError): boolean {
+    const { attempt, stored } = this.#job;
+    return code === "QUOTA_EXCEEDED" && attempt < stored.attempts && !message.includes(NEVER_FITS);
   }
 
   /** Postpones the job, which so goes behind those that may free the room, and keeps its attempt (F19). */
