@@ -65,8 +65,8 @@ export function removeOutdatedDeclarations(folder) {
   const record = join(to, ".tsbuildinfo");
   const declaredMs = statSync(record, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity;
   if (sourcesIn(from).every((name) => statSync(join(from, name)).mtimeMs <= declaredMs)) return;
-  rmSync(record, { force: true });
-  for (const name of namesIn(to)) if (/\.d\.ts(?:\.map)?$/.test(name)) rmSync(join(to, name));
+  // The Raft core has a record of its own, and the compiler writes no declaration again that a record lists.
+  for (const name of namesIn(to)) if (/\.(?:d\.ts(?:\.map)?|tsbuildinfo)$/.test(name)) rmSync(join(to, name));
 }
 
 /** Prints the syntax errors of `stripTypes` for each folder, and resolves with an exit code. */
