@@ -4,7 +4,7 @@
 // answers confirm the leadership for many reads at once. There are three queues:
 // - `waiting` has the local reads, which a valid lease grants without a round;
 // - `waitingForMajority` has the local reads that must not rely on the lease;
-// - `waitingRemote` has each follower's latest request.
+// - `waitingRemote` has each follower's latest request, which needs no round if the two servers are a majority.
 //
 // On a follower, a read moves from `followerReads.waiting` to `asked` when a request for it goes to the leader. The
 // follower numbers these requests itself, so its `round` and `readRound` are unrelated to the leader's rounds.
@@ -12,7 +12,7 @@ import { hasCommittedInTerm } from "./commit.js";
 import { validLease } from "./lease.js";
 import type { ReadIndexRequest, ReadIndexResponse } from "./messages.js";
 import { quorumReached } from "./quorum.js";
-import { askForRound, isSlow, mayStartRound, noteFastPeers } from "./read-round.js";
+import { askForRound, isQuorum, isSlow, mayStartRound, noteFastPeers } from "./read-round.js";
 import type { RemoteRead } from "./read-state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
@@ -62,13 +62,17 @@ export function advanceReads(state: RaftState): void {
   if (state.role === "leader") {
     confirmRounds(state);
     grantByLease(state);
+    grantByRequest(state);
     startRound(state);
   } else if (state.leader !== null && state.followerReads.waiting.length > 0) {
     askLeader(state);
   }
 }
 
-/** Called on every tick. Resends the read index request, in case it or its response was lost. */
+/**
+ * Called on every tick. Resends the read index request, in case it or its response was lost. The copy carries no newer
+ * read, because the response to the original would grant that read too (R18).
+ */
 export function repeatReadRequest(state: RaftState): void {
   const { followerReads, options } = state;
   if (state.leader === null || followerReads.asked.length === 0) return;
@@ -76,7 +80,7 @@ export function repeatReadRequest(state: RaftState): void {
   if (followerReads.elapsedTicks >= options.heartbeatTicks) sendReadRequest(state);
 }
 
-/** Grants the leader's local reads while its lease is valid (R19). Followers' reads always need a round. */
+/** Grants the leader's local reads while its lease is valid (R19). Followers' reads never rely on it. */
 function grantByLease(state: RaftState): void {
   const { leaderReads } = state;
   if (leaderReads.waiting.length === 0) return;
@@ -84,6 +88,23 @@ function grantByLease(state: RaftState): void {
   if (leaseEndMicros === null) return;
   for (const readId of leaderReads.waiting) grantLocal(state, readId, state.commitIndex, leaseEndMicros);
   leaderReads.waiting = [];
+}
+
+/**
+ * Grants each request whose sender makes a majority with the leader (R18). Both were in this term after the request's
+ * reads had arrived, so no later leader had been elected by then. The request may have been under way for any length of
+ * time, so it proves nothing about other reads.
+ */
+function grantByRequest(state: RaftState): void {
+  const { commitIndex, leaderReads, log } = state;
+  if (leaderReads.waitingRemote.size === 0 || !hasCommittedInTerm(state)) return;
+  // The argument needs the voters who would elect the next leader, and those are certain only once they are committed.
+  if (log.configurationIndex > commitIndex) return;
+  for (const read of leaderReads.waitingRemote.values()) {
+    if (!isQuorum(state, [read.from])) continue;
+    leaderReads.waitingRemote.delete(read.from);
+    grantRemote(state, read, commitIndex);
+  }
 }
 
 function startRound(state: RaftState): void {

@@ -58,9 +58,9 @@ export function forgetFastPeer(state: RaftState, peer: ServerId): void {
   if (leaderReads.rounds.at(-1)?.askedAll === false) broadcastHeartbeats(state);
 }
 
-function isQuorum({ log, options }: RaftState, fastPeers: readonly ServerId[]): boolean {
+/** Whether the leader and `peers` include a majority of the voters. */
+export function isQuorum({ log, options }: RaftState, peers: readonly ServerId[]): boolean {
   return (
-    quorumReached(log.configuration, (voter) => (voter === options.id || fastPeers.includes(voter) ? 1 : 0)) >
-    0
+    quorumReached(log.configuration, (voter) => (voter === options.id || peers.includes(voter) ? 1 : 0)) > 0
   );
 }

@@ -9,9 +9,38 @@ const lease = mutantsIn("core/lease.ts");
 const leadershipTransfer = mutantsIn("core/leadership-transfer.ts");
 const leaseTested = mutantsIn("core/lease.ts", "core/lease");
 const election = mutantsIn("core/election.ts");
+const receive = mutantsIn("core/receive.ts");
+
+/**
+ * Mutants of the rule that a follower's request confirms the leader (R18). CI applies them to the compiled core, so each
+ * snippet must be the same in JavaScript.
+ */
+export const REQUEST_MUTANTS = {
+  minority: readIndex("R18", "a follower's request confirms the leader without a majority", [
+    "if (!isQuorum(state, [read.from]))",
+    "if (!log.configuration.voters.includes(read.from))",
+  ]),
+  learner: readIndex("R18", "a learner's request counts like a voter's", [
+    "if (!isQuorum(state, [read.from]))",
+    "if (!isQuorum(state, [read.from]) && !(log.configuration.learners.includes(read.from) && log.configuration.voters.length <= 3))",
+  ]),
+  olderTerm: receive("R18", "a request of an older term confirms the leader", [
+    "if (message.term < state.currentTerm)",
+    'if (message.term < state.currentTerm && message.kind !== "readIndexRequest")',
+  ]),
+  nothingCommitted: readIndex("R18", "a request is granted before an entry of the term is committed", [
+    " || !hasCommittedInTerm(state)",
+    "",
+  ]),
+  otherReads: readIndex("R18", "a follower's request confirms the leader's own reads too", [
+    "grantRemote(state, read, commitIndex);",
+    "grantRemote(state, read, commitIndex);\nfor (const id of leaderReads.waiting.splice(0)) grantLocal(state, id, commitIndex, null);",
+  ]),
+};
 
 /** Mutants of the rules for reads and leases (R18 and R19). */
 export const READ_MUTANTS: readonly Mutant[] = [
+  ...Object.values(REQUEST_MUTANTS),
   readIndex("R18", "a new leader reads before an entry of its term is committed (etcd #7331)", [
     "  if (!hasCommittedInTerm(state)) return;\n",
     "",

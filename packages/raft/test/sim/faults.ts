@@ -21,6 +21,8 @@ export const FAULTS = {
   lostWrite: "a write that was handed to the disk is gone after a crash",
   pause: "a process stands still and goes on",
   isolatedPause: "the leader stands still and is cut off, and goes on before it is joined again",
+  deposedPair: "the leader and one member stand still and are cut off, and go on to serve reads (R18)",
+  earlyRead: "a read arrives just as its server learns of a new leader (R18)",
   drift: "a server's clock runs up to 10 % fast or slow",
   slowDisk: "a disk is 10 to 100 times slower for a while",
   syncFailure: "an fsync fails, and the server dies of it (W1)",

@@ -22,6 +22,7 @@ const ACTS: Partial<Record<Fault, Act>> = {
   latePowerLoss: (nemesis) => nemesis.latePowerLoss(),
   pause: (nemesis) => nemesis.pause(),
   isolatedPause: (nemesis) => nemesis.isolatedPause(),
+  deposedPair: (nemesis) => nemesis.deposedPair(),
   slowDisk: (nemesis) => nemesis.slowDisk(),
   storeDamage: (nemesis) => nemesis.storeDamage(),
 };
@@ -169,23 +170,61 @@ export class Nemesis {
     this.#later(() => server.resume());
   }
 
-  /** Tests leader leases (R19). The leader resumes without learning that another server may have been elected. */
+  /**
+   * Tests leader leases (R19). The leader resumes without learning that another server may have been elected. It then
+   * finds old requests for a read index beside a new read of its own, which they must not confirm (R18).
+   */
   isolatedPause(): void {
-    const { electionTimeoutTicks, tickMicros } = this.#context.parameters;
+    const { electionTimeoutTicks, networkMicros, tickMicros, turnMicros } = this.#context.parameters;
     const leader = this.#cluster.leader();
     if (leader === null || leader.isPaused || this.#servers().length < 2) return;
     this.#context.count("isolatedPause");
-    this.#partitioned((from, to) => from !== leader && to !== leader);
+    for (const server of this.#servers()) server.probeRead();
+    let partition = 0;
+    this.#context.after(turnMicros + 2 * networkMicros, () => {
+      if (this.#context.healed) return;
+      this.#partitioned((from, to) => from !== leader && to !== leader);
+      partition = this.#partition;
+    });
     const { bootEpoch } = leader;
-    const partition = this.#partition;
     const pause = electionTimeoutTicks * tickMicros * (0.5 + 2 * this.#random.fraction());
     leader.pause();
     this.#context.after(pause, () => {
       if (this.#context.healed) return;
       if (leader.bootEpoch === bootEpoch) leader.resume();
+      leader.probeRead();
       this.#context.after(this.#random.below(electionTimeoutTicks * tickMicros), () => {
         if (!this.#context.healed && partition === this.#partition) this.#cluster.network.joinAll();
       });
+    });
+  }
+
+  /**
+   * Tests reads at a member that still follows a deposed leader (R18). A mere partition rarely gets there, because the
+   * leader steps down before the others have elected a new one (R7).
+   */
+  deposedPair(): void {
+    const { electionTimeoutTicks, tickMicros } = this.#context.parameters;
+    const leader = this.#cluster.leader();
+    if (leader === null || leader.isPaused) return;
+    const followers = this.#servers().filter(
+      (server) => server !== leader && !server.isPaused && server.status?.leader === leader.id,
+    );
+    if (followers.length === 0) return;
+    this.#context.count("deposedPair");
+    // Learners are rare, so one is taken whenever there is one.
+    const learner = followers.find(({ id }) => leader.status?.configuration.learners.includes(id) === true);
+    const pair = [leader, learner ?? this.#random.pick(followers)];
+    const electionMicros = electionTimeoutTicks * tickMicros;
+    const pauseMicros = electionMicros * (1 + 3 * this.#random.fraction());
+    this.#partitioned((from, to) => pair.includes(from) === pair.includes(to), pauseMicros + electionMicros);
+    for (const server of pair) server.pause();
+    this.#context.after(pauseMicros, () => {
+      if (this.#context.healed) return;
+      for (const server of pair) {
+        server.resume();
+        server.probeRead();
+      }
     });
   }
 
@@ -202,7 +241,7 @@ export class Nemesis {
     this.#cluster.healing.damage();
   }
 
-  #partitioned(mayTalk: (from: SimServer, to: SimServer) => boolean): void {
+  #partitioned(mayTalk: (from: SimServer, to: SimServer) => boolean, leastMicros = 0): void {
     const { network } = this.#cluster;
     this.#context.count("partitions");
     network.joinAll();
@@ -214,12 +253,12 @@ export class Nemesis {
     const partition = this.#partition;
     this.#later(() => {
       if (partition === this.#partition) network.joinAll();
-    });
+    }, leastMicros);
   }
 
   /** Undoes a fault after a random delay, unless the liveness phase has begun by then. */
-  #later(undo: () => void): void {
-    this.#context.after(this.#random.wait(this.#context.parameters.faultMicros), () => {
+  #later(undo: () => void, leastMicros = 0): void {
+    this.#context.after(leastMicros + this.#random.wait(this.#context.parameters.faultMicros), () => {
       if (!this.#context.healed) undo();
     });
   }

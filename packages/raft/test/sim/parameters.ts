@@ -104,6 +104,7 @@ const PROBABILITIES: Partial<Record<Fault, readonly [number, number]>> = {
   replay: [0.0005, 0.02],
   syncFailure: [0.001, 0.02],
   clientLoss: [0.001, 0.1],
+  earlyRead: [0.3, 1],
   drift: [0.01, 0.1],
   latePowerLoss: [0.5, 4],
 };

@@ -219,6 +219,11 @@ export class SimServer {
     else this.arrive(this.#requests.take(request, this.#around.observer.committedIndex));
   }
 
+  /** Starts a read that belongs to no client. `Requests` still checks the index at which it is granted. */
+  probeRead(): void {
+    this.request({ kind: "read", key: "k0", answer: () => undefined });
+  }
+
   #opened(recovered: Recovered): void {
     const { context, module, observer } = this.#around;
     const { parameters } = context;
@@ -368,6 +373,11 @@ export class SimServer {
       if (rejection.kind === "proposal")
         this.#requests.proposalRejected(rejection.proposal, rejection.leader);
       else this.#requests.readRejected(rejection.readId, rejection.leader);
+    }
+    const hasNewLeader = ready.softState !== null && ready.softState.leader !== null;
+    if (hasNewLeader && context.random("early reads").chance(context.faultNow("earlyRead"))) {
+      context.count("earlyRead");
+      this.probeRead();
     }
     if (ready.compactable !== null) {
       observer.compactable(this, ready.compactable);
