@@ -72,6 +72,22 @@ describe("Group", () => {
     for (const call of step.mock.calls) expect(call.arguments[1]).to.be.above(0);
   });
 
+  for (const { entries, reminders } of [
+    { entries: 1, reminders: 1 },
+    { entries: 100, reminders: 0 },
+  ]) {
+    it(`sends ${reminders} reminders of its readers for two appends of ${entries} entries`, async () => {
+      const member = await LoneMember.open();
+      member.group.willRead();
+      const commands = Array.from({ length: entries }, () => putOf("key"));
+      for (const after of [0, entries]) {
+        append(member, commands, 0, after);
+        await nextTurn();
+      }
+      expect(member.sent.filter(({ kind }) => kind === "readIndexRequest")).to.have.length(reminders);
+    });
+  }
+
   it("applies the entries that it has put off once somebody reads, and counts those of clients", async () => {
     const member = await LoneMember.open();
     const { group } = member;

@@ -4,6 +4,7 @@ import { peerMessageToWire } from "@raftkv/protocol";
 import type { Lane, PackedFrame, PeerMessage, WirePeerMessage } from "@raftkv/protocol";
 import { encodePeerFrameUncopied } from "@raftkv/protocol/internal";
 import { CommitNotices } from "./commit-notices.js";
+import { Flood } from "./flood.js";
 import { HeldAppends } from "./held-appends.js";
 import { QuickFollowers } from "./quick-followers.js";
 
@@ -64,7 +65,11 @@ export class Outgoing {
   readonly #options: OutgoingOptions;
   readonly #quickFollowers: QuickFollowers;
   readonly #delayedAppends: HeldAppends;
-  readonly #notices = new CommitNotices((notices) => this.#send(notices));
+  readonly #flood = new Flood();
+  readonly #notices = new CommitNotices(
+    (notices) => this.#send(notices),
+    (follower) => !this.#flood.isOn && this.#quickFollowers.hasReaders(follower),
+  );
   /** Each peer's queue of appends that need a disk read. One read runs at a time, to leave room for other work (C5). */
   readonly #diskQueues = new Map<ServerId, DiskQueue>();
   /** The total number of appends in `#diskQueues`. */
@@ -85,8 +90,13 @@ export class Outgoing {
     });
   }
 
-  /** Learns from an incoming message which followers are fast and which serve linearizable reads. */
+  get isFlooded(): boolean {
+    return this.#flood.isOn;
+  }
+
+  /** Learns from an incoming message which followers are fast and which have clients that read or watch. */
   received(message: Message): void {
+    this.#flood.note(message);
     if (message.kind === "readIndexRequest") this.#quickFollowers.reads(message.from);
     if (message.kind === "appendResponse" && message.success)
       this.#quickFollowers.acked(message.from, message.matchIndex, message.term);
@@ -94,6 +104,7 @@ export class Outgoing {
 
   /** Sends the messages in order, except that commit notices may be delayed or dropped. */
   send(messages: readonly Message[]): void {
+    for (const message of messages) this.#flood.note(message);
     const inOrder =
       this.#diskQueuedCount === 0 ? messages : messages.filter((message) => !this.#wouldOvertake(message));
     this.#send(this.#notices.sift(inOrder));

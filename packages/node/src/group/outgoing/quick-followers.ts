@@ -1,11 +1,10 @@
 import type { AppendRequest, Configuration, LogIndex, Message, ServerId, Term } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
+import { READERS_MS } from "../reads/readers.js";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();
 /** If appends are further apart than this, none is delayed, because no second append would come in time to merge. */
 const APPEND_GAP_MS_MAX = 10;
-/** Appends are not delayed for a follower that served a linearizable read within this time, as it may read again. */
-const READERS_MS = 1_000;
 
 export interface QuickFollowersOptions {
   readonly self: ServerId;
@@ -65,6 +64,12 @@ export class QuickFollowers {
     this.#readAtMs.set(follower, this.#nowMs());
   }
 
+  /** Whether clients read or watch at `follower`, which it shows by requesting read indexes (see `Readers`). */
+  hasReaders(follower: ServerId): boolean {
+    const readAtMs = this.#readAtMs.get(follower);
+    return readAtMs !== undefined && this.#nowMs() - readAtMs < READERS_MS;
+  }
+
   /** Returns the spare followers that are being sent the same entries as all the quick followers. */
   spareAmong(messages: readonly Message[]): ReadonlySet<ServerId> {
     this.#syncConfiguration();
@@ -83,7 +88,7 @@ export class QuickFollowers {
     // Remove the quick followers, which leaves the spare ones. If a quick follower is not among the recipients of these
     // entries, it is still catching up, so delay nothing.
     if (!this.#quick.every((quick) => recipients.delete(quick))) return NOBODY;
-    for (const [reader, atMs] of this.#readAtMs) if (nowMs - atMs < READERS_MS) recipients.delete(reader);
+    for (const follower of recipients) if (this.hasReaders(follower)) recipients.delete(follower);
     return recipients;
   }
 

@@ -5,8 +5,8 @@ import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, RaftStatus, ReadGrant, ServerId } from "raft-ts";
 import { dataMembers } from "../replica/hash-reports.js";
 
-/** The id of the read that this class requests itself. Client reads are numbered from 1. */
-const OWN_READ_ID = 0;
+/** The id of the reads that a node requests for itself. Client reads are numbered from 1. */
+export const OWN_READ_ID = 0;
 /** The first round number is random, below this limit, so a late response to an earlier process matches no round. */
 const FIRST_ROUND_MAX = 2 ** 47;
 

@@ -46,11 +46,14 @@ function readIndex(to: string): Message {
 
 describe("CommitNotices", () => {
   // `sift` returns the messages to send at once. `late` collects the notices that are sent after their delay.
-  function notices() {
+  function notices(withReaders: readonly string[] = []) {
     const late: string[] = [];
-    const target = new CommitNotices((messages) => {
-      for (const message of messages) if (message.kind === "commitNotice") late.push(shown(message));
-    });
+    const target = new CommitNotices(
+      (messages) => {
+        for (const message of messages) if (message.kind === "commitNotice") late.push(shown(message));
+      },
+      (follower) => withReaders.includes(follower),
+    );
     const sift = (...messages: Message[]): string[] => target.sift(messages).map(shown);
     return { late, sift };
   }
@@ -93,6 +96,24 @@ describe("CommitNotices", () => {
       "readIndexResponse to b",
     ]);
     expect(late).to.deep.equal([]);
+  });
+
+  it("sends a notice at once to a follower with readers, in place of the one that was held before", async () => {
+    const withReaders: string[] = [];
+    const { late, sift } = notices(withReaders);
+    sift(notice("b", 3));
+    withReaders.push("b");
+    expect(sift(notice("b", 4), notice("c", 4))).to.deep.equal(["commitNotice to b 4"]);
+    await until("the held one to leave", () => late.length > 0);
+    expect(late).to.deep.equal(["commitNotice to c 4"]);
+  });
+
+  it("delays no notice until the follower has been told that its read index is committed", () => {
+    const { sift } = notices();
+    sift(readIndex("b"));
+    expect(sift(notice("b", 3), notice("c", 3))).to.deep.equal(["commitNotice to b 3"]);
+    expect(sift(notice("b", 5))).to.deep.equal(["commitNotice to b 5"]);
+    expect(sift(notice("b", 6))).to.deep.equal([]);
   });
 
   it("keeps a notice despite an append of an earlier term", () => {

@@ -542,3 +542,24 @@ describe("Outgoing", () => {
     expect(sent).to.deep.equal([]);
   });
 });
+
+describe("Outgoing, for a follower with readers", () => {
+  it("delays commit notices only while the latest appends carry more than two entries on average", () => {
+    const { send, sent, target } = outgoingOver({ cached: () => [entry(1)] }, { nowMs: () => 0 });
+    const follower = serverId("b");
+    target.received({
+      kind: "readIndexRequest",
+      from: follower,
+      to: SELF,
+      term: term(3),
+      readRound: 1,
+      bootEpoch: 1,
+    });
+    const isDelayedAfterAppendsOf = (count: number): boolean => {
+      send(Array.from({ length: 50 }, () => appendOfRange("b", { from: 1, count, inTerm: 3 })));
+      send([{ kind: "commitNotice", from: SELF, to: follower, term: term(3), commitIndex: logIndex(1) }]);
+      return sent.at(-1)?.messages.at(-1)?.kind !== "commitNotice";
+    };
+    expect([2, 3, 1].map(isDelayedAfterAppendsOf)).to.deep.equal([false, true, false]);
+  });
+});

@@ -12,6 +12,17 @@ describe("Readers", () => {
     expect(stores.map((store) => new Readers().arePresent({ store }))).to.deep.equal([false, false, true]);
   });
 
+  it("need a reminder only while they are present, and half a second after the last request", () => {
+    const readers = new Readers();
+    const watched = { store: { onChanges() {} } };
+    readers.noteRequest();
+    clock.nowMs += 499;
+    expect(readers.isReminderDue(watched)).to.equal(false);
+    clock.nowMs += 1;
+    expect(readers.isReminderDue(watched)).to.equal(true);
+    expect(readers.isReminderDue({ store: null })).to.equal(false);
+  });
+
   it("are present for a second after a read", () => {
     const readers = new Readers();
     readers.noteRead();
