@@ -7,7 +7,7 @@ import type { TrialOptions } from "./failover-trial.js";
 import type { LoaderGroup } from "./loader/group.js";
 import { describeThisRun } from "./machine.js";
 import { Progress } from "./progress.js";
-import { failoverTable } from "./report/failover-table.js";
+import { EQUAL_TIMEOUT_MS, failoverTable } from "./report/failover-table.js";
 import type { FailoverResults, Harm, Trial } from "./report/failover-table.js";
 import { saveResults } from "./report/files.js";
 import { plainTable } from "./report/plain.js";
@@ -27,8 +27,14 @@ const OPTIONS = {
   outDirectory: OUT,
 };
 
-interface Subject {
+const ETCD_DEFAULT_TIMEOUT_MS = 1_000;
+
+interface Contestant {
   readonly side: Side;
+  readonly electionTimeoutMs: number;
+}
+
+interface Subject extends Contestant {
   readonly running: RunningSide;
   readonly loaders: LoaderGroup;
 }
@@ -38,16 +44,25 @@ type FailoverOptions = Values<typeof OPTIONS> & TrialOptions;
 async function main(values: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
   const options = { ...values, signal };
   const sides = await installedSides([SIDES.raftkv, ...options.peers.map((name) => SIDES[name])]);
+  const contestants = sides.flatMap((side) => {
+    const timeouts = side.name === "etcd" ? [EQUAL_TIMEOUT_MS, ETCD_DEFAULT_TIMEOUT_MS] : [EQUAL_TIMEOUT_MS];
+    return timeouts.map((electionTimeoutMs) => ({ side, electionTimeoutMs }));
+  });
   const origin = describeThisRun();
   const trials = await withFolder(options.directory, (folder) =>
-    withSubjects(sides, folder, signal, (subjects) => runTrials(subjects, options)),
+    withSubjects(contestants, folder, signal, (subjects) => runTrials(subjects, options)),
   );
   const results: FailoverResults = {
     ...origin,
     clients: options.clients,
     timeoutMs: options.timeoutMs,
     afterSeconds: options.afterSeconds,
-    sides: sides.map((side) => ({ name: side.name, title: side.title, version: side.version() })),
+    sides: contestants.map(({ electionTimeoutMs, side }) => ({
+      name: side.name,
+      title: side.title,
+      version: side.version(),
+      electionTimeoutMs,
+    })),
     trials,
   };
   const path = await saveResults(options.outDirectory, "failover", results);
@@ -60,18 +75,19 @@ async function main(values: Values<typeof OPTIONS>, signal: AbortSignal): Promis
  * warm.
  */
 function withSubjects<T>(
-  sides: readonly Side[],
+  contestants: readonly Contestant[],
   directory: string,
   signal: AbortSignal,
   body: (subjects: readonly Subject[]) => Promise<T>,
 ): Promise<T> {
   const next = (subjects: readonly Subject[]): Promise<T> => {
-    const side = sides[subjects.length];
-    if (side === undefined) return body(subjects);
-    const options = { directory, nodes: 3, signal, profileDirectory: null };
+    const contestant = contestants[subjects.length];
+    if (contestant === undefined) return body(subjects);
+    const { electionTimeoutMs, side } = contestant;
+    const options = { directory, electionTimeoutMs, nodes: 3, signal, profileDirectory: null };
     return withSide(side, options, (running) =>
       withLoaders(running.loaderOf([...running.pids().keys()]), { count: 1, signal }, (loaders) =>
-        next([...subjects, { side, running, loaders }]),
+        next([...subjects, { ...contestant, running, loaders }]),
       ),
     );
   };
@@ -89,7 +105,12 @@ async function runTrials(subjects: readonly Subject[], options: FailoverOptions)
           signal.throwIfAborted();
           progress.begin(`${subject.side.title}: ${SIGNALS[harm]} to the leader, ${count} of ${times}`);
           const outage = await runTrial(subject, harm, options);
-          trials.push({ harm, side: subject.side.name, outage });
+          trials.push({
+            harm,
+            side: subject.side.name,
+            electionTimeoutMs: subject.electionTimeoutMs,
+            outage,
+          });
           const first =
             outage.firstAckMicros < 0 ? "no write at all" : `${Math.round(outage.firstAckMicros / 1000)} ms`;
           progress.say(`${subject.side.title.padEnd(8)} ${SIGNALS[harm]}: first write after ${first}`);
@@ -106,7 +127,7 @@ async function runTrials(subjects: readonly Subject[], options: FailoverOptions)
 await runCommand({
   name: "bench failover",
   about: `Signals the leaders of raftkv and etcd in turns, under load. Prints the time until the first acknowledged write, and
-the longest time that any client waited.`,
+the longest time that any client waited. etcd runs with raftkv's election timeout, and with its own default.`,
   options: OPTIONS,
   quick: "--times 2",
   run: main,

@@ -53,15 +53,15 @@ const RUNS = {
   failover: {
     name: "failover",
     script: "failover.js",
-    minutes: 2,
-    args: "--harms kill,stop --times 5 --after 3.5",
+    minutes: 3,
+    args: "--harms kill,stop --times 4 --after 3.5",
   },
   large: { name: "large", script: "large/main.js", minutes: 4, args: "--rounds 3 --keys 1000000" },
   distance: {
     name: "distance",
     script: "distance/main.js",
-    minutes: 2,
-    args: "--rounds 3 --only gets,catch-up",
+    minutes: 4,
+    args: "--rounds 3 --only cold,gets,catch-up",
   },
   queue: {
     name: "queue",

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type { connect } from "@raftkv/client";
-import { KV } from "@raftkv/etcd";
+import { KV, Watch } from "@raftkv/etcd";
 import type { GrpcClient } from "@raftkv/etcd";
 import { NAMES } from "../large/stores.js";
 import type { DistanceFigures } from "../report/distance-table.js";
@@ -14,6 +14,9 @@ const SMALL = randomBytes(256);
 const BACKLOG_BYTES = 100e6;
 const BACKLOG_VALUE_BYTES = 16 * 1024;
 const MEAN_GAP_MS = 5;
+const COLD_PUTS = 70;
+/** V8 optimizes a path only after it has run often, so this many puts and gets come before the warm figures. */
+const WARM_UP_CALLS = 3_000;
 
 type Call = () => Promise<unknown>;
 
@@ -61,12 +64,45 @@ async function putters(cluster: FarCluster): Promise<DistanceFigures> {
   };
 }
 
+async function medianMsOf(count: number, call: Call): Promise<number> {
+  const latencies: number[] = [];
+  while (latencies.length < count) latencies.push(await msOf(call));
+  return median(latencies);
+}
+
+async function coldPuts(cluster: FarCluster): Promise<DistanceFigures> {
+  const leader = await cluster.grpc("leader");
+  return { coldPut: await medianMsOf(COLD_PUTS, () => put(leader, SMALL)) };
+}
+
+/** Times lone puts at the leader, each from its start until a watch at the follower has its event. */
+async function eventMs(leader: GrpcClient, follower: GrpcClient): Promise<number> {
+  const key = Buffer.from("watched");
+  const events = follower.open(Watch.Watch);
+  try {
+    events.send({ create_request: { key } });
+    await events.next();
+    const putAndSee = () => Promise.all([leader.call(KV.Put, { key, value: SMALL }), events.next()]);
+    return median(await closedLoop(1, 1_000, putAndSee));
+  } finally {
+    events.cancel();
+  }
+}
+
 async function gets(cluster: FarCluster): Promise<DistanceFigures> {
-  const through = (client: GrpcClient) => atRandom(1_500, () => client.call(KV.Range, { key: anyKey() }));
+  const leader = await cluster.grpc("leader");
+  const follower = await cluster.grpc("follower");
+  const get = (client: GrpcClient) => client.call(KV.Range, { key: anyKey() });
+  // The callers grow with the distance, so that the warm-up takes about the same time at each.
+  const callers = 4 * cluster.layout.roundTripMs;
+  const callAll = () => Promise.all([put(leader, SMALL), get(leader), get(follower)]);
+  await Promise.all(Array.from({ length: callers }, () => medianMsOf(WARM_UP_CALLS / callers, callAll)));
+  // A leader favours a follower for a second after its gets, so the event is timed well apart from them.
   return {
-    get: await through(await cluster.grpc("leader")),
-    followerGet: await through(await cluster.grpc("follower")),
+    get: await atRandom(1_500, () => get(leader)),
     put: await lonePutMs(cluster, SMALL, 700),
+    followerEvent: await eventMs(leader, follower),
+    followerGet: await atRandom(1_500, () => get(follower)),
   };
 }
 
@@ -111,8 +147,9 @@ async function largePut(cluster: FarCluster): Promise<DistanceFigures> {
   return { largePut: await lonePutMs(cluster, randomBytes(1e6), 2_000) };
 }
 
-/** The loads of one layout share a cluster in this order, so the putters find the nodes fresh. */
+/** The loads of one layout share a cluster in this order, so the cold puts find the nodes fresh. */
 export const LOADS = [
+  { name: "cold", far: "peer", run: coldPuts },
   { name: "putters", far: "peer", run: putters },
   { name: "gets", far: "peer", run: gets },
   { name: "locks", far: "peer", run: locks },

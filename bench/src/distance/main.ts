@@ -18,8 +18,9 @@ import { LOADS } from "./loads.js";
 
 const ABOUT = `Measures three fresh members behind delayed links. raftkv and etcd take turns, and all loads but the locks use etcd's API.
 
+  cold       one caller makes the members' first 70 puts
   putters    256 callers put through the leader
-  gets       200 linearizable gets a second arrive at random, beside a lone put
+  gets       after a warm-up: 200 linearizable gets a second at random, a lone put, and its event at a follower
   locks      one caller, and then eight, take and release one lock
   catch-up   a follower is killed, misses 100 MB, and is started again
   large-put  a far client puts 1 MB into members that are near each other`;

@@ -3,7 +3,9 @@ import type { Origin } from "./results.js";
 import type { Table } from "./tables.js";
 
 const TITLES = {
+  coldPut: "a lone put, cold, ms",
   put: "a lone put, ms",
+  followerEvent: "its event at a follower, ms",
   get: "gets at random, ms",
   followerGet: "gets through a follower, ms",
   freeLock: "take and release a free lock, round trips",

@@ -7,9 +7,13 @@ import type { Table } from "./tables.js";
 
 export type Harm = "kill" | "stop" | "end";
 
+/** This is raftkv's default election timeout. The README compares both stores at it. */
+export const EQUAL_TIMEOUT_MS = 500;
+
 export interface Trial {
   readonly harm: Harm;
   readonly side: SideName;
+  readonly electionTimeoutMs: number;
   readonly outage: Outage;
 }
 
@@ -18,7 +22,12 @@ export interface FailoverResults extends Origin {
   readonly clients: number;
   readonly timeoutMs: number;
   readonly afterSeconds: number;
-  readonly sides: readonly { readonly name: SideName; readonly title: string; readonly version: string }[];
+  readonly sides: readonly {
+    readonly name: SideName;
+    readonly title: string;
+    readonly version: string;
+    readonly electionTimeoutMs: number;
+  }[];
   readonly trials: readonly Trial[];
 }
 
@@ -32,9 +41,12 @@ export const PAUSE_COLUMN = "longest pause of all writes";
 
 export function failoverTable({ sides, trials }: FailoverResults): Table {
   const rows = (["kill", "stop", "end"] as const).flatMap((harm) =>
-    sides.flatMap(({ name, title }) => {
+    sides.flatMap(({ electionTimeoutMs, name, title }) => {
       const outages = trials
-        .filter((trial) => trial.harm === harm && trial.side === name)
+        .filter(
+          (trial) =>
+            trial.harm === harm && trial.side === name && trial.electionTimeoutMs === electionTimeoutMs,
+        )
         .map(({ outage }) => outage);
       if (outages.length === 0) return [];
       const recovered = outages.map(({ firstAckMicros }) => firstAckMicros).filter((micros) => micros >= 0);
@@ -43,6 +55,7 @@ export function failoverTable({ sides, trials }: FailoverResults): Table {
         [
           TITLES[harm],
           title,
+          String(electionTimeoutMs),
           String(outages.length),
           recovered.length === 0 ? "never" : `${spread(recovered)}${never === 0 ? "" : `, ${never} never`}`,
           spread(outages.map(({ gapMicros }) => gapMicros)),
@@ -56,6 +69,7 @@ export function failoverTable({ sides, trials }: FailoverResults): Table {
     head: [
       "failure",
       "side",
+      "election timeout",
       "trials",
       "to the first acknowledged write",
       PAUSE_COLUMN,

@@ -12,7 +12,7 @@ import { TITLES, lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
-import { CAUGHT_UP_COLUMN, returningTable } from "./returning-table.js";
+import { CAUGHT_UP_COLUMN, HEADLINE_SCENE, returningTable } from "./returning-table.js";
 import type { ReturningResults } from "./returning-table.js";
 import { ratioTo, rowsOf } from "./summary.js";
 import type { Cell, Row } from "./summary.js";
@@ -20,7 +20,6 @@ import { RATE_COLUMN, sustainedTable } from "./sustained-table.js";
 import type { SustainedResults } from "./sustained-table.js";
 import { ratioCell, speedOf } from "./tables.js";
 import type { Table } from "./tables.js";
-import { CHARTED_SCENE } from "./timeline-chart.js";
 
 /** The tables of one part of a benchmark, as in `queue-bullmq.json`. */
 export interface PartResults extends Origin {
@@ -124,7 +123,7 @@ export function heavySection(results: Results): string {
 function returningSection({ runs }: ReturningResults): string {
   const { head, rows } = returningTable(runs);
   const shown = rows.map((row, at) =>
-    runs[at]?.scene === CHARTED_SCENE
+    runs[at]?.scene === HEADLINE_SCENE
       ? row.with(head.indexOf(CAUGHT_UP_COLUMN), "[README](../README.md#speed)")
       : row,
   );

@@ -1,12 +1,14 @@
 // The generated section of README.md.
 import { UsageError } from "@raftkv/kit";
 import type { SideName } from "../sides/side.js";
+import { EQUAL_TIMEOUT_MS } from "./failover-table.js";
 import type { PageResults } from "./page.js";
 import { markdownTable } from "./plain.js";
 import type { Measurement } from "./results.js";
+import { HEADLINE_SCENE } from "./returning-table.js";
 import { median, percentile } from "./summary.js";
 import type { Load } from "./sustained-table.js";
-import { CHARTED_SCENE, CHART_TITLE } from "./timeline-chart.js";
+import { CHART_TITLE } from "./timeline-chart.js";
 
 type IsSide = (side: SideName | undefined) => boolean;
 
@@ -51,8 +53,10 @@ function headlines({ failover, heavy, large, light, returning, sustained }: Page
     // The stores are close here, so only rounds by turns can tell them apart.
     cost("a lone put", " ms", (isSide) => byTurns("put-1", isSide).map((one) => percentile(one, 50) / 1_000)),
     cost("pause after a killed leader", " ms", (isSide) =>
-      failover?.trials.flatMap(({ harm, outage, side }) =>
-        harm === "kill" && isSide(side) ? outage.gapMicros / 1_000 : [],
+      failover?.trials.flatMap(({ electionTimeoutMs, harm, outage, side }) =>
+        harm === "kill" && electionTimeoutMs === EQUAL_TIMEOUT_MS && isSide(side)
+          ? outage.gapMicros / 1_000
+          : [],
       ),
     ),
     cost("replacing a member with a million keys", " s", (isSide) =>
@@ -64,7 +68,7 @@ function headlines({ failover, heavy, large, light, returning, sustained }: Page
     ),
     cost("a returned member catches up", " s", (isSide) =>
       returning?.runs.flatMap((run) =>
-        run.scene === CHARTED_SCENE && isSide(run.side) ? (run.caughtUpSeconds ?? []) : [],
+        run.scene === HEADLINE_SCENE && isSide(run.side) ? (run.caughtUpSeconds ?? []) : [],
       ),
     ),
     cost("an idle node's memory", " MiB", (isSide) =>

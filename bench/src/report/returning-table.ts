@@ -14,6 +14,8 @@ export interface ReturningResults extends Origin {
   readonly runs: readonly Run[];
 }
 
+/** The README shows this scene, because its fixed rate makes the members of both stores miss the same writes. */
+export const HEADLINE_SCENE = "small";
 export const CAUGHT_UP_COLUMN = "caught up after, s";
 
 export function returningTable(runs: readonly Run[]): Table {

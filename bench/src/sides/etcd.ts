@@ -61,7 +61,7 @@ export function etcdLoader(addresses: readonly string[]): LoaderCommand {
 /** Starts etcd with its defaults for every setting that affects speed or durability. */
 async function startEtcd(
   program: string,
-  { directory, historySeconds, nodes, signal }: StartOptions,
+  { directory, electionTimeoutMs, historySeconds, nodes, signal }: StartOptions,
 ): Promise<RunningSide> {
   const ports = await freePorts(2 * nodes);
   const members = Array.from({ length: nodes }, (_, index) => ({
@@ -82,6 +82,9 @@ async function startEtcd(
       "initial-cluster-state": "new",
       "quota-backend-bytes": String(QUOTA_BYTES),
       ...(historySeconds === undefined ? {} : { "auto-compaction-retention": `${historySeconds}s` }),
+      ...(electionTimeoutMs === undefined
+        ? {}
+        : { "election-timeout": electionTimeoutMs, "heartbeat-interval": electionTimeoutMs / 10 }),
       logger: "zap",
       "log-level": "error",
     };

@@ -10,6 +10,8 @@ export interface StartOptions {
   readonly signal: AbortSignal;
   /** History older than this is compacted. By default, each store does as it does without a setting. */
   readonly historySeconds?: number;
+  /** Only etcd takes this, and sends ten heartbeats within it, as it does by default. */
+  readonly electionTimeoutMs?: number;
   /** The directory for CPU profiles, or null for no profiling. Only raftkv supports profiling. */
   readonly profileDirectory: string | null;
 }
