@@ -97,7 +97,7 @@ export function assemble(
     onSocket: parts.onPeerSocket,
     onRelayed: (...upgrade) => frontend.native.relayed(...upgrade),
     onFrame: (frame) => {
-      // The messages of a read restart no timeout in the core, so the reader need not wait for the ticks that are due.
+      // The messages of a read restart no election timeout, so the reader need not wait for the ticks that are due.
       if (frame.messages.some(({ kind }) => kind !== "readIndexRequest" && kind !== "readIndexResponse"))
         ticker()?.heard();
       if (frame.group === FIRST_GROUP) serving()?.group.receive(frame);

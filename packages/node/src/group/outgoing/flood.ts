@@ -10,16 +10,20 @@ const MEAN_ENTRIES_MAX = 2;
 export class Flood {
   readonly #entryCounts: number[] = [];
   #entries = 0;
+  #term = 0;
+  #endIndex = 0;
 
   get isOn(): boolean {
     return this.#entries > APPENDS_COUNTED * MEAN_ENTRIES_MAX;
   }
 
-  /** Takes a message that this server has sent or received, so that a leader and its followers judge alike. */
+  /** Takes a message that was sent or received. A batch counts once, so a member that catches up makes no flood. */
   note(message: Message): void {
     if (message.kind !== "appendRequest") return;
     const count = message.entries.to - message.entries.from;
-    if (count === 0) return;
+    if (count === 0 || (message.term === this.#term && message.entries.to <= this.#endIndex)) return;
+    this.#term = message.term;
+    this.#endIndex = message.entries.to;
     this.#entryCounts.push(count);
     this.#entries += count;
     if (this.#entryCounts.length > APPENDS_COUNTED) this.#entries -= this.#entryCounts.shift() ?? 0;

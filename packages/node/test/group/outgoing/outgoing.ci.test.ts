@@ -555,8 +555,11 @@ describe("Outgoing, for a follower with readers", () => {
       readRound: 1,
       bootEpoch: 1,
     });
+    let from = 1;
     const isDelayedAfterAppendsOf = (count: number): boolean => {
-      send(Array.from({ length: 50 }, () => appendOfRange("b", { from: 1, count, inTerm: 3 })));
+      send(Array.from({ length: 50 }, () => appendOfRange("b", { from: (from += count), count, inTerm: 3 })));
+      // Another member catches up meanwhile.
+      send([appendOfRange("c", { from: 1, count: 90, inTerm: 3 })]);
       send([{ kind: "commitNotice", from: SELF, to: follower, term: term(3), commitIndex: logIndex(1) }]);
       return sent.at(-1)?.messages.at(-1)?.kind !== "commitNotice";
     };
