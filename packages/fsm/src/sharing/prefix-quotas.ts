@@ -157,9 +157,10 @@ export class PrefixQuotas {
     for (const { queueMetadata } of this.#byName.values())
       for (const limit of QUOTA_LIMITS.prefix) writer.varint(queueMetadata[limit]);
     if (this.#logFormat() < OVERDRAFT_FORMAT) return;
-    for (const { jobBytes, overdraftBytes } of this.#byName.values()) {
+    for (const { jobBytes, overdraftBytes, owedBytes } of this.#byName.values()) {
       writer.varint(jobBytes);
       writer.varint(overdraftBytes);
+      writer.varint(owedBytes);
     }
   }
 
@@ -179,6 +180,7 @@ export class PrefixQuotas {
     for (const quota of this.#byName.values()) {
       quota.jobBytes = reader.varint();
       quota.overdraftBytes = reader.varint();
+      quota.owedBytes = reader.varint();
     }
   }
 
@@ -204,7 +206,7 @@ export class PrefixQuotas {
 }
 
 function nothingUsed(): PrefixUse {
-  return { keys: 0, bytes: 0, queueMetadata: new Use(), jobBytes: 0, overdraftBytes: 0 };
+  return { keys: 0, bytes: 0, queueMetadata: new Use(), jobBytes: 0, overdraftBytes: 0, owedBytes: 0 };
 }
 
 /** Of several quotas that refuse an entry, the lowest that it can never fit is named, or else the lowest. */

@@ -4,7 +4,8 @@
 // - Queue metadata is not counted for a step: adding it never blocks a retry, and deleting it frees no quota. It consists
 //   of claims, ids, delays, and the errors of jobs that will run again.
 // - Once successors have taken a prefix beyond twice its quota, its jobs' data is an "overdraft", which is not counted
-//   either. It would otherwise block their next steps, and a loop could turn one large successor after another into keys.
+//   either, because it would block their next steps. What the successors have added is "owed": freeing it makes no room,
+//   or a loop could turn one large successor after another into keys.
 // - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
 //   counts. A worker can thus always claim a job, keep its result or bury it.
 import type { MutationBatch } from "@raftkv/store";
@@ -25,6 +26,8 @@ export interface PrefixUse extends Figures {
   jobBytes: number;
   /** The part of `jobBytes` that is not counted for a step. */
   overdraftBytes: number;
+  /** The part of `overdraftBytes` that successors have added. */
+  owedBytes: number;
 }
 
 /** Adds up what one entry does to one prefix, and applies the rule. */
@@ -93,7 +96,7 @@ export class Effect {
     }
     const overdraftBefore = limit === "bytes" ? use.overdraftBytes : 0;
     const overdraft = Math.min(overdraftBefore, this.#jobBytesAfter(use));
-    const repaid = this.#enqueues ? overdraftBefore - overdraft : 0;
+    const repaid = this.#enqueues ? Math.min(use.owedBytes, overdraftBefore - overdraft) : 0;
     return growth + repaid > 0 && use[limit] + net - metadata - overdraft > 2 * max;
   }
 
@@ -111,8 +114,11 @@ export class Effect {
     if (this.#jobBytes > 0 && this.#withoutMetadata.bytes > 0 && this.#onlyReplaces("bytes")) {
       if (use.overdraftBytes > 0) use.overdraftBytes += this.#jobBytes;
       else if (dataBytes > 2 * bytesMax) use.overdraftBytes = use.jobBytes;
+      if (use.overdraftBytes > 0) use.owedBytes += this.#jobBytes;
     }
-    use.overdraftBytes = dataBytes <= bytesMax ? 0 : Math.min(use.overdraftBytes, use.jobBytes);
+    const overdraft = dataBytes <= bytesMax ? 0 : Math.min(use.overdraftBytes, use.jobBytes);
+    use.owedBytes = Math.max(0, use.owedBytes - (use.overdraftBytes - overdraft));
+    use.overdraftBytes = overdraft;
   }
 
   /** A worker sends several steps in one entry, so this compares the numbers of jobs. */

@@ -279,6 +279,12 @@ describe("a shared cluster", () => {
       expect(outcome(await step(100, job(101, 0), page(1, 4_000)))).to.equal("txn");
     });
 
+    it("lets it pay for a key too if another job's successor has grown a little", async () => {
+      await begin(LOG_FORMAT, 5_000);
+      await step(900, job(901, 5_100));
+      expect(outcome(await step(100, job(101, 0), page(1, 4_000)))).to.equal("txn");
+    });
+
     it("stops a loop whose jobs grow and multiply by turns", async () => {
       await begin(LOG_FORMAT);
       let rounds = 0;

@@ -28,7 +28,7 @@ export class ModelSharing {
   /** The metadata of older log formats that counts as data. A negative figure is data that counts as metadata. */
   readonly #oldMetadata = new Map<string, Use>();
   /** The bytes of each prefix's jobs that are known since log format 14, and the part that a step is not charged for. */
-  readonly #jobs = new Map<string, { bytes: number; overdraft: number }>();
+  readonly #jobs = new Map<string, { bytes: number; overdraft: number; owed: number }>();
 
   change({ limits, name, scope }: Change, keys: ModelKeys, logFormat: number): CommandResult {
     const quotas = this.#quotas[scope];
@@ -39,6 +39,7 @@ export class ModelSharing {
       this.#jobs.set(nameOf(name), {
         bytes: logFormat < 14 ? 0 : jobBytesOf(nameOf(name), keys),
         overdraft: 0,
+        owed: 0,
       });
     }
     if (after.length === 0) quotas.delete(nameOf(name));
@@ -107,7 +108,7 @@ export class ModelSharing {
     const metadataBefore = metadataOf(prefix, before);
     const metadataAfter = metadataOf(prefix, after);
     const old = { keys: 0, bytes: 0, ...this.#oldMetadata.get(prefix) };
-    const jobs = { bytes: 0, overdraft: 0, ...this.#jobs.get(prefix) };
+    const jobs = { bytes: 0, overdraft: 0, owed: 0, ...this.#jobs.get(prefix) };
     const refusals: { prefix: string; facts: Limits }[] = [];
     for (const limit of ["keys", "bytes"] as const) {
       const quota = this.#quotas.prefix.get(prefix)?.[limit] ?? Infinity;
@@ -125,8 +126,10 @@ export class ModelSharing {
         else if (!onlyReplaces || !grows || jobGrowth <= 0) jobs.overdraft = Math.min(overdraft, jobs.bytes);
         else if (overdraft > 0) jobs.overdraft += jobGrowth;
         else if (dataAfter > 2 * quota) jobs.overdraft = jobs.bytes;
+        const repaid = Math.min(jobs.owed, overdraft - jobs.overdraft);
+        jobs.owed += repaid < 0 ? jobGrowth : -repaid;
         if (isStep) {
-          dataBefore -= overdraft;
+          dataBefore -= jobs.overdraft + repaid;
           dataAfter -= jobs.overdraft;
         }
       }
