@@ -10,6 +10,12 @@ const RUN_ID_BYTES = 12;
 /** A clone that keeps restarting must not fill the memory. */
 const REMEMBERED_MAX = 64;
 
+const HAS_ANSWERED = "has answered at its recorded address";
+
+/** Returns whether the member has taken this node for a clone, as it does for a moment after a power loss here. */
+export const isTakenForClone = ({ lastError }: MemberLane): boolean =>
+  lastError?.includes(HAS_ANSWERED) === true;
+
 /** Versions before 0.10.0 send no run id, so only their advertised addresses can differ. */
 export function isOtherRun(one: PeerIdentity, other: PeerIdentity): boolean {
   const isSameServer = one.serverId === other.serverId && one.clusterId === other.clusterId;
@@ -31,7 +37,7 @@ export class Clones {
     // No version fails its liveness probe for this code.
     return {
       code: "WRONG_NODE",
-      message: `another ${name} has answered at its recorded address. If this lasts, this one runs from a copy: stop it, or stop the other and restart this one`,
+      message: `another ${name} ${HAS_ANSWERED}. If this lasts, this one runs from a copy: stop it, or stop the other and restart this one`,
     };
   }
 

@@ -164,6 +164,8 @@ export class LaneConnection {
     });
     socket.on("message", (data) => this.#onMessage(socket, data as Buffer));
     socket.on("pong", (data) => {
+      // A peer that never answers the hello must not keep the attempt alive.
+      if (!this.#up) return;
       // A pong with data answers a report, and not the timed ping.
       if (data.length === 0 && this.#pingedAtMs !== null) {
         this.#tripsMs = [...this.#tripsMs.slice(1 - TRIPS.most), performance.now() - this.#pingedAtMs];
@@ -174,7 +176,7 @@ export class LaneConnection {
       this.#hasSkippedPings = false;
       // Reset the backoff on a pong rather than on connecting. A peer that accepts every connection and closes it at
       // once would otherwise be dialled every 20 ms.
-      if (this.#up) this.#retryMs = RETRY_MS_MIN;
+      this.#retryMs = RETRY_MS_MIN;
     });
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));
     socket.on("error", (error) => {

@@ -17,13 +17,14 @@ import { decodeStandingPing, encodeStandingPings } from "../base/standing.js";
 import type { Standing } from "../base/standing.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
 import { recoveredError, saveRecovered } from "../data-dir/recovered-file.js";
+import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { MemberRecord } from "../data-dir/identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
-import { Clones, isOtherRun } from "./clones.js";
+import { Clones, isOtherRun, isTakenForClone } from "./clones.js";
 import { checkPeer, clusterIn } from "./formation/check-peer.js";
 import { foreignWarning } from "./formation/foreign-members.js";
 import type { ForeignMember } from "./formation/foreign-members.js";
@@ -75,7 +76,7 @@ export class PeerTransport {
   readonly #watermarks: Watermarks;
   readonly #clones = new Clones();
   /** These hellos stop this node, unless another run answers at their member's address. It hears no Raft meanwhile. */
-  readonly #accusers = new Map<string, PeerIdentity>();
+  readonly #accusers = new Map<string, { peer: PeerIdentity; evidence: string | null }>();
   readonly #nonMembers: NonMemberProbe;
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
@@ -159,13 +160,29 @@ export class PeerTransport {
     this.#nonMembers.greet(
       initialCluster.filter(({ name }) => name !== record.name && !otherMembers.has(name)),
     );
-    for (const member of otherMembers.values()) {
-      const elsewhere = formation.elsewhere(member);
-      for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
-    }
+    for (const member of otherMembers.values()) this.#lookElsewhere(member);
     const isUnwelcome = (peer: PeerHello): boolean =>
       formation.member(peer.serverId) === null || peer.logFormat < formation.logFormat;
     this.#acceptor.cut((peer) => peer.clusterId === record.clusterId && isUnwelcome(peer));
+  }
+
+  /** Only the operator's addresses may compete with the first dial of the recorded one, or a near clone would win (R41). */
+  #lookElsewhere(member: MemberRecord): void {
+    const { formation, options } = this.#options;
+    const listed = options.initialCluster.map(formatHostPort);
+    const elsewhere = formation
+      .elsewhere(member)
+      .filter((one) => !this.#isUntried(member) || listed.includes(one));
+    for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
+  }
+
+  /** Takes the outcome of a dial of the member: the server at its recorded address, or null. */
+  #dialled(name: string, resident: PeerIdentity | null): void {
+    const { formation } = this.#options;
+    const member = formation.members.find((one) => one.name === name);
+    if (member !== undefined && formation.formed) this.#lookElsewhere(member);
+    if (resident !== null) this.#acceptor.cut((peer) => isOtherRun(peer, resident));
+    this.#hearAccuser(name, resident);
   }
 
   /** A server that moved keeps its old connection until the new one is up. A different server needs a new link. */
@@ -349,31 +366,33 @@ export class PeerTransport {
     const refusal = control && this.#clones.check(peer, control);
     // A roll call, as by `recover`, has no watermarks. It only asks, so it gets its answer, and nothing is noted.
     if (refusal !== null) return peer.floors?.length ? refusal : checkPeer(formation, peer);
-    const accuses = hasMissedRemoval(formation.record, peer) || this.#watermarks.evidenceOf(peer) !== null;
-    if (control === null || control.up || !accuses) return this.#judge(peer, address);
-    this.#accusers.set(peer.name, peer);
+    // The evidence is kept, because this node's log may outgrow it.
+    const evidence = this.#watermarks.evidenceOf(peer);
+    const accuses = hasMissedRemoval(formation.record, peer) || evidence !== null;
+    if (control === null || control.up || !accuses) return this.#judge(peer, address, evidence);
+    this.#accusers.set(peer.name, { peer, evidence });
     control.hurry();
     return { code: "WRONG_NODE", message: `it first asks who answers at the address of ${peer.name}` };
   }
 
   #hearAccuser(name: string, resident: PeerIdentity | null): void {
-    const peer = this.#accusers.get(name);
+    const { evidence = null, peer } = this.#accusers.get(name) ?? {};
     this.#accusers.delete(name);
     if (peer === undefined || (resident !== null && isOtherRun(peer, resident))) return;
     try {
-      this.#judge(peer, null);
+      this.#judge(peer, null, evidence);
     } catch (error) {
       this.#options.onFailed(error as Error);
     }
   }
 
   /** Until this node has tried a member's address, a caller of that name may be a clone. */
-  #isUntried({ name }: PeerIdentity): boolean {
+  #isUntried({ name }: Pick<PeerIdentity, "name">): boolean {
     return this.#links.get(name)?.lanes.control.isUntried === true;
   }
 
   /** Checks a peer. If the peer proves this data directory outdated, the node fails before it can vote (R27). */
-  #judge(peer: PeerIdentity, address: string | null): PeerRefusal | null {
+  #judge(peer: PeerIdentity, address: string | null, evidence: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);
     const { advertisePeer, clusterId, name } = peer;
@@ -382,8 +401,7 @@ export class PeerTransport {
       return refusal;
     }
     formation.foreign.forget(name);
-    const mayBeClone = address === null && this.#isUntried(peer);
-    const evidence = mayBeClone ? this.#watermarks.evidenceOf(peer) : this.#watermarks.meet(peer);
+    if (address !== null || !this.#isUntried(peer)) this.#watermarks.meet(peer);
     if (evidence === null) return null;
     try {
       formation.foundOlder(evidence);
@@ -513,8 +531,9 @@ export class PeerTransport {
       onUp: ({ version }, address) => this.#laneUp(member.name, lane, address, version),
       onDown: () => this.#laneDown(member.name, lane),
       onMissed: (address) => {
-        if (lane === "control" && address === this.#links.get(member.name)?.address)
-          this.#hearAccuser(member.name, null);
+        const link = this.#links.get(member.name);
+        if (lane === "control" && address === link?.address && !isTakenForClone(link.lanes.control))
+          this.#dialled(member.name, null);
       },
       onPong: (data) => this.#clones.echoed(data),
     });
@@ -524,9 +543,7 @@ export class PeerTransport {
   #laneUp(name: string, lane: Lane, address: string, version: number): void {
     this.#options.logger.debug({ peer: name, lane }, `connected to ${name}`);
     if (lane === "control") {
-      const resident = this.#links.get(name)?.lanes.control.resident ?? null;
-      this.#hearAccuser(name, resident);
-      if (resident) this.#acceptor.cut((peer) => isOtherRun(peer, resident));
+      this.#dialled(name, this.#links.get(name)?.lanes.control.resident ?? null);
       this.#warnIfMoved(name, address);
       this.forwardLane(name)?.found(address, version);
     }

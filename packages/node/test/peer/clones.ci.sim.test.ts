@@ -66,6 +66,34 @@ describe("a clone of a member (R41)", () => {
         expect(cluster.world.lines.some(({ text }) => text.includes("runs from a copy"))).to.equal(true);
       }));
 
+  it("does not stop a member that n3 refuses for a moment, because it has lost its power", () =>
+    simulate({}, async (cluster) => {
+      await outrun(cluster);
+      cluster.launch("copy-n3");
+      for (let round = 0; round < 10; round += 1) {
+        await pause(DIALLED_MS);
+        const mend = cluster.cut("n1", "n3");
+        cluster.machine("n1").losePower();
+        cluster.launch("n1");
+        await pause(1_600).then(mend);
+      }
+      await expectOwnData(cluster);
+    }));
+
+  it("does not take the place of a distant member by answering first", () =>
+    simulate({}, async (cluster) => {
+      await pause(2_000);
+      cluster.launch(planCopy(cluster, "n3"));
+      cluster.onFailed = (name, error) => void (name === "copy-n3" || cluster.world.fail(error));
+      cluster.kill("n1");
+      const mend = cluster.cut("n1", "n3");
+      cluster.launch("n1");
+      await pause(2_000).then(mend);
+      await pause(DIALLED_MS);
+      expect(cluster.world.lines.filter(({ text }) => text.includes("n3 answers at"))).to.deep.equal([]);
+      await expectOwnData(cluster);
+    }));
+
   it("is told by `recover` that the cluster lives", () =>
     simulate({}, async (cluster) => {
       await outrun(cluster);
