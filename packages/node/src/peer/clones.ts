@@ -11,6 +11,8 @@ const RUN_ID_BYTES = 12;
 const REMEMBERED_MAX = 64;
 
 const HAS_ANSWERED = "has answered at its recorded address";
+/** Only a proven clone is told this. */
+export const IS_COPY = "so this one runs from a copy";
 
 /** Returns whether the member has taken this node for a clone, as it does for a moment after a power loss here. */
 export const isTakenForClone = ({ lastError }: MemberLane): boolean =>
@@ -31,14 +33,13 @@ export class Clones {
   check(peer: PeerIdentity, control: MemberLane): PeerRefusal | null {
     const { resident } = control;
     const { name, runId } = peer;
-    if (resident === null ? !this.#proven.includes(runId ?? "") : !isOtherRun(peer, resident)) return null;
+    const isProven = this.#proven.includes(runId ?? "");
+    if (resident === null ? !isProven : !isOtherRun(peer, resident)) return null;
     // If the member has only lost its power and restarted, this ping ends the dead connection. Otherwise it is echoed.
     if (resident !== null && runId?.length === this.ownRunId.length) control.ping(Buffer.from(runId));
     // No version fails its liveness probe for this code.
-    return {
-      code: "WRONG_NODE",
-      message: `another ${name} ${HAS_ANSWERED}. If this lasts, this one runs from a copy: stop it, or stop the other and restart this one`,
-    };
+    const verdict = isProven ? `, ${IS_COPY}: stop it, or stop the other and restart this one` : "";
+    return { code: "WRONG_NODE", message: `another ${name} ${HAS_ANSWERED}${verdict}` };
   }
 
   echoed(ping: Buffer): void {

@@ -24,7 +24,7 @@ import { largestWriteBytes } from "../group/inflight-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
-import { Clones, isOtherRun, isTakenForClone } from "./clones.js";
+import { Clones, IS_COPY, isOtherRun, isTakenForClone } from "./clones.js";
 import { checkPeer, clusterIn } from "./formation/check-peer.js";
 import { foreignWarning } from "./formation/foreign-members.js";
 import type { ForeignMember } from "./formation/foreign-members.js";
@@ -173,14 +173,19 @@ export class PeerTransport {
     const elsewhere = formation
       .elsewhere(member)
       .filter((one) => !this.#isUntried(member) || listed.includes(one));
-    for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
+    const lanes = this.#links.get(member.name)?.lanes;
+    // A member that refuses this node as a clone has not moved.
+    for (const lane of LANES) lanes?.[lane].alsoAt(isTakenForClone(lanes.control) ? [] : elsewhere);
   }
 
-  /** Takes the outcome of a dial of the member: the server at its recorded address, or null. */
-  #dialled(name: string, resident: PeerIdentity | null): void {
+  /** Acts once the member's control lane is up, or has failed at the recorded address. */
+  #dialled(name: string): void {
     const { formation } = this.#options;
     const member = formation.members.find((one) => one.name === name);
     if (member !== undefined && formation.formed) this.#lookElsewhere(member);
+    const control = this.#links.get(name)?.lanes.control;
+    if (control === undefined || isTakenForClone(control)) return;
+    const { resident } = control;
     if (resident !== null) this.#acceptor.cut((peer) => isOtherRun(peer, resident));
     this.#hearAccuser(name, resident);
   }
@@ -519,6 +524,8 @@ export class PeerTransport {
         formation.refusals.refusedBy(member.name, { code, message });
         this.#refusedBy(member.name, member.peer, message);
         if (code === "REMOVED") onRemoved();
+        // Clones must not find each other later, or they would write to the backup as a second cluster (R41).
+        if (message.includes(IS_COPY) && address === this.#links.get(member.name)?.address) this.leave();
       },
     };
   }
@@ -531,9 +538,8 @@ export class PeerTransport {
       onUp: ({ version }, address) => this.#laneUp(member.name, lane, address, version),
       onDown: () => this.#laneDown(member.name, lane),
       onMissed: (address) => {
-        const link = this.#links.get(member.name);
-        if (lane === "control" && address === link?.address && !isTakenForClone(link.lanes.control))
-          this.#dialled(member.name, null);
+        if (lane === "control" && address === this.#links.get(member.name)?.address)
+          this.#dialled(member.name);
       },
       onPong: (data) => this.#clones.echoed(data),
     });
@@ -543,7 +549,7 @@ export class PeerTransport {
   #laneUp(name: string, lane: Lane, address: string, version: number): void {
     this.#options.logger.debug({ peer: name, lane }, `connected to ${name}`);
     if (lane === "control") {
-      this.#dialled(name, this.#links.get(name)?.lanes.control.resident ?? null);
+      this.#dialled(name);
       this.#warnIfMoved(name, address);
       this.forwardLane(name)?.found(address, version);
     }

@@ -35,9 +35,9 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "",
   ]),
   clones("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
-  clones("R41", "a clone is forgotten when its member stops", [
-    '!this.#proven.includes(runId ?? "")',
-    "true",
+  clones("R41", "a clone is never told that it is one", [
+    "verdict = isProven ?",
+    "verdict = isProven === null ?",
   ]),
   transport("R41", "a clone that calls first is believed", [
     "control.up || !accuses",

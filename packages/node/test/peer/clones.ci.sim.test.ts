@@ -18,6 +18,11 @@ function planCopy(cluster: SimulatedCluster, name: string): string {
   return `copy-${name}`;
 }
 
+function reboot(cluster: SimulatedCluster, name: string): void {
+  cluster.kill(name);
+  cluster.launch(name);
+}
+
 function advertise(cluster: SimulatedCluster, name: string, advertisePeer: string): void {
   cluster.configure(name, { advertisePeer, init: false, initialCluster: undefined });
 }
@@ -59,6 +64,7 @@ describe("a clone of a member (R41)", () => {
           // The clone gets to call before n3 has answered.
           const mend = cluster.cut(name, "n3");
           cluster.launch(name);
+          if (name !== "n3") reboot(cluster, "copy-n3");
           await pause(2_000).then(mend);
           await writes(cluster, name, "real");
         }
@@ -75,6 +81,7 @@ describe("a clone of a member (R41)", () => {
         const mend = cluster.cut("n1", "n3");
         cluster.machine("n1").losePower();
         cluster.launch("n1");
+        reboot(cluster, "copy-n3");
         await pause(1_600).then(mend);
       }
       await expectOwnData(cluster);
@@ -92,6 +99,16 @@ describe("a clone of a member (R41)", () => {
       await pause(DIALLED_MS);
       expect(cluster.world.lines.filter(({ text }) => text.includes("n3 answers at"))).to.deep.equal([]);
       await expectOwnData(cluster);
+    }));
+
+  it("forms no second cluster with the other clones, even once production is down", () =>
+    simulate({}, async (cluster) => {
+      await outrun(cluster);
+      for (const name of MEMBERS) await pause(100).then(() => cluster.launch(`copy-${name}`));
+      await pause(DIALLED_MS);
+      for (const name of MEMBERS) cluster.kill(name);
+      await pause(DIALLED_MS);
+      for (const name of MEMBERS) expect(await put(cluster, `copy-${name}`, "forked")).to.equal(false);
     }));
 
   it("is told by `recover` that the cluster lives", () =>
