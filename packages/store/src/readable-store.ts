@@ -126,8 +126,9 @@ export abstract class ReadableStore {
    */
   unlessSkipped(revision: number): number {
     const next = this.afterJump(revision);
-    if (next > revision) throw new CompactedError(revision, next);
-    return revision;
+    if (next === revision) return revision;
+    const message = `revision ${revision} is compacted, because a restore has skipped to ${next}`;
+    throw Object.assign(new CompactedError(revision, next), { message });
   }
 
   /** The size of the changes that are in memory and in the log, but not in LevelDB yet. */

@@ -151,7 +151,7 @@ describe("a drill's address (R40)", () => {
     /serves only at (\S+):/.exec(out)?.[1] ?? expect.fail(out + err);
 
   it("is printed and has the node's certificate, and the usual one serves no data", async () => {
-    const { ask, endpoint, offline, run } = await setUp({
+    const { ask, endpoint, offline, place, run } = await setUp({
       certFile: pemFile("server"),
       keyFile: pemFile("server-key"),
     });
@@ -161,6 +161,8 @@ describe("a drill's address (R40)", () => {
     expect(address).not.to.equal(endpoint);
     await run(async () => {
       expect(await ask(`kv put drilled yes ${trust}`, address)).to.include({ code: 0 });
+      const put = await place.run(...`kv put k v ${trust} --timeout 2s --endpoints ${endpoint}`.split(" "));
+      expect(put.err).to.include("runs a drill");
       expect((await ask(`health ${trust}`)).out).to.include(`serves only at ${address}`);
     });
   });

@@ -92,7 +92,8 @@ export function refusedUpgrade(answer: HttpAnswer, isRelayed: boolean): RaftKvEr
   // The node accepted the upgrade, but the runtime treated that as an ordinary response.
   if (statusCode === 101 && process.versions["bun"] !== undefined) return unfitRuntime();
   if (statusCode === 503) return new NoRoomError();
-  if (isRelayed && statusCode === 502) return new RaftKvError("UNAVAILABLE", answer.statusMessage ?? "");
+  if (statusCode === 410 || (isRelayed && statusCode === 502))
+    return new RaftKvError("UNAVAILABLE", answer.statusMessage ?? "");
   if (isRelayed && statusCode === 421)
     return new RaftKvError("UNAVAILABLE", "the leader is too old to serve relayed clients: upgrade it");
   const why =

@@ -21,7 +21,12 @@ const CONNECTIONS_MAX = 32;
 /** Returns the answer to a path that the address does not serve, or null. */
 type Refuse = (
   path: string,
-) => { readonly status: number; readonly type: string; readonly body: string } | null;
+) => {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string;
+  readonly statusLine?: string;
+} | null;
 
 /** `--listen-metrics` is plain HTTP for Prometheus and health probes, which may lack a client certificate. */
 export function atMetricsAddress(areMetricsOpen: boolean): Refuse {
@@ -36,6 +41,8 @@ export function besideDrill(address: HostPort): Refuse {
   const error = `this node runs a drill, which serves only at ${formatHostPort(address)}`;
   const refusal = {
     status: 503,
+    // The native client would take a 503 for a full node.
+    statusLine: `410 this node runs a drill, which serves only at port ${address.port}`,
     type: "application/json",
     body: `${JSON.stringify({ code: "UNAVAILABLE", error })}\n`,
   };
@@ -76,7 +83,7 @@ export class ProbeListener {
         response.writeHead(refusal.status, { "content-type": refusal.type });
         return void response.end(refusal.body);
       },
-      onUpgrade: (_request, socket) => refuseWithStatus(socket, "404 Not Found"),
+      onUpgrade: (_request, socket) => refuseWithStatus(socket, refuse("/")?.statusLine ?? "404 Not Found"),
       wantsCertificates: certificates?.areWanted ?? false,
     });
     this.#gate.guard(this.#http);
