@@ -26,7 +26,7 @@ export interface PrefixUse extends Figures {
   jobBytes: number;
   /** The part of `jobBytes` that is not counted for a step. */
   overdraftBytes: number;
-  /** The part of `overdraftBytes` that successors have added. */
+  /** The part of `overdraftBytes` that successors have added. It counts as freed last. */
   owedBytes: number;
 }
 
@@ -96,7 +96,7 @@ export class Effect {
     }
     const overdraftBefore = limit === "bytes" ? use.overdraftBytes : 0;
     const overdraft = Math.min(overdraftBefore, this.#jobBytesAfter(use));
-    const repaid = this.#enqueues ? Math.min(use.owedBytes, overdraftBefore - overdraft) : 0;
+    const repaid = this.#enqueues && limit === "bytes" ? Math.max(0, use.owedBytes - overdraft) : 0;
     return growth + repaid > 0 && use[limit] + net - metadata - overdraft > 2 * max;
   }
 
@@ -117,7 +117,7 @@ export class Effect {
       if (use.overdraftBytes > 0) use.owedBytes += this.#jobBytes;
     }
     const overdraft = dataBytes <= bytesMax ? 0 : Math.min(use.overdraftBytes, use.jobBytes);
-    use.owedBytes = Math.max(0, use.owedBytes - (use.overdraftBytes - overdraft));
+    use.owedBytes = Math.min(use.owedBytes, overdraft);
     use.overdraftBytes = overdraft;
   }
 

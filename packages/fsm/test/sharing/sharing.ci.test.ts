@@ -279,9 +279,9 @@ describe("a shared cluster", () => {
       expect(outcome(await step(100, job(101, 0), page(1, 4_000)))).to.equal("txn");
     });
 
-    it("lets it pay for a key too if another job's successor has grown a little", async () => {
+    it("lets it pay for a key too if another job's successor has grown", async () => {
       await begin(LOG_FORMAT, 5_000);
-      await step(900, job(901, 5_100));
+      await step(900, job(901, 7_000));
       expect(outcome(await step(100, job(101, 0), page(1, 4_000)))).to.equal("txn");
     });
 

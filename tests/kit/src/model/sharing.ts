@@ -126,7 +126,8 @@ export class ModelSharing {
         else if (!onlyReplaces || !grows || jobGrowth <= 0) jobs.overdraft = Math.min(overdraft, jobs.bytes);
         else if (overdraft > 0) jobs.overdraft += jobGrowth;
         else if (dataAfter > 2 * quota) jobs.overdraft = jobs.bytes;
-        const repaid = Math.min(jobs.owed, overdraft - jobs.overdraft);
+        const repaid =
+          jobs.overdraft > overdraft ? overdraft - jobs.overdraft : Math.max(0, jobs.owed - jobs.overdraft);
         jobs.owed += repaid < 0 ? jobGrowth : -repaid;
         if (isStep) {
           dataBefore -= jobs.overdraft + repaid;
