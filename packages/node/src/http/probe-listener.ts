@@ -19,9 +19,7 @@ const NOT_HERE = "this address has only /metrics, /health, /ready, /voting, /rea
 const CONNECTIONS_MAX = 32;
 
 /** Returns the answer to a path that the address does not serve, or null. */
-type Refuse = (
-  path: string,
-) => {
+type Refuse = (path: string) => {
   readonly status: number;
   readonly type: string;
   readonly body: string;

@@ -38,12 +38,21 @@ export class Clones {
     // If the member has only lost its power and restarted, this ping ends the dead connection. Otherwise it is echoed.
     if (resident !== null && runId?.length === this.ownRunId.length) control.ping(Buffer.from(runId));
     // No version fails its liveness probe for this code.
-    const verdict = isProven ? `, ${IS_COPY}: stop it, or stop the other and restart this one` : "";
+    const verdict =
+      isProven && resident !== null ? `, ${IS_COPY}: stop it, or stop the other and restart this one` : "";
     return { code: "WRONG_NODE", message: `another ${name} ${HAS_ANSWERED}${verdict}` };
   }
 
-  echoed(ping: Buffer): void {
-    if (ping.length !== this.ownRunId.length || this.#proven.includes(ping.toString())) return;
-    this.#proven = [...this.#proven.slice(1 - REMEMBERED_MAX), ping.toString()];
+  /** A member echoes a run id in a ping of its own, behind its own run id, because a proxy may answer with a pong. */
+  pinged(ping: Buffer, control: MemberLane | undefined): void {
+    const { length } = this.ownRunId;
+    if (ping.length === length) control?.ping(Buffer.concat([Buffer.from(this.ownRunId), ping]));
+    if (ping.length === 2 * length)
+      this.#proven = [...this.#proven.slice(1 - REMEMBERED_MAX), ping.toString("latin1", length)];
+  }
+
+  /** A run that answers at the recorded address is the member, whatever it was before. */
+  acquit({ runId }: PeerIdentity): void {
+    this.#proven = this.#proven.filter((other) => other !== runId);
   }
 }

@@ -24,6 +24,8 @@ import type { LiveCertificates } from "../net/tls/live-certificates.js";
 import { hostNameIn } from "./member-names.js";
 
 const HANDSHAKE_MS = 3_000;
+/** RFC 6455 gives this code to a connection that ends without a close frame. */
+const CLOSE_ABNORMAL = 1006;
 const PING_MS = 1_000;
 const PINGS_UNANSWERED_MAX = 3;
 /** While data moves, the count of unanswered pings restarts here, which gives the kernel's buffers time to drain. */
@@ -58,7 +60,6 @@ export interface LaneOptions {
   readonly onDown: () => void;
   /** Called when an attempt has ended without a connection. */
   readonly onMissed?: (address: string) => void;
-  readonly onPong?: (data: Buffer) => void;
   readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
 }
 
@@ -171,7 +172,6 @@ export class LaneConnection {
         this.#tripsMs = [...this.#tripsMs.slice(1 - TRIPS.most), performance.now() - this.#pingedAtMs];
         this.#pingedAtMs = null;
       }
-      this.#options.onPong?.(data);
       this.#pingsUnanswered = 0;
       this.#hasSkippedPings = false;
       // Reset the backoff on a pong rather than on connecting. A peer that accepts every connection and closes it at
@@ -187,7 +187,12 @@ export class LaneConnection {
       const trouble = this.#options.names.troubleWith(this.#hostName ?? "");
       this.#warn(trouble === null ? why : `${trouble}, and at its last known address: ${why}`);
     });
-    socket.on("close", () => this.#lost(socket));
+    socket.on("close", (code) => {
+      // A proxy may take the upgrade, and then close in good order because nothing is behind it.
+      if (!this.#up && !this.#wasRefused && code !== CLOSE_ABNORMAL)
+        this.#warn("it closed the connection before its welcome");
+      this.#lost(socket);
+    });
   }
 
   /** Returns null if the address is invalid. A bad address in the Raft log must not crash the nodes that read it. */

@@ -28,6 +28,7 @@ export class MemberLane {
   /** The member's previous address, or null once it has answered at the current one. */
   #formerAddress: string | null = null;
   #alternativeAddresses: readonly string[] = [];
+  #hasMissed = false;
   #closed = false;
 
   constructor(options: MemberLaneOptions) {
@@ -46,7 +47,7 @@ export class MemberLane {
 
   /** Whether the very first attempt has yet to succeed or fail. */
   get isUntried(): boolean {
-    return this.#lastWelcome === null && this.lastError === null;
+    return this.#lastWelcome === null && this.lastError === null && !this.#hasMissed;
   }
 
   get tripMs(): number | null {
@@ -126,7 +127,7 @@ export class MemberLane {
   }
 
   #connectionTo(address: string): LaneConnection {
-    const { meet, onDown, onUp } = this.#options;
+    const { meet, onDown, onMissed, onUp } = this.#options;
     const connection: LaneConnection = new LaneConnection({
       ...this.#options,
       address,
@@ -137,6 +138,10 @@ export class MemberLane {
         if (address === this.#address) this.#formerAddress = null;
         this.dial();
         onUp(peer, address);
+      },
+      onMissed: () => {
+        this.#hasMissed ||= address === this.#address;
+        onMissed?.(address);
       },
       onDown: () => {
         this.#serving = null;

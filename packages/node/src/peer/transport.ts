@@ -186,7 +186,10 @@ export class PeerTransport {
     const control = this.#links.get(name)?.lanes.control;
     if (control === undefined || isTakenForClone(control)) return;
     const { resident } = control;
-    if (resident !== null) this.#acceptor.cut((peer) => isOtherRun(peer, resident));
+    if (resident !== null) {
+      this.#clones.acquit(resident);
+      this.#acceptor.cut((peer) => isOtherRun(peer, resident));
+    }
     this.#hearAccuser(name, resident);
   }
 
@@ -475,6 +478,7 @@ export class PeerTransport {
     )
       this.#watermarks.heard(watermark);
     if (peer.lane !== "control") return;
+    this.#clones.pinged(data, this.#links.get(peer.name)?.lanes.control);
     const standing = decodeStandingPing(data);
     if (standing !== null) {
       this.standings.set(peer.serverId, { ...this.standings.get(peer.serverId), ...standing });
@@ -541,7 +545,6 @@ export class PeerTransport {
         if (lane === "control" && address === this.#links.get(member.name)?.address)
           this.#dialled(member.name);
       },
-      onPong: (data) => this.#clones.echoed(data),
     });
   }
 

@@ -36,8 +36,8 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   ]),
   clones("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
   clones("R41", "a clone is never told that it is one", [
-    "verdict = isProven ?",
-    "verdict = isProven === null ?",
+    "isProven && resident",
+    "isProven === null && resident",
   ]),
   transport("R41", "a clone that calls first is believed", [
     "control.up || !accuses",
