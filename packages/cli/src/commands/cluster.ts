@@ -15,7 +15,7 @@ import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
-import { bringBack } from "./cluster/start-node.js";
+import { bringBack, stoppedNodes } from "./cluster/start-node.js";
 import { runCluster } from "./cluster/start.js";
 import {
   directoryOption,
@@ -231,19 +231,28 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "start a stopped node and wait until it listens",
       (command) =>
         command
-          .positional("node", NODE_ARGUMENT)
+          .positional("node", { ...NODE_ARGUMENT, describe: `${NODE_ARGUMENT.describe}, or "all"` })
           .option("dir", directoryOption)
           .option("timeout", timeoutOption("30s", "how long to wait for startup progress"))
           .option("json", jsonOption)
           .example("$0 cluster start-node n2", "after `cluster kill n2`"),
       chosen.runs(async (context, argv) => {
         const limitMs = parseDuration("--timeout", argv.timeout);
-        const name = unescapeText(argv.node);
+        const wanted = unescapeText(argv.node);
         const directory = findDirectory(context, argv.dir);
         const reader = argv.json ? "program" : "person";
-        const { pid, client } = await bringBack(context, { directory, name, limitMs, reader });
-        if (argv.json) sayJson(context, { name, pid, client });
-        else say(context, `${name} listens on ${client}, pid ${pid}`);
+        const failures: unknown[] = [];
+        for (const name of wanted === "all" ? stoppedNodes(directory) : [wanted]) {
+          // One broken node must not keep the others down.
+          const node = await bringBack(context, { directory, name, limitMs, reader }).catch(
+            (error: unknown) => void failures.push(error),
+          );
+          if (node === undefined) continue;
+          const { pid, client } = node;
+          if (argv.json) sayJson(context, { name, pid, client });
+          else say(context, `${name} listens on ${client}, pid ${pid}`);
+        }
+        if (failures.length > 0) throw failures[0];
         return EXIT.done;
       }),
     )

@@ -1,5 +1,5 @@
 import { createServer } from "node:net";
-import type { Server } from "node:net";
+import type { AddressInfo, Server } from "node:net";
 import { keepSocketsGoing } from "@raftkv/protocol/timers";
 
 /**
@@ -11,16 +11,17 @@ const TO = 32_000;
 /** Each process claims one block of ports by listening on the block's first port until it exits. */
 const BLOCK = 500;
 
-let ownBlock: Promise<number> | null = null;
+let ownBlock: Promise<number | null> | null = null;
 let given = 0;
 
 /**
  * Returns loopback ports that are currently free. Other processes that call this function get different ports, and this
- * process reuses a port only after cycling through its whole block.
+ * process reuses a port only after cycling through its whole block. Once all blocks are claimed, the system chooses.
  */
 export async function freePorts(count: number): Promise<readonly number[]> {
   keepSocketsGoing();
   const from = await (ownBlock ??= claimBlock());
+  if (from === null) return systemPorts(count);
   const ports: number[] = [];
   for (let tried = 0; ports.length < count; tried += 1) {
     if (tried === BLOCK) throw new Error(`no ${count} free ports from ${from} to ${from + BLOCK}`);
@@ -33,7 +34,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-async function claimBlock(): Promise<number> {
+async function claimBlock(): Promise<number | null> {
   const blocks = (TO - FROM) / BLOCK;
   const first = Math.floor(Math.random() * blocks);
   for (let tried = 0; tried < blocks; tried += 1) {
@@ -44,9 +45,17 @@ async function claimBlock(): Promise<number> {
     return from;
   }
   ownBlock = null;
-  throw new Error(
-    `every ${BLOCK}th port from ${FROM} to ${TO} is taken: no block of ports is left for this process`,
-  );
+  return null;
+}
+
+/** The ports are held together, so that they differ. */
+async function systemPorts(count: number): Promise<number[]> {
+  const servers = await Promise.all(Array.from({ length: count }, () => tryListen(0)));
+  const listening = servers.filter((server) => server !== null);
+  const ports = listening.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(listening.map((server) => new Promise((resolve) => server.close(resolve))));
+  if (ports.length < count) throw new Error(`no ${count} free ports on 127.0.0.1`);
+  return ports;
 }
 
 function tryListen(port: number): Promise<Server | null> {

@@ -34,10 +34,11 @@ export interface TestCluster {
   /** Restarts a running or stopped node with its address and data. @throws {RangeError} for an unknown name. */
   restart(name: string): Promise<void>;
   /**
-   * Cuts the node off from the other nodes until `heal()`, even across a restart. Clients still reach it.
+   * Cuts each named node off from all other nodes until `heal()`, even across a restart. Clients still reach it.
    * @throws {RangeError} if there is no such node.
    */
   isolate(name: string): Promise<void>;
+  isolate(name: string, ...more: string[]): Promise<void>;
   /** Lets all isolated nodes reach the others again. They reconnect by themselves shortly afterwards. */
   heal(): Promise<void>;
   /** Stops all nodes and deletes their data. Idempotent. */
@@ -99,7 +100,11 @@ function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
       await nodes.stop(checkedName(name));
       await nodes.start(name);
     },
-    isolate: async (name) => nodes.isolate(checkedName(name)),
+    async isolate(name: string, ...more: unknown[]) {
+      // `names.map(cluster.isolate)` passes an index and an array too.
+      const all = [name, ...more.filter((other) => typeof other === "string")].map(checkedName);
+      for (const one of all) nodes.isolate(one);
+    },
     heal: async () => nodes.heal(),
     close,
     [Symbol.asyncDispose]: close,

@@ -8,7 +8,7 @@ import type { Recorded } from "./run.js";
 import { commandOf } from "./options.js";
 import type { RunArguments } from "./options.js";
 import { describeRefusals } from "./verdict/refusals.js";
-import { judgeRun } from "./verdict/verdict.js";
+import { judgeRun, markOf } from "./verdict/verdict.js";
 import type { Judged, RunVerdict } from "./verdict/verdict.js";
 
 /** Scripts depend on these exit codes. */
@@ -57,7 +57,7 @@ function told(verdict: RunVerdict): string[] {
       .join(", ") || "none";
   return [
     ...verdict.workloads.map(
-      ({ name, ok, summary }) => `${name.padEnd(10)} ${ok === true ? "ok " : "BAD"} ${summary}`,
+      ({ name, summary, ...judged }) => `${name.padEnd(10)} ${markOf(judged).padEnd(3)} ${summary}`,
     ),
     ...verdict.workloads.flatMap(({ explanation, ok }) =>
       ok === true || verdict.undecided !== null ? [] : [explanation],

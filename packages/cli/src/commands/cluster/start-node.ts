@@ -50,6 +50,15 @@ async function replaceMember(context: Context, { directory, limitMs, name }: Sta
   }
 }
 
+/** A node without data comes last, because it needs a running majority. */
+export function stoppedNodes(directory: string): string[] {
+  const stopped = requireCluster(directory).nodes.filter((node) => !isRunning(directory, node));
+  if (stopped.length === 0) throw usageError("all nodes are already running", "ALREADY_RUNNING");
+  return stopped
+    .sort((a, b) => Number(isWiped(directory, a)) - Number(isWiped(directory, b)))
+    .map(({ name }) => name);
+}
+
 export async function bringBack(context: Context, start: Start): Promise<ClusterNode> {
   const { directory, limitMs, name, reader } = start;
   const { env } = context;

@@ -92,9 +92,7 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   if (untimely.length > 0) findings.push(...untimely, ...overload(run.starvedShare));
   if (run.hopeless !== null) findings.unshift(run.hopeless);
   // Nothing excuses a broken guarantee, or a finding such as a node's exit.
-  const isBroken =
-    run.findings.length > 0 ||
-    workloads.some(({ explanation, ok }) => ok === false && explanation.trim() !== NOTHING_TO_JUDGE);
+  const isBroken = run.findings.length > 0 || workloads.some((workload) => markOf(workload) === "BAD");
   const cause =
     run.hopeless ?? overload(run.starvedShare)[0] ?? (findings.length === idle.length ? idle[0] : null);
   const faults: Record<string, number> = {};
@@ -124,6 +122,14 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
     workloads,
   };
   return { verdict, offending, history };
+}
+
+export function markOf({
+  explanation,
+  ok,
+}: Pick<Judgement, "explanation" | "ok">): "ok" | "BAD" | "not judged:" {
+  if (ok === true) return "ok";
+  return ok === false && explanation.trim() !== NOTHING_TO_JUDGE ? "BAD" : "not judged:";
 }
 
 /** If a checker throws, it did not understand the history, so the result is undecided. */
