@@ -4,7 +4,11 @@
 import { RaftKvError, connect } from "raftkv";
 import type { Client } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const PREFIX = "config/app/";
 
 /** Calls `onChange` with the whole configuration at the start and after each transaction, until `signal` aborts. */

@@ -8,7 +8,11 @@ import type { AddressInfo } from "node:net";
 import { connect } from "raftkv";
 import type { Mirror } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const PREFIX = "services/greeter/";
 
 /** Starts an instance, which answers with its name. It registers only once it listens. */

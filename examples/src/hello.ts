@@ -4,7 +4,11 @@
 //     node examples/dist/hello.js 127.0.0.1:7401,127.0.0.1:7402      # some nodes of any other cluster
 import { connect } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 
 // One reachable endpoint is enough. The client uses it to find the leader, and follows leader changes.
 const client = await connect({ endpoints });

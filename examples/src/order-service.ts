@@ -36,7 +36,9 @@ const Order = z.object({
   status: z.enum(["placed", "shipped"]),
 });
 
-const cluster = await connect({ endpoints: (process.argv[2] ?? "127.0.0.1:7401").split(",") });
+const cluster = await connect({
+  endpoints: (process.argv[2] ?? process.env["RAFTKV_ENDPOINTS"] ?? "127.0.0.1:7401").split(","),
+});
 const client = cluster.namespace("shop/");
 const orders = client.json({ prefix: "orders/", schema: Order });
 const statusByItem = client.json({ prefix: "orders-by-item/", schema: Order.shape.status });

@@ -5,7 +5,11 @@
 import { randomUUID } from "node:crypto";
 import { append, connect, put } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const ORDERS = 10;
 const CRASH_AT = 4;
 const cluster = await connect({ endpoints });

@@ -9,7 +9,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "raftkv";
 import { durableStreams } from "raftkv/http";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const WORDS = Array.from({ length: 60 }, (_, at) => ` word${at + 1}`);
 
 const PAGE = `<!doctype html>

@@ -5,7 +5,11 @@
 import { RaftKvError, connect } from "raftkv";
 import type { Client } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const ATTEMPTS = 5;
 
 /**

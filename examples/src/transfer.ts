@@ -4,7 +4,11 @@
 //     node examples/dist/transfer.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { compare, connect, put } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const ACCOUNTS = ["alice", "bob", "carol"];
 const START = 100;
 const client = await connect({ endpoints });

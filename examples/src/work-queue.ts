@@ -4,7 +4,11 @@
 //     node examples/dist/work-queue.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 import { connect, put } from "raftkv";
 
-const endpoints = (process.argv[2] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(",");
+const endpoints = (
+  process.argv[2] ??
+  process.env["RAFTKV_ENDPOINTS"] ??
+  "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+).split(",");
 const JOBS = 30;
 const client = await connect({ endpoints });
 const invoices = client.queue<{ order: number }>("invoices");

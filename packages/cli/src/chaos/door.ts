@@ -25,9 +25,9 @@ export class Door {
     });
   }
 
-  static async open(take: (inner: Socket) => void): Promise<Door> {
+  static async open(take: (inner: Socket) => void, port = 0): Promise<Door> {
     const server = createServer();
-    server.listen(0, "127.0.0.1");
+    server.listen(port, "127.0.0.1");
     await once(server, "listening");
     return new Door(server, take);
   }

@@ -14,6 +14,7 @@ import type { NodeProcess } from "../embed/node-process.js";
 import type { Target } from "./nemesis.js";
 import { Network } from "./network.js";
 import type { Place } from "./network.js";
+import type { ProgramLinks } from "./program-links.js";
 
 /** A cluster gets this long to start, and to recover from a fault. */
 export const RECOVERY_MS = 60_000;
@@ -35,6 +36,7 @@ export class ScratchCluster implements Target {
   readonly #wakers = new Map<string, ChildProcess>();
   readonly #created = new Set<string>();
   readonly #onExit: (what: string) => void;
+  #links: ProgramLinks | null = null;
   #isClosed = false;
 
   /** @param onExit is called when a node ends that was not killed. */
@@ -50,12 +52,15 @@ export class ScratchCluster implements Target {
     return [...this.#places.values()].map(({ client }) => client);
   }
 
-  async open(): Promise<void> {
+  /** @param links is null if there is no program. */
+  async open(links: ProgramLinks | null): Promise<void> {
+    this.#links = links;
     for (const name of this.names) {
-      const [client, peer] = await freePorts(2);
+      const [client, peer, proxy = 0] = await freePorts(3);
       const place = { client: `127.0.0.1:${client}`, peer: `127.0.0.1:${peer}` };
       this.#places.set(name, place);
       await this.network.add(name, place, null);
+      links?.add(name, place.client, proxy);
     }
     for (const name of this.names) this.start(name);
   }
@@ -66,6 +71,7 @@ export class ScratchCluster implements Target {
       RAFTKV_NAME: name,
       RAFTKV_LISTEN_CLIENT: this.#places.get(name)?.client,
       RAFTKV_LISTEN_PEER: this.#places.get(name)?.peer,
+      RAFTKV_ADVERTISE_CLIENT: this.#links?.address(name),
       RAFTKV_ADVERTISE_PEER: this.network.peerAddress(name),
       RAFTKV_INITIAL_CLUSTER: this.names.map((one) => `${one}=${this.network.peerAddress(one)}`).join(),
       // Only a node's first start may initialize its directory (R25).
@@ -77,7 +83,12 @@ export class ScratchCluster implements Target {
       env: this.#env,
       lock: null,
       log: (level, fields, msg) => this.#log(name, { time: new Date(), level, msg, ...fields }),
-      onListening: () => this.#created.add(name),
+      onListening: () => {
+        this.#created.add(name);
+        this.#links
+          ?.openDoor(name)
+          .catch(({ message }: Error) => this.#onExit(`${name} has no proxy: ${message}`));
+      },
     });
     this.#running.set(name, node);
     void this.#watch(name, node);
@@ -95,7 +106,7 @@ export class ScratchCluster implements Target {
     const running = names.filter((name) => this.#signal(name, "SIGKILL"));
     const ends = running.flatMap((name) => this.#running.get(name)?.ended ?? []);
     for (const name of running) this.#running.delete(name);
-    await Promise.all(ends);
+    await Promise.all([...ends, ...running.map(async (name) => this.#links?.closeDoor(name))]);
     return running;
   }
 

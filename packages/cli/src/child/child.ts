@@ -102,6 +102,7 @@ export class Child {
   readonly #skipPreparation = new AbortController();
   #sentSigterm = false;
   #sentSigkill = false;
+  #isPaused = false;
   #killTimer: NodeJS.Timeout | undefined;
   #stopTimer: NodeJS.Timeout | undefined;
 
@@ -160,6 +161,29 @@ export class Child {
     if (this.#service !== null && this.#sentSigterm) return;
     (this.#service ?? this.#work)?.signal("SIGTERM");
     this.#onSigtermSent();
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Resumes all but the chosen one of the processes that have no children. Returns false if there are no others. */
+  resumeAllBut(choose: (pids: readonly number[]) => number): boolean {
+    const rows = this.#work?.list() ?? [];
+    const leaves = rows.flatMap(({ pid }) => (rows.some(({ parent }) => parent === pid) ? [] : pid));
+    if (rows.length < 2) return false;
+    const chosen = choose(leaves);
+    for (const { pid } of rows) if (pid !== chosen) this.#work?.send(pid, "SIGCONT");
+    return true;
+  }
+
+  /** The guard knows of a pause for as long as it lasts, so the work is resumed even if this process is killed. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    if (!isPaused) this.#work?.signal("SIGCONT");
+    this.#isPaused = isPaused;
+    this.#instructGuard();
+    if (isPaused) this.#work?.signal("SIGSTOP");
   }
 
   /** Lets neither this service nor one under a nested raftkv drain before its SIGTERM. */
@@ -331,7 +355,14 @@ export class Child {
   #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
     if (work === undefined) return;
     const [{ graceMs }, held, untilMs] = [this.#options, this.#work?.held ?? [], this.#guardDeadlineMs];
-    this.#guard?.send({ work, held, untilMs, graceMs, sentSigterm: this.#sentSigterm });
+    this.#guard?.send({
+      work,
+      held,
+      untilMs,
+      graceMs,
+      sentSigterm: this.#sentSigterm,
+      isPaused: this.#isPaused,
+    });
   }
 
   async #reportSpawnFailure(child: ChildProcess): Promise<number> {

@@ -120,6 +120,7 @@ async function guard(): Promise<void> {
     const service = identity.isService === true ? new Service(work, order.graceMs) : null;
     if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
+    if (order.isPaused === true) work.signal("SIGCONT");
     if (order.untilMs !== null) work.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");

@@ -19,6 +19,8 @@ export interface GuardOrder {
   readonly graceMs: number;
   /** Whether the command has already received SIGTERM, so that the guard does not send a second one. */
   readonly sentSigterm: boolean;
+  /** Whether raftkv has paused the command, which the guard must then resume. */
+  readonly isPaused?: boolean;
 }
 
 /** A monotonic clock that, unlike `performance.now()`, is shared by all processes on the machine. */

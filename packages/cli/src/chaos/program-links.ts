@@ -1,0 +1,110 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
+import { Door } from "./door.js";
+import { CLEAR, Link } from "./link.js";
+import type { Direction, Quality } from "./link.js";
+
+/** Node.js announces each outgoing connection of this process here. */
+const DIALS = "net.client.socket";
+/** The proxy accepts a connection well within this time. */
+const ACCEPT_MS = 1_000;
+
+/**
+ * Proxies a program's connections to the nodes. The nodes advertise these proxies, so no leader hint leads past them.
+ * The command's own load follows the same hints, but its connections are neither counted nor impaired.
+ */
+export class ProgramLinks {
+  /** These count the program's connections so far. */
+  opened = 0;
+  closed = 0;
+  readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
+  /** A door is open only while its node listens, because a refused connection tells a program that nothing was sent. */
+  readonly #doors = new Map<string, Promise<Door>>();
+  readonly #ownSockets = new Set<Socket>();
+  /** The nodes that the program cannot connect to. */
+  #barred: readonly string[] = [];
+
+  constructor() {
+    subscribe(DIALS, this.#onDial);
+  }
+
+  get endpoints(): string[] {
+    return [...this.#nodes.keys()].map((name) => this.address(name));
+  }
+
+  get isCut(): boolean {
+    const links = [...this.#nodes.values()].map(({ link }) => link);
+    return (
+      this.#barred.length > 0 || links.some((link) => link.quality("there").cut || link.quality("back").cut)
+    );
+  }
+
+  address(name: string): string {
+    return `127.0.0.1:${this.#nodes.get(name)?.port}`;
+  }
+
+  add(name: string, target: string, port: number): void {
+    this.#nodes.set(name, { port, link: new Link(target), ownLink: new Link(target) });
+  }
+
+  async openDoor(name: string): Promise<void> {
+    const node = this.#nodes.get(name);
+    if (node === undefined) return;
+    const door = Door.open((inner) => {
+      if (this.#isOwn(inner)) return node.ownLink.take(inner);
+      this.opened += 1;
+      inner.once("close", () => (this.closed += 1));
+      if (this.#barred.includes(name)) inner.destroy();
+      else node.link.take(inner);
+    }, node.port);
+    this.#doors.set(name, door);
+    await door;
+  }
+
+  async closeDoor(name: string): Promise<void> {
+    const door = this.#doors.get(name)?.catch(() => null);
+    this.#doors.delete(name);
+    await (await door)?.close();
+  }
+
+  set(direction: Direction, quality: Partial<Quality>): void {
+    for (const { link } of this.#nodes.values()) link.set(direction, quality);
+  }
+
+  /** Breaks the connections to these nodes, and all new ones until `heal`. */
+  bar(names: readonly string[]): void {
+    this.#barred = names;
+    for (const name of names) this.#nodes.get(name)?.link.drop();
+  }
+
+  /** Whatever has been held back is lost with its connection. */
+  heal(): void {
+    this.#barred = [];
+    for (const { link } of this.#nodes.values()) link.drop({ onlyHolding: true });
+    this.set("there", CLEAR);
+    this.set("back", CLEAR);
+  }
+
+  async close(): Promise<void> {
+    unsubscribe(DIALS, this.#onDial);
+    this.bar([...this.#nodes.keys()]);
+    this.#nodes.clear();
+    await Promise.all([...this.#doors.keys()].map((name) => this.closeDoor(name)));
+  }
+
+  /** A socket that is still connecting does not know its remote port. */
+  #isOwn(inner: Socket): boolean {
+    return [...this.#ownSockets].some(
+      ({ localPort, remotePort = inner.localPort }) =>
+        localPort === inner.remotePort && remotePort === inner.localPort,
+    );
+  }
+
+  readonly #onDial = (message: unknown): void => {
+    const { socket } = message as { readonly socket: Socket };
+    this.#ownSockets.add(socket);
+    // A socket remembers its port once it has been asked, and may close before the proxy has accepted it.
+    setImmediate(() => socket.localPort);
+    socket.once("close", () => setTimeout(() => this.#ownSockets.delete(socket), ACCEPT_MS).unref());
+  };
+}

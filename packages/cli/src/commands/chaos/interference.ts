@@ -1,0 +1,33 @@
+// Tests often delete or import all keys, which the load's checks take for a fault of the cluster.
+import { RaftKvError } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
+import { PREFIX } from "./checked-load.js";
+
+/** The history names the load by this. */
+export const LOAD_NAME = "raftkv-chaos";
+/** The load reads each key within 40 of its own writes, and then stops, so the cause is among these. */
+const RECENT_WRITES = 1_000;
+const LOCKED_OUT = ["UNAUTHENTICATED", "PERMISSION_DENIED", "QUOTA_EXCEEDED"];
+
+/** Returns what somebody else has done that explains the load's failure, or null. */
+export async function findInterference(
+  client: Client,
+  failure: Error,
+  hasProgram: boolean,
+): Promise<string | null> {
+  if (failure instanceof RaftKvError && LOCKED_OUT.includes(failure.code)) return "locked the checks out";
+  const timeoutMs = RECOVERY_MS / 2;
+  try {
+    const { entries } = await client.history({ prefix: PREFIX }, { limit: RECENT_WRITES, timeoutMs });
+    const foreign = entries.find(({ author }) => author?.client !== LOAD_NAME);
+    if (foreign !== undefined)
+      return `${foreign.deletes > 0 ? "deleted" : "wrote"} keys under ${PREFIX}, which the checks need`;
+    if (hasProgram) await client.get(PREFIX, { revision: 1, timeoutMs });
+  } catch (error) {
+    // Any other error means that the cluster cannot clear itself.
+    if (error instanceof RaftKvError && error.code === "COMPACTED")
+      return "compacted the history, and may have changed keys of the checks";
+  }
+  return null;
+}
