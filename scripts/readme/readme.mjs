@@ -35,7 +35,7 @@ export function readmeBlocks(text = readPages()) {
   // A reader types the later blocks into the terminal in which an earlier one has set the PATH.
   const after = (earlier, block) => `${/^export .*\n/m.exec(earlier)?.[0] ?? ""}${block}`;
   const [restart, synced] = [after(blocks.kill, blocks.restart), after(blocks.firstScreen, blocks.synced)];
-  return { ...blocks, restart, synced, chaos: chaos.join("\n") };
+  return { ...blocks, restart, synced, chaos: after(blocks.firstScreen, chaos.join("\n")) };
 }
 
 /** Runs the commands for a project that has raftkv installed. The get and the program each print the value. */

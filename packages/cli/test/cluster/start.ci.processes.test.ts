@@ -116,6 +116,16 @@ describe("a new cluster of real processes", () => {
     }
   });
 
+  it("`cluster start-node all` starts the nodes that are down", async () => {
+    await here.must("cluster kill all");
+    await here.must("cluster start-node n2");
+    expect(String((await here.must("cluster start-node all")).out).match(/^n\d/gm)).to.deep.equal([
+      "n1",
+      "n3",
+    ]);
+    expect((await here.run("cluster start-node all")).err).to.include("ALREADY_RUNNING");
+  });
+
   it("`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one", async () => {
     expect(String((await here.must("cluster kill all")).out).match(/^sent SIGKILL to n\d/gm)).to.have.length(
       3,

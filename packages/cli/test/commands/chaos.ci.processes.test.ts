@@ -1,3 +1,4 @@
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -8,13 +9,21 @@ import { seed, temporaryDirectory, until } from "@raftkv/kit";
 import { patchedEnv } from "@raftkv/kit/harness/patches";
 import { expect } from "chai";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
+import { hasTerminals } from "../support/log-readers.js";
 import { RAFTKV, startCommand } from "../support/process.js";
 
-const TALLY = fileURLToPath(new URL("../../../../examples/dist/tally.js", import.meta.url));
+const example = (name: string): string[] => [
+  "--repeat",
+  "--",
+  process.execPath,
+  fileURLToPath(new URL(`../../../../examples/dist/chaos/${name}.js`, import.meta.url)),
+];
+/** Returns the arguments for a script in which `"$@"` is the command. */
+const script = (text: string): string[] => ["--", "sh", "-c", text, "sh", process.execPath, ...RAFTKV];
 
-function commandLineOf(pid: string): string {
+function fileOf(pid: string, name: string): string {
   try {
-    return readFileSync(`/proc/${pid}/cmdline`, "utf8");
+    return readFileSync(`/proc/${pid}/${name}`, "utf8");
   } catch {
     return "";
   }
@@ -24,7 +33,7 @@ function commandLineOf(pid: string): string {
 function chaos(args: readonly string[], env: Record<string, string> = {}, cwd = temporaryDirectory()) {
   const TMPDIR = temporaryDirectory();
   const command = startCommand(["chaos", `--seed=${seed()}`, ...args], cwd, { ...env, TMPDIR });
-  const nodes = () => readdirSync("/proc").filter((pid) => commandLineOf(pid).includes(TMPDIR));
+  const nodes = () => readdirSync("/proc").filter((pid) => fileOf(pid, "cmdline").includes(TMPDIR));
   const ends = async (code: number | null, last: RegExp): Promise<void> => {
     expect(await command.ended(), command.output()).to.equal(code);
     expect(command.output()).to.match(last);
@@ -107,23 +116,79 @@ describe("raftkv chaos", function () {
     expect(run.files().join()).to.include("n1.log");
   });
 
-  it("fails a program that retries without a condition, and passes its mended form @long", async () => {
-    const tally = ["--", process.execPath, TALLY];
-    await chaos([...tally, "careless"]).ends(1, /^FAIL: the program failed: it exited with 1/m);
-    await chaos(tally).ends(0, /^PASS: the program exited with 0/m);
+  it("fails a program that retries without a condition, and passes its mended form", async function () {
+    this.timeout(0);
+    const args = ["--faults=lose-replies", ...example("retry")];
+    await Promise.all([
+      chaos([...args, "careless"]).ends(1, /^FAIL: the program failed: .* after lose-replies$/m),
+      chaos(args).ends(0, /^not tried: kill-leader[^]*^PASS: the program exited with 0/m),
+    ]);
   });
 
-  it("gives no verdict if the program meets no fault, or deletes the load's keys @long", async () => {
-    for (const program of ["true", "no-such-program"])
-      await chaos(["--", program]).ends(3, /^INCOMPLETE: the program ended before the first fault/m);
-    const deleting = [
-      "sh",
-      "-c",
-      'while :; do "$@" kv del raftkv --prefix; sleep 1; done',
-      "sh",
-      process.execPath,
-      ...RAFTKV,
-    ];
-    await chaos(["--", ...deleting]).ends(3, /^INCOMPLETE: the program deleted keys/m);
+  for (const name of ["lock", "lease", "job", "retry", "stale-read", "watch"])
+    it(`exposes the careless ${name} example with one of two seeds, and passes the mended one @long`, async function () {
+      this.timeout(0);
+      const args = ["--faults=all", ...example(name)];
+      const exposed = (more: string[]) =>
+        chaos([...more, ...args, "careless"]).ends(1, /^FAIL: the program failed/m);
+      await Promise.all([exposed([]).catch(() => exposed(["--seed=2"])), chaos(args).ends(0, /^PASS: /m)]);
+    });
+
+  it("gives no verdict on a program that never connects, although etcdctl would have found the cluster", () =>
+    chaos(["--faults=all", "--repeat", ...script('test "$ETCDCTL_ENDPOINTS" = "$RAFTKV_ENDPOINTS"')]).ends(
+      3,
+      /^INCOMPLETE: the program never connected/m,
+    ));
+
+  it("does not take its own load's connections for the program's @long", () =>
+    chaos(["--faults=kill-leader", "--", "sleep", "15"]).ends(
+      3,
+      /^INCOMPLETE: the program never connected/m,
+    ));
+
+  it("gives no verdict if the program cannot run, or changes the load's keys @long", async () => {
+    await chaos(["--", "no-such-program"]).ends(3, /^INCOMPLETE: no-such-program cannot be run/m);
+    for (const [words, deed] of [
+      ["del raftkv --prefix", "deleted"],
+      ["put raftkv-chaos/0 x", "wrote"],
+    ])
+      await chaos(script(`while :; do "$@" kv ${words}; sleep 1; done`)).ends(
+        3,
+        new RegExp(`^INCOMPLETE: the program ${deed} keys`, "m"),
+      );
   });
+
+  it("fails a program that exceeds --time as hung, and keeps the logs @long", async () => {
+    const run = chaos(["--time=1s", "--", "sleep", "1000"]);
+    await run.ends(1, /^FAIL: the program failed: it hung/m);
+    expect(run.files().join()).to.include("n1.log");
+  });
+
+  for (const place of ["in a pipe", "on a terminal"])
+    for (const fault of ["cut-off", "lose-replies", "freeze", "lag"])
+      it(`leaves no process after Ctrl-C or SIGKILL during ${fault} ${place} @long`, async function () {
+        const isTerminal = place === "on a terminal";
+        if (isTerminal && !hasTerminals()) this.skip();
+        const endBy = async (signal: NodeJS.Signals): Promise<void> => {
+          const TMPDIR = temporaryDirectory();
+          const program = script('trap "touch $TMPDIR/resumed; exit" INT TERM HUP; "$@" kv watch k & wait');
+          const words = [process.execPath, ...RAFTKV, "chaos", `--faults=${fault}`, ...program];
+          const line = `echo pid $$; exec ${words.map((word) => `'${word}'`).join(" ")}`;
+          const options = { env: { ...process.env, TMPDIR, SHELL: "/bin/sh" } };
+          const child = isTerminal
+            ? spawn("script", ["-qc", line, "/dev/null"], options)
+            : spawn("sh", ["-c", line], options);
+          let output = "";
+          child.stdout.on("data", (piece: Buffer) => (output += String(piece)));
+          await until("the fault has struck", () => output.includes("; writes "));
+          if (isTerminal && signal === "SIGINT") child.stdin.write("\u0003");
+          else process.kill(Number(/pid (\d+)/.exec(output)?.[1]), signal);
+          await until(
+            "all processes have ended",
+            () => !readdirSync("/proc").some((pid) => fileOf(pid, "environ").includes(TMPDIR)),
+          );
+          expect(readdirSync(TMPDIR)).to.include("resumed");
+        };
+        await Promise.all([endBy("SIGINT"), endBy("SIGKILL")]);
+      });
 });

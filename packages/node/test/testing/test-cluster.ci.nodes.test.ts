@@ -60,6 +60,17 @@ describe("startTestCluster()", () => {
     await until("it catches up", async () => (await revision()) >= put.revision);
   });
 
+  it("cuts off every node that it is given, so that the leader is left alone", async () => {
+    const leader = await cluster.leader();
+    const [first = "", second = ""] = cluster.names.filter((name) => name !== leader);
+    await cluster.isolate(first, second);
+    await until(
+      "it steps down",
+      async () => (await cluster.node(leader)?.status({ hash: false }))?.role !== "leader",
+    );
+    await cluster.heal();
+  });
+
   it("keeps what was acknowledged when all nodes are killed at once", async () => {
     await Promise.all(Array.from({ length: 100 }, (_, at) => client.put(`k/${at}`, String(at))));
     await Promise.all(cluster.names.map((name) => cluster.kill(name)));

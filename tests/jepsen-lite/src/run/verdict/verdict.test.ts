@@ -4,7 +4,7 @@ import { Load } from "../load.js";
 import type { Recorded } from "../run.js";
 import { set } from "../workloads/set.js";
 import { whyHopeless } from "./overload.js";
-import { judgeRun } from "./verdict.js";
+import { markOf, judgeRun } from "./verdict.js";
 
 const KILL = { kind: "kill", label: "kill -9 of n1", start: 5_000, end: 6_000, hadEffect: true };
 
@@ -81,6 +81,8 @@ describe("the verdict of a run", () => {
       hopeless,
       "a workload without answers",
     );
+    const { workloads } = verdictOf(await recorded(false, { hopeless, workloads: [set] }));
+    assert.deepEqual(workloads.map(markOf), ["not judged:"]);
     assert.isNull(await undecided(true, {}));
     assert.isNull(await undecided(false, { hopeless, findings: ["the replicas differ"] }));
   });
