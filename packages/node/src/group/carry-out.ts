@@ -11,19 +11,19 @@ import type { LogProposal } from "./writes/log-proposal.js";
  */
 export function carryOut(ready: Ready<LogProposal>, parts: GroupParts, logger: Logger): void {
   // `duties` is the leader's background work, and keeps the log time with which entries are stamped (F5).
-  const { applier, bodies: entryEncoder, data: storeParts, duties, leadership, logWrites, members } = parts;
-  const { outgoing, raft, reads: pendingReads, snapshotTasks, writes: pendingWrites } = parts;
+  const { applier, entryBodies, data, duties, leadership, logWrites, members } = parts;
+  const { outgoing, raft, pendingReads, snapshotTasks, pendingWrites } = parts;
   if (ready.softState !== null) {
     leadership.changed(ready.softState);
     if (!raft.isLeader) {
-      storeParts?.snapshots.notLeading();
+      data?.snapshots.notLeading();
       duties.ended();
     }
   }
   for (const appended of ready.appended) {
     if (appended.kind === "configuration") members.appended(appended.firstIndex, appended.term);
     if (appended.kind === "noop") duties.began(appended.firstIndex, appended.term);
-    entryEncoder.encode(appended, duties.stampMs());
+    entryBodies.encode(appended, duties.stampMs());
     pendingWrites.add(appended);
   }
   // The write may remove entries that are being applied, so `prepare` first suspends the applier if a snapshot is to be
@@ -33,7 +33,7 @@ export function carryOut(ready: Ready<LogProposal>, parts: GroupParts, logger: L
   startSnapshotTasks(logWrites.lastSeq);
   outgoing.send(ready.sendNow);
   // The core's InstallSnapshot only announces a snapshot. The data is streamed separately, and a witness has none.
-  storeParts?.snapshots.announced(ready.sendNow);
+  data?.snapshots.announced(ready.sendNow);
   if (ready.apply !== null) applier.add(ready.apply);
   for (const grant of ready.reads) pendingReads.granted(grant, applier.appliedIndex);
   for (const rejection of ready.rejected) {

@@ -51,7 +51,7 @@ interface DiskQueue {
   waiting: number;
   last: Promise<void>;
   /** The end of the last append in the queue, and the entries that have been read ahead for the next ones. */
-  to: LogIndex;
+  endIndex: LogIndex;
   ahead: readonly Frame[];
 }
 
@@ -185,11 +185,11 @@ export class Outgoing {
    * queue behind it, because the follower would reject an append that arrived out of order (R12, R13).
    */
   #withBodies(message: AppendRequest): PeerMessage | null {
-    const { from, to } = message.entries;
+    const { from, to: endIndex } = message.entries;
     const waiting = this.#diskQueuedFor(message.to);
-    if (from === to) return waiting > 0 ? null : { ...message, entries: NO_ENTRIES };
+    if (from === endIndex) return waiting > 0 ? null : { ...message, entries: NO_ENTRIES };
     const { cached, group, log } = this.#options;
-    const frames = cached && waiting === 0 ? log.cached(group, from, to, Infinity) : null;
+    const frames = cached && waiting === 0 ? log.cached(group, from, endIndex, Infinity) : null;
     if (frames !== null) return { ...message, entries: this.#join(frames) };
     this.#diskQueuedTerm = message.term;
     this.#queueForDisk(message);
@@ -197,10 +197,11 @@ export class Outgoing {
   }
 
   #queueForDisk(message: AppendRequest): void {
-    const { to } = message.entries;
-    const queue = this.#diskQueues.get(message.to) ?? { waiting: 0, last: Promise.resolve(), to, ahead: [] };
-    this.#diskQueues.set(message.to, queue);
-    queue.to = to;
+    const peer = message.to;
+    const endIndex = message.entries.to;
+    const queue = this.#diskQueues.get(peer) ?? { waiting: 0, last: Promise.resolve(), endIndex, ahead: [] };
+    this.#diskQueues.set(peer, queue);
+    queue.endIndex = endIndex;
     queue.waiting += 1;
     this.#diskQueuedCount += 1;
     queue.last = queue.last
@@ -211,24 +212,24 @@ export class Outgoing {
       .finally(() => {
         queue.waiting -= 1;
         this.#diskQueuedCount -= 1;
-        if (queue.waiting === 0) this.#diskQueues.delete(message.to);
+        if (queue.waiting === 0) this.#diskQueues.delete(peer);
       });
   }
 
   async #sendFromDisk(message: AppendRequest, queue: DiskQueue): Promise<void> {
     const { group, log } = this.#options;
-    const { from, to, runs } = message.entries;
+    const { from, to: endIndex, runs } = message.entries;
     let read = queue.ahead[0]?.index === from ? queue.ahead : [];
     // If a read fails, the log may have been truncated, so nothing that was read ahead is kept.
     queue.ahead = [];
-    const aheadTo = logIndex(Math.max(to, Math.min(queue.to, from + READ_ENTRIES_MAX)));
-    while (from + read.length < to) {
+    const aheadTo = logIndex(Math.max(endIndex, Math.min(queue.endIndex, from + READ_ENTRIES_MAX)));
+    while (from + read.length < endIndex) {
       const range = { from: logIndex(from + read.length), to: aheadTo };
       const maxBytes = Math.min(queue.waiting * FRAME_BYTES_TARGET, READ_BYTES_MAX);
       read = read.concat(await log.read(group, range, { maxBytes }));
     }
-    const frames = read.slice(0, to - from);
-    queue.ahead = read.slice(to - from);
+    const frames = read.slice(0, endIndex - from);
+    queue.ahead = read.slice(endIndex - from);
     // Another leader may have replaced the entries during the read, which makes the message obsolete.
     let at = 0;
     for (const run of runs) {

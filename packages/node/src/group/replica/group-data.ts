@@ -8,11 +8,7 @@ export class GroupData {
   readonly snapshots: GroupSnapshots;
   readonly hashChecks: HashChecks;
 
-  constructor(parts: {
-    readonly replica: Replica;
-    readonly snapshots: GroupSnapshots;
-    readonly hashChecks: HashChecks;
-  }) {
+  constructor(parts: Pick<GroupData, "replica" | "snapshots" | "hashChecks">) {
     this.replica = parts.replica;
     this.snapshots = parts.snapshots;
     this.hashChecks = parts.hashChecks;

@@ -35,7 +35,9 @@ export class Arrival {
 
   /** Returns a phrase such as "receiving a snapshot: 40% of 330 MiB, about 9s left", or null for the first second. */
   textAt(nowMs: number): string | null {
-    const [bytes, total, tookMs] = [this.#bytes, this.estimatedBytes, nowMs - this.#beganMs];
+    const bytes = this.#bytes;
+    const total = this.estimatedBytes;
+    const tookMs = nowMs - this.#beganMs;
     if (tookMs < LASTING_MS) return null;
     if (this.#verifiedRecords > 0)
       return `receiving a snapshot: it has arrived, and ${this.#verifiedRecords} of its records are verified`;
