@@ -111,8 +111,8 @@ export const MUTANTS: readonly Mutant[] = [
     "this.#suspensions = 0;",
   ]),
   checkpointer("S2", "who asks for a checkpoint during another one gets that, without what came since", [
-    "if (this.#runningCheckpoint === null) return this.#start();",
-    "if (this.#runningCheckpoint === null || this.#nextCheckpoint === null) return this.#start();",
+    'if (this.#state.name === "idle") return this.#start();',
+    'if (this.#state.name === "idle" || this.#nextCheckpoint === null) return this.#start();',
   ]),
   sender("R23", "the end of one member's snapshot makes the others be forgotten", [
     "    this.#close(follower);\n    this.#followers.delete(peer);",
@@ -127,7 +127,7 @@ export const MUTANTS: readonly Mutant[] = [
     "DISK_FULL.test(message) && this.#incoming !== incoming",
   ]),
   deposed("R23", "a member that no longer leads opens a snapshot", [
-    "      follower.isLeading = false;\n      if (follower.transfer === null) this.#followers.delete(peer);",
+    '      follower.isLeading = false;\n      if (follower.state.name !== "streaming") this.#followers.delete(peer);',
     "      follower.isLeading = peer !== null;",
   ]),
   deposed("R23", "the core never learns that an installation has ended its announcements", [
@@ -145,7 +145,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("group/healing/sources.ts", "group/healing/sources")(
     "R26",
     "a dropped connection makes a healing begin anew",
-    ["if (this.#hasStreamStarted) this.#giveUpAtMs", "if (waitMs < 0) this.#giveUpAtMs"],
+    ['if (this.#state.name === "streaming") this.#giveUpAtMs', "if (waitMs < 0) this.#giveUpAtMs"],
   ),
   healing("S12", "the damaged store serves again after a restart", [
     "const isSaved = saveDamageNote(directory, generation, damage);",

@@ -1,3 +1,14 @@
+// Healing replaces a damaged store with another member's snapshot, while the Raft core keeps voting and acknowledging
+// entries (R26, S12). A node that starts with a damaged store begins in `fetching`.
+//
+//   state        what happens                          it ends when                                   next state
+//   intact       the store serves                      `takes` gets damage, or on `giveUpStore`       fetching
+//   fetching     a snapshot arrives beside the store   it is whole, and the log has reached it        installing
+//                                                      the leader's own snapshot replaces the store   intact
+//   installing   the snapshot replaces the store       the new store opens                            intact
+//
+// A snapshot that is damaged too leads back to `fetching`. Damage is fatal after `healingsMax` healings, or if no other
+// member has data.
 import { StoreCorruptError, levelFailure } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
@@ -46,27 +57,23 @@ export interface HealingOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/**
- * Replaces a damaged store with a snapshot from another member, while the Raft core keeps voting and acknowledging
- * entries (R26, S12). The snapshot is downloaded next to the damaged store, and is renamed into place once the local
- * log has reached the snapshot's index. If the leader sends a snapshot anyway, the leader's snapshot is used instead.
- *
- * A healing begins in `takes`. `tick` then requests a snapshot and installs it, and `replaced` ends the healing.
- */
+type State =
+  | { readonly name: "intact" }
+  | { readonly name: "fetching" | "installing"; readonly damage: StoreCorruptError };
+/** A full disk leaves `damaged.json` owed, and `tick` then tries again to write it. */
+type Note = { readonly name: "settled" } | { readonly name: "owed"; readonly retryAtMs: number };
+
 export class Healing {
   readonly #options: HealingOptions;
   readonly #sources: Sources;
-  /** The damage that is being healed, or null if no healing is under way. */
-  #damage: StoreCorruptError | null = null;
+  #state: State = { name: "intact" };
+  #note: Note = { name: "settled" };
   /** The damage that the last healing repaired. Reads still running on the old store may report it again. */
   #healedDamage: StoreCorruptError | null = null;
   /** Resolves when the batch that was being applied has finished. */
   #suspended = Promise.resolve();
-  #isInstalling = false;
   #beganMs = 0;
   #remindedMs = 0;
-  /** When to retry writing `damaged.json`, or Infinity once the file is on disk. */
-  #noteAtMs = Infinity;
   #healed = 0;
 
   constructor(options: HealingOptions) {
@@ -82,14 +89,14 @@ export class Healing {
 
   /** The reason why this node is not serving, or null if its store is intact. */
   get reason(): string | null {
-    if (this.#damage === null) return null;
-    if (this.#damage.expected === OUTDATED)
+    if (this.#state.name === "intact") return null;
+    if (this.#state.damage.expected === OUTDATED)
       return "it has given up its outdated store, to make room for a snapshot";
-    return `its store is damaged, and heals from a snapshot of another member: ${this.#damage.message}`;
+    return `its store is damaged, and heals from a snapshot of another member: ${this.#state.damage.message}`;
   }
 
   get isUnderWay(): boolean {
-    return this.#damage !== null;
+    return this.#state.name !== "intact";
   }
 
   /** The number of stores replaced since the node started. */
@@ -102,7 +109,7 @@ export class Healing {
     const { isStopped, onBegun, onFailed, replica, step } = this.#options;
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
-    if (this.#damage !== null || damage === this.#healedDamage) return true;
+    if (this.isUnderWay || damage === this.#healedDamage) return true;
     if (this.#isAlone() || this.#healed >= this.#options.healingsMax) return false;
     try {
       this.#begin(damage);
@@ -126,17 +133,13 @@ export class Healing {
   tick(nowMs: number): void {
     const { onFailed, replica, snapshots } = this.#options;
     // Check `replica.damage` too, because a newly opened store may find damage before its listener is attached.
-    const damage = this.#damage ?? replica.damage;
-    if (damage === null || this.#isInstalling) return;
-    if (!this.takes(damage) || this.#isAlone()) {
-      onFailed(damage);
-      return;
-    }
+    const damage = this.#state.name === "intact" ? replica.damage : this.#state.damage;
+    if (damage === null || this.#state.name === "installing") return;
+    if (!this.takes(damage) || this.#isAlone()) return onFailed(damage);
     try {
-      if (nowMs >= this.#noteAtMs) this.#saveDamageNote(damage);
+      if (this.#note.name === "owed" && nowMs >= this.#note.retryAtMs) this.#saveDamageNote(damage);
     } catch (failure) {
-      onFailed(failure);
-      return;
+      return onFailed(failure);
     }
     this.#warnIfStillHealing(nowMs);
     if (snapshots.awaitsLeader) return;
@@ -164,7 +167,7 @@ export class Healing {
     const { onFailed, replica } = this.#options;
     const { damage } = replica;
     if (damage === null) {
-      if (this.isUnderWay) this.#end(index);
+      if (this.#state.name !== "intact") this.#end(this.#state.damage, index);
       return true;
     }
     if (this.isUnderWay) this.#startOver(damage);
@@ -176,22 +179,19 @@ export class Healing {
   #startOver(damage: StoreCorruptError): void {
     const { healingsMax, logger, onFailed } = this.#options;
     this.#healed += 1;
-    if (this.#healed >= healingsMax) {
-      onFailed(damage);
-      return;
-    }
+    if (this.#healed >= healingsMax) return onFailed(damage);
     logger.error({ code: damage.code }, `the received snapshot is damaged too: ${damage.message}`);
-    this.#damage = damage;
+    this.#state = { name: "fetching", damage };
     this.#sources.reset();
     this.#saveDamageNote(damage);
   }
 
-  #end(index: LogIndex): void {
+  #end(damage: StoreCorruptError, index: LogIndex): void {
     const { applier, logger, replica, step } = this.#options;
     removeDamageNote(replica.directory);
-    this.#healedDamage = this.#damage;
-    if (this.#damage?.expected !== OUTDATED) this.#healed += 1;
-    this.#damage = null;
+    this.#healedDamage = damage;
+    if (damage.expected !== OUTDATED) this.#healed += 1;
+    this.#state = { name: "intact" };
     step({ kind: "storeRestored", index });
     applier.resume(index);
     const tookMs = Math.round(performance.now() - this.#beganMs);
@@ -200,7 +200,7 @@ export class Healing {
 
   #begin(damage: StoreCorruptError): void {
     const { applier, logger, replica, snapshots } = this.#options;
-    this.#damage = damage;
+    this.#state = { name: "fetching", damage };
     this.#beganMs = performance.now();
     this.#remindedMs = this.#beganMs;
     this.#suspended = applier.suspend();
@@ -226,7 +226,9 @@ export class Healing {
   #saveDamageNote(damage: StoreCorruptError): boolean {
     const { directory, generation } = this.#options.replica;
     const isSaved = saveDamageNote(directory, generation, damage);
-    this.#noteAtMs = isSaved ? Infinity : performance.now() + NOTE_AGAIN_MS;
+    this.#note = isSaved
+      ? { name: "settled" }
+      : { name: "owed", retryAtMs: performance.now() + NOTE_AGAIN_MS };
     return isSaved;
   }
 
@@ -257,12 +259,12 @@ export class Healing {
 
   async #install(base: LogBase): Promise<void> {
     const { isStopped, onInstalled, snapshots } = this.#options;
-    this.#isInstalling = true;
+    if (this.#state.name === "fetching") this.#state = { ...this.#state, name: "installing" };
     const isInstalled = await snapshots.install(base, async () => {
       await this.#suspended;
       return !isStopped();
     });
-    this.#isInstalling = false;
+    if (this.#state.name === "installing") this.#state = { ...this.#state, name: "fetching" };
     if (isInstalled && this.replaced(base.index)) onInstalled(base.index);
   }
 

@@ -1,3 +1,8 @@
+// The checkpointer takes one checkpoint at a time, and compacts the log after each.
+//
+//   state     it ends when                                                         next state
+//   idle      the limit on bytes, entries or time is reached, or `now` is called   running
+//   running   the checkpoint and the compaction are done, or one has failed        idle
 import type { LogIndex } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
@@ -26,14 +31,17 @@ export interface CheckpointerOptions {
  */
 const LIMIT_FRACTION_MIN = 0.75;
 
-/** Takes a checkpoint when the limit on bytes, entries or time is reached. Only one runs at a time. */
+type State =
+  | { readonly name: "idle" }
+  | { readonly name: "running"; readonly done: Promise<LogIndex | null> };
+
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
   /** The bytes and entries applied since the last checkpoint started. */
   #bytes = 0;
   #entries = 0;
   #lastStartMs = performance.now();
-  #runningCheckpoint: Promise<LogIndex | null> | null = null;
+  #state: State = { name: "idle" };
   /** The checkpoint that will follow the running one. All calls to `now` in the meantime share it. */
   #nextCheckpoint: Promise<LogIndex | null> | null = null;
   #lastIndex: LogIndex | null = null;
@@ -67,8 +75,8 @@ export class Checkpointer {
 
   /** Takes a checkpoint once any running one has finished. Resolves with its index, or null after a fatal failure. */
   now(): Promise<LogIndex | null> {
-    if (this.#runningCheckpoint === null) return this.#start();
-    this.#nextCheckpoint ??= this.#runningCheckpoint.then(() => {
+    if (this.#state.name === "idle") return this.#start();
+    this.#nextCheckpoint ??= this.#state.done.then(() => {
       this.#nextCheckpoint = null;
       return this.#start();
     });
@@ -76,24 +84,23 @@ export class Checkpointer {
   }
 
   async idle(): Promise<void> {
-    await this.#runningCheckpoint;
+    if (this.#state.name === "running") await this.#state.done;
   }
 
   #start(): Promise<LogIndex | null> {
-    if (this.#runningCheckpoint !== null) return this.#runningCheckpoint;
+    if (this.#state.name === "running") return this.#state.done;
     this.#bytes = 0;
     this.#entries = 0;
     this.#limitFraction = randomLimitFraction();
     this.#lastStartMs = performance.now();
-    this.#runningCheckpoint = this.#run()
+    const done = this.#run()
       .catch((error: unknown) => {
         this.#options.onFailed(error);
         return null;
       })
-      .finally(() => {
-        this.#runningCheckpoint = null;
-      });
-    return this.#runningCheckpoint;
+      .finally(() => (this.#state = { name: "idle" }));
+    this.#state = { name: "running", done };
+    return done;
   }
 
   async #run(): Promise<LogIndex> {

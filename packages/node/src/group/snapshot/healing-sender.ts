@@ -1,7 +1,7 @@
 import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
-import { HEALING_TERM, NO_STREAM } from "./wire.js";
+import { HEALING_TERM, NO_STREAM, TAKES_RECORDS } from "./wire.js";
 import type { TransferMessage } from "./wire.js";
 
 export interface HealingSenderOptions extends Omit<SnapshotSenderOptions, "announce" | "reported"> {
@@ -53,7 +53,7 @@ export class HealingSender {
       const base = { ...logBase(), index: leastIndex };
       this.sender.announced([{ kind: "installSnapshot", from: self, to, term, base, withData: true }], nowMs);
     }
-    this.sender.received(to, { kind: "fetch", term, transfer: NO_STREAM, next: 0 }, nowMs);
+    this.sender.received(to, { kind: "fetch", term, transfer: NO_STREAM, next: TAKES_RECORDS }, nowMs);
   }
 
   #decline(to: ServerId): void {

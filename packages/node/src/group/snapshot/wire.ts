@@ -9,8 +9,9 @@ import type { LogIndex, ServerId, Term } from "raft-ts";
 
 /** A transfer that replaces a damaged store carries this term in place of a real one. Older versions ignore it (R26). */
 export const HEALING_TERM = toTerm(0);
-/** A `fetch` with this id asks the sender to open a stream. Its `next` is `TAKES_FILES`, or 0 for records. */
+/** A `fetch` with this id asks the sender to open a stream. Its `next` is `TAKES_FILES` or `TAKES_RECORDS`. */
 export const NO_STREAM = 0;
+export const TAKES_RECORDS = 0;
 /** A receiver of 0.9.0 names the bare format. It installs files without verifying them, so it gets records (S22). */
 export const TAKES_FILES = 256 + STORE_FORMAT;
 

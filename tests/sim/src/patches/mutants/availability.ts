@@ -43,8 +43,8 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "R35",
     says: "nobody keeps the log for an absent member",
     file: COMPACTION,
-    original: "? 0 : absentFloor",
-    replacement: "? 0 : Infinity",
+    original: "? absentFloor : 0",
+    replacement: "? Infinity : 0",
     tests,
   },
   {

@@ -17,7 +17,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     rule: "S22",
     says: "files are asked for again after a damaged copy",
     file: RECEIVER,
-    original: "0 : TAKES_FILES",
+    original: "TAKES_RECORDS : TAKES_FILES",
     replacement: "TAKES_FILES : TAKES_FILES",
     tests,
   },
