@@ -7,6 +7,7 @@ export type { SimulatedClusterOptions } from "./cluster.js";
 export { SimulatedDate } from "./modules/others.js";
 export { wait as pause } from "./modules/timers.js";
 export { WebSocket as SimulatedWebSocket } from "./modules/ws.js";
+export { POSITION_PATCHES } from "./positions.js";
 export { loadProduct } from "./product.js";
 export type { Product } from "./product.js";
 export { formatLine, simulate } from "./simulate.js";

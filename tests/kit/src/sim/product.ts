@@ -20,6 +20,8 @@ import type { Bundle } from "./bundle.js";
 import { levelFile } from "./modules/level.js";
 import { collectDefaultMetrics, random, workerThreads } from "./modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
+import { brokenRelation } from "./positions.js";
+import type { Positions } from "./positions.js";
 import type { Bucket } from "./system/bucket.js";
 import { currentProcess, runningWorld } from "./system/world.js";
 
@@ -90,6 +92,7 @@ export function loadProduct<Guest>(
     local: <T>(create: () => T): T => currentProcess().local(create),
     bucket: (): Bucket => currentProcess().world.bucket,
     levelFile,
+    checkPositions,
     lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
     mark: (name: string): void => runningWorld()?.mark(name),
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),
@@ -99,6 +102,15 @@ export function loadProduct<Guest>(
   const body = `"use strict"; {${code}\n}`;
   compileFunction(body, Object.keys(scope), { filename: SCRIPT_NAME })(...Object.values(scope));
   return { ...exports, variables, locate: (stack) => locate(stack, map) };
+}
+
+/** A violation ends the whole run, because a test may expect a node to fail for another reason. */
+function checkPositions(now: Positions, before: Positions = now): Positions {
+  const relation = brokenRelation(now, before);
+  if (relation === null) return now;
+  const { machine, world } = currentProcess();
+  world.fail(new Error(`${machine.name} breaks "${relation}": ${JSON.stringify({ now, before })}`));
+  return now;
 }
 
 function locate(stack: string, map: string): string {

@@ -6,6 +6,7 @@ import { bundle } from "./bundle.js";
 import type { Patch } from "./bundle.js";
 import { SimulatedCluster } from "./cluster.js";
 import type { SimulatedClusterOptions } from "./cluster.js";
+import { POSITION_PATCHES } from "./positions.js";
 import { loadProduct } from "./product.js";
 import type { Product } from "./product.js";
 import { World } from "./system/world.js";
@@ -38,7 +39,7 @@ export async function simulate(options: Options, test: Test): Promise<void> {
   const planted = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
   const loading =
     products.get(options.patches) ??
-    bundle({ patches: [...planted, ...(options.patches ?? [])] }).then(loadProduct);
+    bundle({ patches: [...planted, ...(options.patches ?? []), ...POSITION_PATCHES] }).then(loadProduct);
   products.set(options.patches, loading);
   const product = await loading;
   const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";
