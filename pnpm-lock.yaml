@@ -481,6 +481,9 @@ importers:
       level:
         specifier: ^10.0.0
         version: 10.0.0
+      raft-ts:
+        specifier: workspace:*
+        version: link:../raft
     devDependencies:
       '@raftkv/kit':
         specifier: workspace:*
@@ -488,10 +491,6 @@ importers:
       fast-check:
         specifier: ^4.10.2
         version: 4.10.2
-    optionalDependencies:
-      '@node-rs/crc32':
-        specifier: ^1.10.8
-        version: 1.10.8
 
   tests/checks:
     dependencies:

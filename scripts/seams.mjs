@@ -39,9 +39,8 @@ export const NOT_SIMULATED = [
 
 /** These uses in simulated files cannot affect a run. */
 export const HARMLESS = {
-  // These two files look for the fake timers of a test runner, and find none.
+  // This file looks for the fake timers of a test runner, and finds none.
   "raft/src/timers.ts": ["node:timers", "globalThis", "process", "knownNextTick"],
-  "store/src/bytes/timers.ts": ["node:timers", "globalThis", "process", "knownNextTick"],
   // The whole module is imported so that a program's replacement of `dns.lookup` applies, as it does to `net.connect`.
   "protocol/src/names/system-lookup.ts": ["node:dns"],
   // These variables are scratch space within one synchronous call.
@@ -50,7 +49,6 @@ export const HARMLESS = {
   "protocol/src/wire/frame-writer.ts": ["slab", "slabFreeAt", "target", "start", "at"],
   // These files load pure code or a constant.
   "raft/src/crc.ts": ["createRequire", "addon", "__filename"],
-  "store/src/bytes/crc.ts": ["createRequire", "addon", "__filename"],
   "node/src/base/version.ts": ["createRequire"],
   "node/src/settings/config-file.ts": ["createRequire"],
   "node/src/log-lines/line-format.ts": ["createRequire"],

@@ -8,7 +8,7 @@ import { ruleProblems } from "./rule-names.mjs";
 /** The packages that each package may import. pnpm and tsc enforce this through the manifests that are checked here. */
 const MAY_IMPORT = {
   raft: [],
-  store: [],
+  store: ["raft"],
   checker: [],
   protocol: ["raft"],
   fsm: ["store", "protocol"],

@@ -1,6 +1,4 @@
 // zlib's CRC-32, computed by the processor where an optional addon allows that. It is five to ten times as fast.
-//
-// raft-ts and @raftkv/store import none of our packages, so each has this file. A test keeps the two equal.
 import { createRequire } from "node:module";
 import { crc32 as zlibCrc32 } from "node:zlib";
 

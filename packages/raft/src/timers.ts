@@ -3,8 +3,6 @@
 //
 // Jest, Vitest and sinon all use @sinonjs/fake-timers, which replaces the globals, the exports of node:timers and
 // node:timers/promises, process.nextTick and performance.now. node:test replaces the globals and those exports.
-//
-// raft-ts and @raftkv/store import none of our packages, so each has this file. A test keeps the two equal.
 import { performance as nodePerformance } from "node:perf_hooks";
 import nodeTimers from "node:timers";
 import { scheduler } from "node:timers/promises";

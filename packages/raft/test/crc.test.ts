@@ -1,17 +1,9 @@
-import { readFileSync } from "node:fs";
 import { crc32 as zlibCrc32 } from "node:zlib";
 import { Random, seed } from "@raftkv/kit";
 import { expect } from "chai";
 import { addonFor, crc32 } from "../dist/crc.js";
 
 describe("crc32", () => {
-  it("is identical to its copy in packages/store", () => {
-    const [own, copy] = ["../src/crc.ts", "../../store/src/bytes/crc.ts"].map((path) =>
-      readFileSync(new URL(path, import.meta.url), "utf8"),
-    );
-    expect(copy).to.equal(own);
-  });
-
   it("gives zlib's result for any view and seed, with the addon and without", () => {
     const random = new Random(seed());
     const bytes = Buffer.from(Array.from({ length: 9_000 }, () => random.below(256)));

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { mock } from "node:test";
 import { expect } from "chai";
 import type * as Timers from "../dist/timers.js";
@@ -29,13 +28,6 @@ const timeoutsThatHoldTheProcess = (): number =>
   process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
 
 describe("timers.ts, whose timers stay real under fake timers", () => {
-  it("is identical to its copy in packages/store", () => {
-    const [own, copy] = ["../src/timers.ts", "../../store/src/bytes/timers.ts"].map((path) =>
-      readFileSync(new URL(path, import.meta.url), "utf8"),
-    );
-    expect(copy).to.equal(own);
-  });
-
   for (const isFaked of [false, true]) {
     describe(`loaded ${isFaked ? "under" : "before"} fake timers`, () => {
       let timers: typeof Timers;

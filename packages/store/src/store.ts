@@ -1,3 +1,4 @@
+import { nextTurn, performance } from "raft-ts/timers";
 import type { AttachedGroup } from "./attached-group.js";
 import { encodeCheckpoint } from "./checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
@@ -32,8 +33,6 @@ import { Flusher } from "./checkpoint/flusher.js";
 import { collectState } from "./checkpoint/small-state.js";
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
-import { nextTurn } from "./bytes/turns.js";
-import { performance } from "./bytes/timers.js";
 
 /** The time that `writeAhead` may use per event-loop turn. Scans have a separate budget. */
 const WRITING_TURN_MS = 4;

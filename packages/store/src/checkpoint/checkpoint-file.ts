@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { nextTurn } from "raft-ts/timers";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import type { RevisionSpan } from "../check/empty-revisions.js";
 import { nodeFileSystem } from "../disk/file-system.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
-import { nextTurn } from "../bytes/turns.js";
 
 /**
  * The version of the storage format. Format 1 kept everything in one LevelDB, and format 2 moved the latest versions to

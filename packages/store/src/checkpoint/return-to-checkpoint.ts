@@ -1,3 +1,4 @@
+import { nextTurn } from "raft-ts/timers";
 import { eachChange } from "../disk/change-packs.js";
 import type { Checkpoint } from "./checkpoint-file.js";
 import type { Database, DatabaseBatch, DatabaseIterator } from "../disk/database.js";
@@ -13,7 +14,6 @@ import {
   userKeyOf,
   latestKey,
 } from "../record/record-keys.js";
-import { nextTurn } from "../bytes/turns.js";
 import { baseAt, isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 

@@ -1,5 +1,5 @@
+import { nextTurn } from "raft-ts/timers";
 import type { SmallState } from "./checkpoint-file.js";
-import { nextTurn } from "../bytes/turns.js";
 
 /**
  * A point-in-time copy of the state other than keys, such as leases and sessions. The state consists of named pieces.

@@ -1,7 +1,7 @@
+import { clearTimeout, performance, setTimeout, type Timer } from "raft-ts/timers";
 import type { Database } from "../disk/database.js";
 import type { Position } from "../record/position.js";
 import { changesIn } from "../record/record-keys.js";
-import { clearTimeout, performance, setTimeout, type Timer } from "../bytes/timers.js";
 
 /** The store counts as busy if at least this much was written between the last two checkpoints. */
 const BUSY_BYTES = 8 * 1024 * 1024;

@@ -1,6 +1,6 @@
+import { nextTurn, performance } from "raft-ts/timers";
 import type { Position } from "../record/position.js";
-import { briefPause, nextTurn } from "../bytes/turns.js";
-import { performance } from "../bytes/timers.js";
+import { briefPause } from "../bytes/brief-pause.js";
 
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
 const CHANGES_PER_TURN = 512;

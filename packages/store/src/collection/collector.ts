@@ -1,3 +1,4 @@
+import { performance } from "raft-ts/timers";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { CollectionDue } from "./collection-due.js";
 import { CollectionPace } from "./collection-pace.js";
@@ -15,7 +16,6 @@ import { changesIn, latestKey, revisionOfChange, userKeyOf } from "../record/rec
 import type { Position } from "../record/position.js";
 import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
-import { performance } from "../bytes/timers.js";
 
 /** Limits the deleted keys per window, because all their tombstones are removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;

@@ -1,6 +1,6 @@
 // A *copy* is a snapshot that consists of the store's files, as a power loss just after a checkpoint would have left
 // them (S22). The receiver opens it like any store, which rolls it back to that checkpoint (S3).
-import { crc32 } from "../bytes/crc.js";
+import { crc32 } from "raft-ts/internal/crc";
 import { SnapshotDamagedError } from "../snapshot/snapshot-chunk.js";
 
 /**

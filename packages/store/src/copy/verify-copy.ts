@@ -1,6 +1,6 @@
 import { join } from "node:path";
+import { nextTurn } from "raft-ts/timers";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { nextTurn } from "../bytes/turns.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { databasePath } from "../disk/generations.js";

@@ -1,7 +1,7 @@
 import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { isError } from "../bytes/errors.js";
-import { briefPause } from "../bytes/turns.js";
+import { briefPause } from "../bytes/brief-pause.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import type { DatabaseBatch, IteratorOptions, LevelDatabase } from "./database.js";
 import { emptiedAtClose } from "./emptied-iterator.js";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
+import { nextTurn } from "raft-ts/timers";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { nextTurn } from "../bytes/turns.js";
 import { checkpointPath, incomingPath, readCheckpointOrDamage } from "../checkpoint/checkpoint-file.js";
 import type { Database, DatabaseOptions } from "./database.js";
 import type { FileSystem } from "./file-system.js";

@@ -1,8 +1,8 @@
+import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { CHANGE_PREFIX_BYTES, CHANGE, changeKey, revisionOfChange } from "../record/record-keys.js";
 import { PACK_REVISIONS } from "../record/change-ref.js";
 import type { DatabaseBatch } from "./database.js";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
 /** The first byte of a notes record, followed by three bytes of padding. No version record starts with it. */
 const NOTED = 0x81;

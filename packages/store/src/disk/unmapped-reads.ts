@@ -1,4 +1,4 @@
-import { performance } from "../bytes/timers.js";
+import { performance } from "raft-ts/timers";
 import { unsealed } from "../check/checked-level.js";
 import { ALL_CHANGES } from "../record/record-keys.js";
 import { LastPack, getChange } from "./change-packs.js";

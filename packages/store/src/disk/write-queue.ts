@@ -1,3 +1,4 @@
+import { clearTimeout, setTimeout, type Timer } from "raft-ts/timers";
 import { barrierKey } from "./change-packs.js";
 import type { ChangeRef } from "../record/change-ref.js";
 import { ChangeRun } from "./change-run.js";
@@ -5,7 +6,6 @@ import type { Database, DatabaseBatch } from "./database.js";
 import { asError, invariant } from "../bytes/errors.js";
 import { PendingBatch } from "./pending-batch.js";
 import type { Mark } from "./pending-batch.js";
-import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 
 /**
  * An unsynced batch is written once it reaches this size or this age. Batching pays off because starting a write takes

@@ -1,6 +1,6 @@
-import { addonFor } from "../bytes/crc.js";
+import { addonFor } from "raft-ts/internal/crc";
+import { readUint32 } from "raft-ts/internal/uint32";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { readUint32 } from "../bytes/uint32.js";
 import { VarintReader } from "../bytes/varint.js";
 
 /**

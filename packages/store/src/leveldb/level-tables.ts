@@ -2,7 +2,7 @@
 // seconds if the keys are long.
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { nextTurn } from "../bytes/turns.js";
+import { nextTurn } from "raft-ts/timers";
 import { LevelManifest, manifestName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";
 import { compareKeys } from "../tables/key-order.js";

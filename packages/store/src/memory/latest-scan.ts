@@ -1,3 +1,4 @@
+import { performance } from "raft-ts/timers";
 import { NO_BYTES } from "../bytes/bytes.js";
 import type { ChangeRef } from "../record/change-ref.js";
 import type { Database, LatestRecords } from "../disk/database.js";
@@ -12,7 +13,6 @@ import type { Memtables } from "./memtable.js";
 import type { MemtableScan } from "./memtable-scan.js";
 import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
-import { performance } from "../bytes/timers.js";
 
 /** A scan runs in synchronous steps and may yield between them. A step visits at most this many keys. */
 const KEYS_PER_STEP = 256;

@@ -1,7 +1,6 @@
+import { nextTurn, performance } from "raft-ts/timers";
 import { undoneVersion } from "../bytes/errors.js";
 import { Scratch } from "../bytes/scratch.js";
-import { performance } from "../bytes/timers.js";
-import { nextTurn } from "../bytes/turns.js";
 import type { PlacedPut } from "./change-memory.js";
 import type { Database } from "../disk/database.js";
 import { Entry, KEY_BYTES_MAX } from "./header-entry.js";

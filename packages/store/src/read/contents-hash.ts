@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
+import { nextTurn, performance } from "raft-ts/timers";
 import type { SmallState } from "../checkpoint/checkpoint-file.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { Position } from "../record/position.js";
@@ -8,9 +9,7 @@ import { expectMark } from "./lease-marks.js";
 import type { MarkSource } from "./lease-marks.js";
 import { aliveAt } from "./range.js";
 import { shortParts } from "../checkpoint/small-state.js";
-import { nextTurn } from "../bytes/turns.js";
 import type { Version } from "../record/version.js";
-import { performance } from "../bytes/timers.js";
 
 const METADATA_BYTES = 40;
 /** Lease ids in this range encode a key's own expiry time. Clients see them as lease 0, and so does the hash. */

@@ -1,3 +1,4 @@
+import { nextTurn } from "raft-ts/timers";
 import type { KeyRange } from "../bytes/key-range.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { ScanSource } from "../memory/latest-scan.js";
@@ -7,7 +8,6 @@ import type { Position } from "../record/position.js";
 import { aliveAt } from "./range.js";
 import { peekKey } from "./read-key.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
-import { nextTurn } from "../bytes/turns.js";
 import type { Version } from "../record/version.js";
 
 const KEYS_PER_TURN = 256;

@@ -1,6 +1,6 @@
+import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { NO_BYTES } from "../bytes/bytes.js";
 import { CHANGE_PREFIX_BYTES, revisionOfChange } from "./record-keys.js";
-import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
 /**
  * A pack is one LevelDB record with the changes of this many revisions, starting at a multiple of this number. Larger

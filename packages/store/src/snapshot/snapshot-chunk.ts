@@ -1,6 +1,6 @@
-import { crc32 } from "../bytes/crc.js";
+import { crc32 } from "raft-ts/internal/crc";
+import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { StoreError } from "../bytes/errors.js";
-import { readUint32, writeUint32 } from "../bytes/uint32.js";
 import { copyBytes, withRoom } from "../tables/entries.js";
 
 /**

@@ -1,12 +1,12 @@
 // A snapshot has three sources. LevelDB has the lease index (`ATTACHED`) and the history (`CHANGE`). The sorted tables
 // and the memtables have each key's latest version (`LATEST`).
+import { nextTurn } from "raft-ts/timers";
 import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
 import { SpillFile } from "../check/spill-file.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { WriteQueue } from "../disk/write-queue.js";
-import { nextTurn } from "../bytes/turns.js";
 import type { Position } from "../record/position.js";
 import { FOLLOWED, encodeLatest, withoutStamp } from "../record/record.js";
 import {

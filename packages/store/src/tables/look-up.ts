@@ -1,9 +1,8 @@
-import { nextTurn } from "../bytes/turns.js";
+import { nextTurn, performance } from "raft-ts/timers";
 import { findEntry } from "./entries.js";
 import { hashKey } from "./key-order.js";
 import { BlockScratch } from "./table.js";
 import type { TablesView } from "./table-scan.js";
-import { performance } from "../bytes/timers.js";
 
 /** The time that `findMany` may use per event-loop turn (C5). It limits time, not keys, as lookup costs vary widely. */
 const LOOKUP_MS = 1;

@@ -1,9 +1,9 @@
+import { performance } from "raft-ts/timers";
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
 import type { EntryCursor } from "./cursor.js";
 import type { EntryOffsets } from "./entries.js";
 import { compareKeys } from "./key-order.js";
-import { performance } from "../bytes/timers.js";
 import { MergedCursor } from "./merged-cursor.js";
 import type { Table } from "./table.js";
 import { TableWriter } from "./table-writer.js";

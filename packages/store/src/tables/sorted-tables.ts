@@ -1,3 +1,4 @@
+import { nextTurn } from "raft-ts/timers";
 import type {
   DatabaseBatch,
   DatabaseIterator,
@@ -9,7 +10,7 @@ import { StoreClosedError, StoreCorruptError, StoreOpenError, asError } from "..
 import type { FileSystem } from "../disk/file-system.js";
 import { fileInMemory, heldFile } from "../disk/pinned-files.js";
 import type { PinnedFiles } from "../disk/pinned-files.js";
-import { nextTurn, briefPause } from "../bytes/turns.js";
+import { briefPause } from "../bytes/brief-pause.js";
 import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
 import { GapCutter } from "./gaps/gap-cutter.js";

@@ -1,4 +1,4 @@
-import { crc32 } from "../bytes/crc.js";
+import { crc32 } from "raft-ts/internal/crc";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { EntryOffsets } from "./entries.js";

@@ -1,5 +1,5 @@
+import { nextTurn } from "raft-ts/timers";
 import type { DatabaseIterator } from "../disk/database.js";
-import { nextTurn } from "../bytes/turns.js";
 import type { TableScan } from "./table-scan.js";
 
 /** Visiting this many entries, including removals, blocks the event loop for 1 to 2 ms (C5). */

@@ -1,6 +1,6 @@
-import { crc32 } from "../bytes/crc.js";
+import { crc32 } from "raft-ts/internal/crc";
 import type { FileSystem, WritableFile } from "../disk/file-system.js";
-import { briefPause } from "../bytes/turns.js";
+import { briefPause } from "../bytes/brief-pause.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { writeVarint } from "../bytes/varint.js";
 import { copyBytes, withRoom } from "./entries.js";

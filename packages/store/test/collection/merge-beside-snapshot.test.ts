@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { nextTurn } from "../../dist/bytes/turns.js";
+import { nextTurn } from "raft-ts/timers";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup } from "../support/log.js";

@@ -7,12 +7,12 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
+import { nextTurn } from "raft-ts/timers";
 import { isPack } from "../../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { openDatabase, openLevel } from "../../dist/disk/database.js";
 import type { Database, Records } from "../../dist/disk/database.js";
 import { StoreCorruptError } from "../../dist/bytes/errors.js";
-import { nextTurn } from "../../dist/bytes/turns.js";
 import { ALL_CHANGES, changesIn, isMark, revisionOfChange } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { expectContents } from "../support/expect-contents.js";

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { closeWithTest, failure } from "@raftkv/kit";
 import { expect } from "chai";
-import { nextTurn } from "../../dist/bytes/turns.js";
+import { nextTurn } from "raft-ts/timers";
 import { openLevel } from "../../dist/disk/database.js";
 import type { LevelDatabase } from "../../dist/disk/database.js";
 import { GatedLevel } from "../../dist/disk/gated-level.js";

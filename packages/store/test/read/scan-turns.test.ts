@@ -1,6 +1,6 @@
 import { expect } from "chai";
+import { nextTurn } from "raft-ts/timers";
 import { isTimeLeft, scanTurn } from "../../dist/read/scan-turns.js";
-import { nextTurn } from "../../dist/bytes/turns.js";
 
 describe("scanTurn and isTimeLeft (C5)", () => {
   const now = performance.now.bind(performance);

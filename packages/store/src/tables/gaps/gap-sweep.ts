@@ -1,5 +1,5 @@
 import { asError } from "../../bytes/errors.js";
-import { briefPause } from "../../bytes/turns.js";
+import { briefPause } from "../../bytes/brief-pause.js";
 import type { LatestOptions, LatestRecords } from "../../disk/database.js";
 import { ALL_LATEST } from "../../record/record-keys.js";
 

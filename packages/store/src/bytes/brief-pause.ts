@@ -1,12 +1,6 @@
-import { setImmediate, setTimeout } from "./timers.js";
+import { setTimeout } from "raft-ts/timers";
 
 const REST_MS = 1;
-
-export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    setImmediate(resolve);
-  });
-}
 
 /**
  * Pauses background work so that incoming requests can accumulate. If the work only yielded, the event loop would
