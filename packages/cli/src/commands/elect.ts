@@ -8,7 +8,7 @@ import { untilSignalled } from "../base/ending-signals.js";
 import { usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
-import { lineOf } from "../export/key-value-text.js";
+import { lineOf } from "../input/key-value-text.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { bytesFields, sayChunk } from "../output/output.js";
 import { endWithReader } from "../output/reader-gone.js";

@@ -10,7 +10,7 @@ import type { Chosen, Context } from "../base/context.js";
 import { formatDuration, parseDuration } from "../input/duration.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
-import { lineOf } from "../export/key-value-text.js";
+import { lineOf } from "../input/key-value-text.js";
 import { counted, leaseId } from "../input/numbers.js";
 import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption, flagOption, textOption } from "../input/shared-options.js";

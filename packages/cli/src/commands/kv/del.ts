@@ -10,7 +10,7 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import { deletedRange, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import type { Encoding } from "../../input/byte-text.js";
-import { keyValueJson, keyValueLine } from "../../export/key-value-text.js";
+import { keyValueJson, keyValueLine } from "../../input/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../../input/shared-options.js";
 import { spanOf } from "../../export/chunks.js";

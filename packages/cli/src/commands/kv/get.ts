@@ -4,7 +4,7 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
-import { keyValueJson } from "../../export/key-value-text.js";
+import { keyValueJson } from "../../input/key-value-text.js";
 import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import { sayBytes, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";

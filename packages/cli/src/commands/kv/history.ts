@@ -10,7 +10,7 @@ import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { readPointOf, readPointOptions, revisionOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
 import { suggested } from "../../connect/suggestion.js";
-import type { Encodings } from "../../export/key-value-text.js";
+import type { Encodings } from "../../input/key-value-text.js";
 import { argumentBytes, shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import type { KeyArguments } from "../../input/key-arguments.js";

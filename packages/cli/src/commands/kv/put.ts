@@ -10,7 +10,7 @@ import { findEndpoints } from "../../connect/endpoints.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { keyValueJson } from "../../export/key-value-text.js";
+import { keyValueJson } from "../../input/key-value-text.js";
 import { leaseId } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";
 import { readValue } from "../../input/standard-input.js";

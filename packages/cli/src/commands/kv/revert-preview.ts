@@ -1,6 +1,6 @@
 // Formats the changes that `kv revert --dry-run` shows. `from` is a key's current value, and `to` its reverted one.
 import type { RevertResult } from "@raftkv/client";
-import type { Encodings } from "../../export/key-value-text.js";
+import type { Encodings } from "../../input/key-value-text.js";
 import { shownBytes } from "../../input/byte-text.js";
 import { bytesFields } from "../../output/output.js";
 import { shortened } from "./history.js";

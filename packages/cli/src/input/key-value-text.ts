@@ -1,6 +1,6 @@
 import type { KeyValue } from "@raftkv/client";
-import { encodedBytes } from "../input/byte-text.js";
-import type { Encoding } from "../input/byte-text.js";
+import { encodedBytes } from "./byte-text.js";
+import type { Encoding } from "./byte-text.js";
 import { bytesFields } from "../output/output.js";
 
 export type FoundKey = KeyValue<Uint8Array>;
