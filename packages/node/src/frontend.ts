@@ -284,7 +284,7 @@ export class Frontend {
 
   /** Publishes the newly applied entries. Watch events are sent with the replies of the same event-loop turn. */
   applied(): void {
-    if (!this.service.leads) this.address.scheduler.followed();
+    if (!this.service.leads) this.address.scheduler.appliedAsFollower();
     this.holders.look();
     this.watches.applied();
     this.forwarding.applied();

@@ -244,7 +244,7 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Writes one transaction directly, without a log, for bootstrapping, restores and migrations. It uses exactly one
+   * Writes one transaction directly, without a log, as the catalog's bootstrap does. It uses exactly one
    * revision, and the last mutation of a key wins. It is synced and checkpointed in either sync mode (S6).
    * @throws {GroupAttachedError} a group is attached, so all writes must come from its log.
    */

@@ -10,7 +10,7 @@ import type { Change } from "@raftkv/store";
 import { Audit } from "../../dist/auth/audit.js";
 import { Authority } from "../../dist/auth/authority.js";
 import { ANONYMOUS } from "../../dist/auth/login.js";
-import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
+import { LoginQueue } from "../../dist/auth/passwords/login-queue.js";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting } from "../../dist/auth/passwords/scrypt.js";
 import { issueTicket, userOfTicket } from "../../dist/auth/tickets.js";
@@ -91,9 +91,9 @@ describe("Passwords.check (A7)", () => {
   });
 });
 
-describe("FairQueue (A7)", () => {
+describe("LoginQueue (A7)", () => {
   it("evicts from the longest queue when full, and treats an IPv6 /64 as one address", () => {
-    const queue = new FairQueue<{ address: string; name: string }>(3);
+    const queue = new LoginQueue<{ address: string; name: string }>(3);
     for (const host of ["1", "2", "3"]) queue.add({ address: `2001:db8::${host}`, name: "x" });
     const evictedByOtherNetwork = queue.add({ address: "2001:db8:0:1::1", name: "x" });
     expect(evictedByOtherNetwork?.address).to.equal("2001:db8::3");

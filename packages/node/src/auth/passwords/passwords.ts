@@ -3,8 +3,8 @@ import type { Secret, User, UsersView } from "@raftkv/fsm";
 import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { STOPPING, unavailable } from "../../base/refusals.js";
-import { FairQueue } from "./fair-queue.js";
-import type { Queued } from "./fair-queue.js";
+import { LoginQueue } from "./login-queue.js";
+import type { Queued } from "./login-queue.js";
 import { Hasher } from "./hasher.js";
 import {
   isEmptyPassword,
@@ -62,7 +62,7 @@ export class Passwords {
   readonly #hasher: Pick<Hasher, "hash" | "close">;
   /** A low-priority hasher. It needs its own worker, since a thread cannot raise its priority after lowering it. */
   readonly #lowPriorityHasher: Pick<Hasher, "hash" | "close">;
-  readonly #queue: FairQueue<Job>;
+  readonly #queue: LoginQueue<Job>;
   /**
    * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. A
    * login must still wait in the queue before the cache is checked. Otherwise an attacker could test guesses against
@@ -92,7 +92,7 @@ export class Passwords {
     this.#cost = cost;
     this.#hasher = hasher ?? new Hasher("normal");
     this.#lowPriorityHasher = hasher ?? new Hasher("yielding");
-    this.#queue = new FairQueue(waitingMax);
+    this.#queue = new LoginQueue(waitingMax);
   }
 
   /** Resolves with null if the name or password is wrong. `users` is called when the login leaves the queue. */

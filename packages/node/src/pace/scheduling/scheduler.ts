@@ -177,7 +177,7 @@ export class Scheduler {
   }
 
   /** Notes that this follower has applied entries. */
-  followed(): void {
+  appliedAsFollower(): void {
     const nowMs = performance.now();
     this.#leaders.asked(this.#leader, LIGHT_COST, nowMs);
     this.#leaders.idle(this.#leader, nowMs);

@@ -412,7 +412,7 @@ describe("a client's admission (C5, C7)", () => {
       const [poller] = (await pollers(client, 1)) as [Client];
       clock.pass(200);
       poller.read(2);
-      for (let entries = 0; entries < 2; entries += 1, clock.pass(1)) scheduler.followed();
+      for (let entries = 0; entries < 2; entries += 1, clock.pass(1)) scheduler.appliedAsFollower();
       await poller.reply(1024 * KIB);
       expect(poller.reads).to.have.length(0);
       clock.pass(4);

@@ -22,7 +22,7 @@ class Branch<Item> {
  * A guesser therefore delays a login from another address by only one check. A login from the guesser's own address
  * waits for about one check per connection that the guesser opens.
  */
-export class FairQueue<Item extends Queued> {
+export class LoginQueue<Item extends Queued> {
   readonly #sizeMax: number;
   readonly #root = new Branch<Item>();
 
