@@ -3,6 +3,7 @@ import { invariant } from "./core/invariant.js";
 import { groupId, logIndex, term } from "./core/types.js";
 import type { EntryKind, GroupId, LogIndex, Term } from "./core/types.js";
 import { readUint32, writeUint32 } from "./uint32.js";
+import { hex } from "./wal/integers.js";
 
 /**
  * An entry is encoded once, as a frame. The same bytes go into the leader's log, over the wire and into each follower's
@@ -187,8 +188,4 @@ function readSafeInteger(source: Buffer, offset: number): number {
   const value = high * TWO_POW_32 + low;
   if (!Number.isSafeInteger(value)) throw new FrameError(`a number at byte ${offset} is above 2^53 - 1`);
   return value;
-}
-
-function hex(value: number): string {
-  return `0x${value.toString(16).padStart(8, "0")}`;
 }

@@ -189,15 +189,6 @@ export function probeVoting(address: string, timeoutMs: number, tls: Tls | null)
   return probeOk(address, "/voting", { timeoutMs, tls });
 }
 
-/** Checks that the node has not detected a failure in itself. */
-export function probeHealth(
-  address: string,
-  timeoutMs: number,
-  tls: Tls | null = null,
-): Promise<Probe<true>> {
-  return probeOk(address, "/health", { timeoutMs, tls });
-}
-
 export async function probeOk(to: string | Route, path: string, question: Question): Promise<Probe<true>> {
   const answer = await httpRequest(to, path, question);
   if (!answer.ok) return answer;

@@ -58,3 +58,10 @@ export function shownBytes(bytes: Uint8Array, encoding: Encoding): string {
 function escapeCharacter(character: string): string {
   return `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`;
 }
+
+/** Rejects an empty argument, which usually comes from an unset shell variable. @throws {CliError} USAGE. */
+export function nonEmptyText(what: string, escaped: string): string {
+  const text = textArgument(what, escaped);
+  if (text === "") throw usageError(`${what} is empty`);
+  return text;
+}

@@ -1,7 +1,7 @@
 import { get } from "node:http";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
-import { probeHealth, probeReady } from "../../dist/connect/probe.js";
+import { probeOk, probeReady } from "../../dist/connect/probe.js";
 import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
 import type { ReadProcess } from "../support/log-readers.js";
 import { metricsOf } from "../support/metrics.js";
@@ -125,7 +125,10 @@ describe("a node whose log is not read", () => {
     const { endpoint, node, overflow } = await started(behindPipe, 60_000);
     await overflow();
     node.signal("SIGTERM");
-    await until("it has stopped listening", async () => !(await probeHealth(endpoint, PATIENCE_MS)).ok);
+    await until(
+      "it has stopped listening",
+      async () => !(await probeOk(endpoint, "/health", { timeoutMs: PATIENCE_MS, tls: null })).ok,
+    );
     node.readOn();
     await until("the last line comes", () => node.text().endsWith('"msg":"stopped"}\n'));
     await until("it ends", () => node.exitCode() !== null);

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
-import { probeHealth, probeReady } from "../../dist/connect/probe.js";
+import { probeOk, probeReady } from "../../dist/connect/probe.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
@@ -56,7 +56,7 @@ describe("a node whose log lines cannot be written", () => {
     writeFileSync(join(cwd(), "d", "quarantine.json"), "{}");
     const node = start(args);
     const says = async (): Promise<boolean> => {
-      const health = await probeHealth(endpoint, PATIENCE_MS);
+      const health = await probeOk(endpoint, "/health", { timeoutMs: PATIENCE_MS, tls: null });
       return !health.ok && health.reason.includes("it must be replaced");
     };
     await node.comes("it says so", says);

@@ -1,4 +1,4 @@
-import { setImmediate } from "@raftkv/protocol/timers";
+import { nextTurn } from "@raftkv/protocol/timers";
 import type { CronTimes } from "./cron.js";
 import { Slots } from "../requests/slots.js";
 
@@ -76,8 +76,4 @@ export class Calendar {
 
 export function textOf({ cron, timeZone }: Expression): string {
   return `${JSON.stringify(cron)} in ${JSON.stringify(timeZone)}`;
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => void setImmediate(resolve));
 }

@@ -1,5 +1,5 @@
 import type { Compare, KeyRange, Txn, TxnOp } from "@raftkv/protocol/model";
-import { nameOf } from "../bytes/bytes.js";
+import { lowerBound, nameOf } from "../bytes/bytes.js";
 import { routesProblem } from "../state/catalog-change.js";
 import { compareBytes } from "../bytes/bytes.js";
 import type { Command } from "./command.js";
@@ -260,17 +260,6 @@ function writesOfOp(op: TxnOp): Writes {
     case "txn":
       return checkWrites(op);
   }
-}
-
-/** Returns the index of the first name that is at or above `start`. */
-function lowerBound(names: readonly string[], start: string): number {
-  let [low, high] = [0, names.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (names[middle]! < start) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function duplicate(name: string, what: string): InvalidCommandError {

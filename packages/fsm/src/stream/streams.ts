@@ -1,7 +1,7 @@
 import type { StreamInfo } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import { written } from "../bytes/byte-writer.js";
-import { nameOf } from "../bytes/bytes.js";
+import { lowerBound, nameOf } from "../bytes/bytes.js";
 import type { Holder } from "../sharing/holdings.js";
 import { Owners } from "../sharing/owners.js";
 import { ItemsSamples } from "../state/items-sample.js";
@@ -138,15 +138,4 @@ function isNameOf(text: string, bytes: Uint8Array): boolean {
 function* prepend(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
   yield first;
   yield* rest;
-}
-
-/** Returns the index of the first name that is at or above `name`. */
-function lowerBound(sorted: readonly string[], name: string): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] ?? "") < name) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -3,10 +3,8 @@ import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { Context } from "../../base/context.js";
-import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { textArgument } from "../../input/byte-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
 
@@ -21,12 +19,6 @@ export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
     demandOption: true,
     describe: `the ${what}'s name`,
   });
-}
-
-export function nameOf(what: string, escaped: string): string {
-  const name = textArgument(what, escaped);
-  if (name === "") throw usageError(`${what} is empty`);
-  return name;
 }
 
 export function withAuth<T>(

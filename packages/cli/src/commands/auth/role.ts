@@ -6,13 +6,13 @@ import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
-import { shownBytes } from "../../input/byte-text.js";
+import { nonEmptyText, shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { bytesFields, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, encodingOption } from "../../input/shared-options.js";
-import { nameOf, namedOptions, sayDone, withAuth } from "./options.js";
+import { namedOptions, sayDone, withAuth } from "./options.js";
 
 const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "append"];
 
@@ -73,7 +73,7 @@ async function allow(
   context: Context,
   argv: RoleArguments & KeyArguments & { readonly access: string },
 ): Promise<ExitCode> {
-  const [role, keys] = [nameOf("NAME", argv.name), keysOf(argv)];
+  const [role, keys] = [nonEmptyText("NAME", argv.name), keysOf(argv)];
   const access = ACCESSES.find((candidate) => candidate === argv.access.toLowerCase());
   if (access === undefined)
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
@@ -90,7 +90,7 @@ async function allow(
 }
 
 async function deny(context: Context, argv: RoleArguments & KeyArguments): Promise<ExitCode> {
-  const [role, keys] = [nameOf("NAME", argv.name), keysOf(argv)];
+  const [role, keys] = [nonEmptyText("NAME", argv.name), keysOf(argv)];
   await withAuth(context, argv, (auth, options) => auth.deny(role, keys, options));
   return sayDone(context, argv.json, `role ${role} has lost the permission`, { role });
 }
@@ -100,7 +100,7 @@ async function change(
   argv: RoleArguments,
   how: "addRole" | "deleteRole",
 ): Promise<ExitCode> {
-  const role = nameOf("NAME", argv.name);
+  const role = nonEmptyText("NAME", argv.name);
   await withAuth(context, argv, (auth, options) => auth[how](role, options));
   return sayDone(context, argv.json, `${how === "addRole" ? "added" : "deleted"} role ${role}`, { role });
 }
@@ -131,7 +131,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         namedOptions(command, "role")
           .option("key-encoding", encodingOption("keys"))
           .example("$0 role show invoices", "users may view their own roles"),
-      chosen.runs((context, argv) => show(context, argv, nameOf("NAME", argv.name))),
+      chosen.runs((context, argv) => show(context, argv, nonEmptyText("NAME", argv.name))),
     )
     .command(
       "allow <name> <access> <key> [end]",

@@ -8,10 +8,11 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { isStandardInput } from "../../input/standard-input.js";
 import { unescapeText } from "../../input/arguments.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { newPassword } from "../../input/password.js";
 import { sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, flagOption } from "../../input/shared-options.js";
-import { nameOf, namedOptions, newPasswordOption, sayDone, withAuth } from "./options.js";
+import { namedOptions, newPasswordOption, sayDone, withAuth } from "./options.js";
 
 interface UserArguments extends ClusterOptions {
   readonly name: string;
@@ -38,7 +39,7 @@ function roleOptions<T>(parser: Argv<T>) {
 
 async function setPassword(context: Context, argv: PasswordArguments, isNew: boolean): Promise<ExitCode> {
   const { newPasswordFile: file, noPassword } = argv;
-  const user = withoutPassword("NAME", nameOf("NAME", argv.name));
+  const user = withoutPassword("NAME", nonEmptyText("NAME", argv.name));
   if (noPassword && file !== undefined)
     throw usageError("--no-password and --new-password-file cannot be used together");
   // This call throws if the login's password comes from standard input too.
@@ -58,7 +59,7 @@ async function setRole(
   argv: UserArguments & { readonly role: string },
   change: "grant" | "revoke",
 ): Promise<ExitCode> {
-  const [user, role] = [nameOf("NAME", argv.name), nameOf("ROLE", argv.role)];
+  const [user, role] = [nonEmptyText("NAME", argv.name), nonEmptyText("ROLE", argv.role)];
   await withAuth(context, argv, (auth, options) => auth[change](user, role, options));
   const text = `${user} has ${change === "grant" ? "the" : "lost the"} role ${role}`;
   return sayDone(context, argv.json, text, { user, role });
@@ -93,7 +94,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "show a user's roles",
       (command) => namedOptions(command, "user").example("$0 user show billing", "users may view themselves"),
       chosen.runs(async (context, argv) => {
-        const name = nameOf("NAME", argv.name);
+        const name = nonEmptyText("NAME", argv.name);
         const user = await withAuth(context, argv, (auth, options) => auth.user(name, options));
         return sayUsers(context, argv.json, user);
       }),
@@ -128,7 +129,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         namedOptions(command, "user").example("$0 user delete billing", "the user's keys are not deleted"),
       chosen.runs(async (context, argv) => {
-        const user = nameOf("NAME", argv.name);
+        const user = nonEmptyText("NAME", argv.name);
         await withAuth(context, argv, (auth, options) => auth.deleteUser(user, options));
         return sayDone(context, argv.json, `deleted user ${user}`, { user });
       }),

@@ -6,8 +6,7 @@ import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { shownBytes } from "../../input/byte-text.js";
-import { nonEmptyText } from "../stream/options.js";
+import { nonEmptyText, shownBytes } from "../../input/byte-text.js";
 import { namespaceHint } from "./namespace-hint.js";
 
 export interface QueuesArguments extends ClusterOptions {

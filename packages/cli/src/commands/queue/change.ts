@@ -7,11 +7,11 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { dataInput } from "../../connect/login.js";
 import { suggested } from "../../connect/suggestion.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { readText } from "../../input/standard-input.js";
 import { say, sayJson } from "../../output/output.js";
-import { nonEmptyText } from "../stream/options.js";
 import {
   STATES,
   cellOf,

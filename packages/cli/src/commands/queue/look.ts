@@ -9,8 +9,8 @@ import { formatDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import type { Cell } from "../../output/output.js";
-import { nonEmptyText } from "../stream/options.js";
 import { visibleLines } from "@raftkv/node/visible-text";
+import { nonEmptyText } from "../../input/byte-text.js";
 import {
   STATES,
   cellOf,

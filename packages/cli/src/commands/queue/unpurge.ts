@@ -22,10 +22,10 @@ import { JobImport } from "../../export/job-import.js";
 import { KeyBatches } from "../../export/key-batches.js";
 import { ifAbsent } from "../../export/key-changes.js";
 import { Lifetimes } from "../../export/lifetimes.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { throttled } from "../../output/progress-lines.js";
-import { nonEmptyText } from "../stream/options.js";
 import type { QueueArguments } from "./access.js";
 
 type Deletion = WatchEvent<string>;

@@ -11,6 +11,7 @@ import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import type { Encoding } from "../../input/byte-text.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { kindOf } from "../../input/file-kinds.js";
 import { parseDuration } from "../../input/duration.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
@@ -23,7 +24,7 @@ import {
   textOption,
 } from "../../input/shared-options.js";
 import { LineAppender } from "./append-lines.js";
-import { NAME, nonEmptyText } from "./options.js";
+import { NAME } from "./options.js";
 import type { StreamArguments } from "./options.js";
 import { readAhead } from "./read-ahead.js";
 import type { Ahead } from "./read-ahead.js";

@@ -3,10 +3,11 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../../input/shared-options.js";
-import { nonEmptyText, streamOptions } from "./options.js";
+import { streamOptions } from "./options.js";
 import { streamNotFound } from "./show.js";
 
 export function trimCommand(parser: Argv, chosen: Chosen): Argv {

@@ -9,12 +9,13 @@ import type { Chosen, Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { parseDuration, parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { MetricsText } from "../../top/metrics-text.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
-import { nonEmptyText, streamOptions } from "./options.js";
+import { streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 
 interface CreateArguments extends StreamArguments {

@@ -5,14 +5,14 @@ import type { Chosen, Context } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { encodedBytes } from "../../input/byte-text.js";
+import { encodedBytes, nonEmptyText } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { sayChunk } from "../../output/output.js";
 import { endWithReader } from "../../output/reader-gone.js";
 import { encodingOption, flagOption, textOption } from "../../input/shared-options.js";
 import { parseMoment } from "../../input/moment.js";
-import { nonEmptyText, streamOptions } from "./options.js";
+import { streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 
 interface ReadArguments extends StreamArguments {

@@ -10,9 +10,9 @@ import { untilSignalled } from "../../base/ending-signals.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
+import { nonEmptyText } from "../../input/byte-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
-import { nonEmptyText } from "./options.js";
 
 interface ServeArguments extends ClusterOptions {
   readonly listen: string | undefined;

@@ -5,11 +5,11 @@ import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
-import { shownBytes, textArgument } from "../../input/byte-text.js";
+import { nonEmptyText, shownBytes, textArgument } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
-import { nonEmptyText, streamOptions } from "./options.js";
+import { streamOptions } from "./options.js";
 
 /** A missing stream has the same exit code as a missing key in `kv get`. */
 export function streamNotFound(name: string): CliError {
