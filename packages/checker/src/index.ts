@@ -21,12 +21,8 @@ export type { Violation } from "./explain.js";
 export { describeViolation } from "./report.js";
 export { describeOperation, summarize } from "./summarize.js";
 export { checkListAppend } from "./transactions/list-append.js";
-export type {
-  Dependency,
-  ListAppendResult,
-  TransactionAnomaly,
-  TransactionFinding,
-} from "./transactions/list-append.js";
+export type { Dependency, ListAppendResult, TransactionFinding } from "./transactions/list-append.js";
+export type { TransactionAnomaly } from "./transactions/read-anomalies.js";
 export { checkSet } from "./set.js";
 export type { SetFinding, SetResult } from "./set.js";
 export { checkCounter } from "./counter.js";

@@ -51,8 +51,8 @@ export {
   STAMPS_FORMAT,
   STREAMS_FORMAT,
   demandKnownFormat,
-  formatOf,
 } from "./command/log-format.js";
+export { formatOf } from "./command/command-kinds.js";
 export type { CommandResult, OpResult, RefusalCode, Refused, TxnOutcome } from "./command/result.js";
 export { DEFAULT_SETTINGS, DEFAULT_STREAMS_MAX } from "./state/settings.js";
 export type { Settings } from "./state/settings.js";

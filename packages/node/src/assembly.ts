@@ -29,7 +29,6 @@ import { ClusterSpace } from "./service/writes/cluster-space.js";
 import { earlier } from "./settings/certificate-end.js";
 import type { CertificateEnd } from "./settings/certificate-end.js";
 import { segmentBytes } from "./settings/limits.js";
-import type { NodeOptions } from "./settings/options.js";
 import type { HolderFigures } from "./metrics/holder-metrics.js";
 import type { NearLimit } from "./service/holders/limit-findings.js";
 import {
@@ -39,6 +38,7 @@ import {
   nearLimits,
   sharedLimits,
 } from "./service/holders/report.js";
+import type { NodeOptions } from "./settings/node-options.js";
 
 /** The calls through which the assembled parts read the node's state and report events to it. */
 interface NodeCallbacks {

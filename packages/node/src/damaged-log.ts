@@ -4,15 +4,15 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import { nodeFileSystem } from "raft-ts";
 import { isLogDamage } from "./base/errors.js";
 import { createDirectory, openRecordOf } from "./data-dir/identity.js";
-import type { NodeRecord } from "./data-dir/identity.js";
 import { beginMoveAside, finishMoveAside, isMovingAside } from "./data-dir/move-aside.js";
+import type { NodeRecord } from "./data-dir/node-record.js";
 import { readQuarantine } from "./data-dir/quarantine.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { createLogger } from "./log-lines/logger.js";
 import { identityOf } from "./peer/formation/member-lists.js";
 import { othersHaveMajority } from "./peer/roll-call.js";
 import type { NodeParts } from "./running-node.js";
-import type { NodeOptions } from "./settings/options.js";
+import type { NodeOptions } from "./settings/node-options.js";
 
 /** Returns the node's record if `error` is damage to its log from which it can recover, otherwise null. */
 function recoverableRecord(options: NodeOptions, error: unknown): NodeRecord | null {

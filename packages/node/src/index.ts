@@ -21,6 +21,7 @@ export type { StartReport } from "./offline/check-start.js";
 export { LOG_LEVELS } from "./settings/log-levels.js";
 export type { LogLevel } from "./settings/log-levels.js";
 export type * from "./service/service.js";
+export type { PendingCall } from "./service/time-left.js";
 export { runNode } from "./run-node.js";
 export type { NodeParts, RunningNode } from "./running-node.js";
 export type { NodeStatus, StatusMember } from "./service/status.js";

@@ -7,7 +7,7 @@ export { HELD_KINDS, holdersTogether, loadBetween, opNamesOf } from "@raftkv/pro
 export type { ClientLoad, HolderRow } from "@raftkv/protocol/internal";
 export { findingLine, findingsOf } from "./service/findings.js";
 export { limitFindings } from "./service/holders/limit-findings.js";
-export type { Finding } from "./service/findings.js";
+export type { Finding } from "./service/finding.js";
 export { backupConcerns, backupOf } from "./service/backup-concerns.js";
 export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup-keys.js";
 export { locationOf, s3AddressOf } from "./settings/backup-location.js";

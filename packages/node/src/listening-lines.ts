@@ -1,8 +1,8 @@
+import type { NodeRecord } from "./data-dir/node-record.js";
 import { formatHostPort, isLoopback, parseHostPort } from "./settings/host-port.js";
 import type { HostPort } from "./settings/host-port.js";
-import type { NodeRecord } from "./data-dir/identity.js";
 import type { Logger } from "./log-lines/logger.js";
-import type { NodeOptions } from "./settings/options.js";
+import type { NodeOptions } from "./settings/node-options.js";
 
 type Addresses = Pick<NodeOptions, "listenClient" | "listenPeer" | "advertiseClient" | "advertisePeer">;
 

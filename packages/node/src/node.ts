@@ -20,7 +20,7 @@ import type { NodeParts, RunningNode } from "./running-node.js";
 import { nodeStatus } from "./service/status.js";
 import type { NodeStatus } from "./service/status.js";
 import { formatHostPort } from "./settings/host-port.js";
-import type { NodeOptions } from "./settings/options.js";
+import type { NodeOptions } from "./settings/node-options.js";
 import { startTicks } from "./ticks.js";
 
 /**

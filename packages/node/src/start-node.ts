@@ -18,12 +18,12 @@ import { Node } from "./node.js";
 import { OpeningLines } from "./log-lines/opening-lines.js";
 import { withDefaults } from "./settings/given-options.js";
 import type { StartOptions } from "./settings/given-options.js";
-import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts } from "./running-node.js";
 import { withOwnAddresses } from "./peer/own-addresses.js";
 import { tryAddresses } from "./net/try-addresses.js";
 import { logWalEvent } from "./log-lines/wal-events.js";
 import { requireWritable } from "./data-dir/writable-directory.js";
+import type { NodeOptions } from "./settings/node-options.js";
 
 /**
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.

@@ -85,7 +85,7 @@ export {
   type MembersChange,
 } from "./cluster/members.js";
 export { isSingleKey, prefixRange, singleKey } from "./key-range.js";
-export type { KeyValue } from "./reply/key-value.js";
+export type { KeyValue } from "./reply/key-value-columns.js";
 export { COLUMNS } from "./reply/key-value-columns.js";
 export type { FrameKeyValues, KeyValueColumns } from "./reply/key-value-columns.js";
 export { Namespace } from "./namespace.js";
@@ -104,6 +104,7 @@ export { tooLargeMessage } from "./request/request-fault.js";
 export * from "./request/request-encode.js";
 export type * from "./reply/reply.js";
 export * from "./reply/reply-encode.js";
+export type { WireReply, WireRequest } from "./op.js";
 export { decodeNodeFrame, type NodeFrame } from "./reply/reply-decode.js";
 export {
   CERTIFICATE_REFUSED,

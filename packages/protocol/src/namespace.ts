@@ -1,11 +1,10 @@
 import { prefixRange } from "./key-range.js";
 import type { KeyRange, StreamInfo } from "./model.js";
 import { COLUMNS } from "./reply/key-value-columns.js";
-import type { FrameKeyValues } from "./reply/key-value-columns.js";
-import type { KeyValue } from "./reply/key-value.js";
+import type { FrameKeyValues, KeyValue } from "./reply/key-value-columns.js";
 import { Op } from "./op.js";
+import type { WireRequest } from "./op.js";
 import type { ErrorReply, Reply, TxnOpResult } from "./reply/reply.js";
-import type { WireRequest } from "./request/request-encode.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 

@@ -78,3 +78,8 @@ export const ENTRY_FIELDS = 6;
 
 /** An error reply has this in place of the operation code. */
 export const REPLY_ERROR = 0;
+
+export type WireRequest = [id: number, op: Op, deadlineMs: number, ...fields: unknown[]];
+
+/** A reply in wire form. docs/internals/protocol.md lists the fields. */
+export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];

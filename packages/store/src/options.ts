@@ -1,9 +1,9 @@
-import { openDatabase } from "./disk/database.js";
 import type { DatabaseOptions, OpenDatabase } from "./disk/database.js";
 import { StoreError } from "./bytes/errors.js";
 import type { StoreCorruptError, StoreFailedError } from "./bytes/errors.js";
 import type { FileSystem } from "./disk/file-system.js";
 import { nodeFileSystem } from "./disk/file-system.js";
+import { openDatabase } from "./disk/open-database.js";
 import type { FsmSyncMode } from "./sync-mode.js";
 import { SCAN_STEPS_PER_ENTRY } from "./tables/scan-waste.js";
 

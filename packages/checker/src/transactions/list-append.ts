@@ -2,30 +2,12 @@ import { inCallOrder } from "../history.js";
 import type { Element, Transaction } from "../history.js";
 import { validateHistory } from "../validate.js";
 import { findCycles } from "./cycles.js";
-import type { CycleName } from "./cycles.js";
 import { DependencyGraph } from "./graph.js";
 import type { DependencyKind } from "./graph.js";
 import { beginsWith, collectLists, readsOf, widestReads } from "./lists.js";
 import type { ListFacts, ListRead, SelfContradiction } from "./lists.js";
 import { findReadAnomalies } from "./read-anomalies.js";
-
-/**
- * - `G1a`: a read saw an append of a failed transaction.
- * - `G1b`: a read saw an intermediate state of another transaction.
- * - `internal`: a transaction contradicts itself.
- * - `incompatible order`: the reads cannot all be prefixes of one list.
- * - `duplicate element`, `phantom element` (never appended), `lost element` (acknowledged but later missing).
- * - The others are dependency cycles, see `tests/jepsen-lite/src/check/README.md`.
- */
-export type TransactionAnomaly =
-  | CycleName
-  | "G1a"
-  | "G1b"
-  | "internal"
-  | "incompatible order"
-  | "duplicate element"
-  | "phantom element"
-  | "lost element";
+import type { TransactionAnomaly } from "./read-anomalies.js";
 
 /** States that `from` must precede `to`. */
 export interface Dependency {

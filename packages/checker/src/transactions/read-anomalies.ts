@@ -1,7 +1,25 @@
 import type { Element, Transaction } from "../history.js";
-import type { TransactionAnomaly } from "./list-append.js";
+import type { CycleName } from "./cycles.js";
 import { widestReads } from "./lists.js";
 import type { ListFacts, ListRead, SelfContradiction } from "./lists.js";
+
+/**
+ * - `G1a`: a read saw an append of a failed transaction.
+ * - `G1b`: a read saw an intermediate state of another transaction.
+ * - `internal`: a transaction contradicts itself.
+ * - `incompatible order`: the reads cannot all be prefixes of one list.
+ * - `duplicate element`, `phantom element` (never appended), `lost element` (acknowledged but later missing).
+ * - The others are dependency cycles, see `tests/jepsen-lite/src/check/README.md`.
+ */
+export type TransactionAnomaly =
+  | CycleName
+  | "G1a"
+  | "G1b"
+  | "internal"
+  | "incompatible order"
+  | "duplicate element"
+  | "phantom element"
+  | "lost element";
 
 /** An anomaly that is not a dependency cycle. `by` holds the indexes of the transactions involved. */
 export interface ReadAnomaly {

@@ -2,7 +2,7 @@ import { KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
 import type { Span } from "../export/chunks.js";
 import { naming, quoted } from "../export/naming.js";
-import type { Link } from "./link.js";
+import type { EtcdRange, Link } from "./link.js";
 
 const ZERO = Uint8Array.of(0);
 
@@ -10,12 +10,6 @@ const FIRST_PAGE_KEYS = 32;
 /** A page of this many keys fits into one response, even if every value has etcd's default maximum size. */
 const PAGE_KEYS_MAX = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
-
-/** The keys to copy, as a range in etcd's API. */
-export interface EtcdRange {
-  readonly key: Uint8Array;
-  readonly range_end: Uint8Array;
-}
 
 export function rangeOf({ end, start }: Span): EtcdRange {
   return { key: start.length === 0 ? ZERO : start, range_end: end ?? ZERO };

@@ -5,7 +5,12 @@ import { NAMES } from "../connect/names.js";
 import type { Tls } from "../connect/tls.js";
 import { CliError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
-import type { EtcdRange } from "./all-keys.js";
+
+/** The keys to copy, as a range in etcd's API. */
+export interface EtcdRange {
+  readonly key: Uint8Array;
+  readonly range_end: Uint8Array;
+}
 
 const RETRY_MS = 250;
 /** How long a cluster may be unreachable before the copy fails. */

@@ -3,14 +3,10 @@
 import { visible } from "@raftkv/node/visible-text";
 import { HELD_KINDS, holdersTogether, loadBetween } from "@raftkv/node/internal/light";
 import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";
-import { httpRequest, probeReason } from "../connect/probe.js";
-import type { Probe, Question } from "../connect/probe.js";
-import type { NodeRow } from "../connect/node-table.js";
 import type { NodeSample } from "./sample.js";
 import { shownCount, shownSize, table } from "./view.js";
 import type { Column, ViewSize } from "./view.js";
 
-const TOO_OLD = "it runs a version before 0.4.0, which counts no clients: upgrade it";
 const MISSED_SAMPLE = "it did not answer when this interval began";
 /** A longer name is cut, so that it cannot push the figures off the screen. */
 const NAME_WIDTH_MAX = 32;
@@ -30,26 +26,6 @@ export interface ClientFigures {
   /** The members that run a version before 0.6.0, whose connections and watches `holders` lacks. */
   readonly uncounted: readonly string[];
   readonly missing: readonly { readonly name: string; readonly reason: string }[];
-}
-
-/** `holders` is null if the member is too old to count them. */
-export type ClientsProbe = Probe<readonly ClientLoad[]> & { readonly holders?: readonly HolderRow[] | null };
-
-export async function probeClients(row: NodeRow, question: Question): Promise<ClientsProbe> {
-  if (row.status === null) return { ok: false, reason: row.reason ?? "it is down" };
-  if (row.status.witness) return { ok: true, value: [] };
-  const answer = await httpRequest(row.route, "/v1/clients", question);
-  if (!answer.ok) return answer;
-  const { body, status } = answer.value;
-  if (status !== 200)
-    return { ok: false, reason: status === 404 ? TOO_OLD : (probeReason(body) ?? `HTTP ${status}`) };
-  try {
-    const { clients, holders = null } = JSON.parse(body) as { clients: unknown; holders?: HolderRow[] };
-    if (Array.isArray(clients)) return { ok: true, value: clients as ClientLoad[], holders };
-  } catch {
-    // A body that is not a JSON object is reported below.
-  }
-  return { ok: false, reason: "its answer lists no clients" };
 }
 
 export function clientFiguresOf(before: readonly NodeSample[], now: readonly NodeSample[]): ClientFigures {

@@ -1,13 +1,15 @@
-import { probeMetrics } from "../connect/probe.js";
+import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";
+import { httpRequest, probeMetrics, probeReason } from "../connect/probe.js";
+import type { Probe, Question } from "../connect/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
 import type { Login } from "../connect/login.js";
 import { requireAccess, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf } from "../connect/node-warnings.js";
 import type { Tls } from "../connect/tls.js";
-import { probeClients } from "./clients.js";
-import type { ClientsProbe } from "./clients.js";
 import { MetricsText } from "./metrics-text.js";
+
+const TOO_OLD = "it runs a version before 0.4.0, which counts no clients: upgrade it";
 
 export interface NodeSample {
   readonly row: NodeRow;
@@ -91,4 +93,24 @@ export class Sampler {
     }
     return [...found.values()];
   }
+}
+
+/** `holders` is null if the member is too old to count them. */
+export type ClientsProbe = Probe<readonly ClientLoad[]> & { readonly holders?: readonly HolderRow[] | null };
+
+export async function probeClients(row: NodeRow, question: Question): Promise<ClientsProbe> {
+  if (row.status === null) return { ok: false, reason: row.reason ?? "it is down" };
+  if (row.status.witness) return { ok: true, value: [] };
+  const answer = await httpRequest(row.route, "/v1/clients", question);
+  if (!answer.ok) return answer;
+  const { body, status } = answer.value;
+  if (status !== 200)
+    return { ok: false, reason: status === 404 ? TOO_OLD : (probeReason(body) ?? `HTTP ${status}`) };
+  try {
+    const { clients, holders = null } = JSON.parse(body) as { clients: unknown; holders?: HolderRow[] };
+    if (Array.isArray(clients)) return { ok: true, value: clients as ClientLoad[], holders };
+  } catch {
+    // A body that is not a JSON object is reported below.
+  }
+  return { ok: false, reason: "its answer lists no clients" };
 }

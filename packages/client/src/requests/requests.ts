@@ -1,4 +1,8 @@
-import type { Dispatcher } from "./dispatcher.js";
+import type { Call } from "../calls/call.js";
+import type { Chain } from "./chain.js";
 
 /** The receiver of calls: the dispatcher itself, or a namespace that wraps it. */
-export type Requests = Pick<Dispatcher, "check" | "submit">;
+export interface Requests {
+  check(call: Call): void;
+  submit(call: Call, timeoutMs: number, signal: AbortSignal | null, chain?: Chain | null): Promise<unknown>;
+}

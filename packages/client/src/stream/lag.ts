@@ -1,8 +1,10 @@
 import type { Bytes } from "../base/bytes.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import type { StreamInfoOptions } from "../model/stream-options.js";
-import type { Stream } from "./stream.js";
 import { parsePosition, resumeOf } from "../consumer/position.js";
+import type { StreamReadOptions } from "../reading/read-plan.js";
+import type { StreamReading } from "../reading/reading.js";
+import type { StreamInfo } from "../reading/stream-info.js";
 
 /** How far a consumer is behind the end of its stream. */
 export interface ConsumerLag {
@@ -15,7 +17,10 @@ export interface ConsumerLag {
 }
 
 export async function lagOf(
-  stream: Stream,
+  stream: {
+    info(options: StreamInfoOptions): Promise<StreamInfo | null>;
+    read(options: StreamReadOptions): StreamReading;
+  },
   context: StreamContext,
   position: Bytes,
   options: StreamInfoOptions,

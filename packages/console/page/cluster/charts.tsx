@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { number, time } from "../parts/format.js";
-import type { State } from "./cluster.js";
 import { Plot, latency } from "./plot.js";
+import type { State } from "./plot.js";
 
 export const KEPT_SECONDS = 600;
 

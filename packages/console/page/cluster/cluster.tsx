@@ -1,13 +1,11 @@
 // The Cluster view: a verdict on the cluster's health, its members, the charts, and the latest events.
 import { call, useLoad } from "../parts/calls.js";
-import type { Result } from "../parts/calls.js";
 import { duration, number, size, time } from "../parts/format.js";
 import { Await, Command, Empty, Facts, Panel } from "../parts/notices.js";
 import { Escaped } from "../parts/text.js";
 import { Charts, KEPT_SECONDS } from "./charts.js";
 import { MemberTable } from "./member-table.js";
-
-export type State = Result<"cluster">;
+import type { State } from "./plot.js";
 
 const POLL_MS = 2_000;
 const TIMEOUT_MS = 4_000;

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { duration, number, size, time } from "../parts/format.js";
 import { Table } from "../parts/notices.js";
-import type { State } from "./cluster.js";
 import { COMPACT } from "./plot.js";
+import type { State } from "./plot.js";
 
 type Member = State["members"][number];
 

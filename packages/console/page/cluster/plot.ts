@@ -1,6 +1,8 @@
 import uPlot from "uplot";
+import type { Result } from "../parts/calls.js";
 import { time } from "../parts/format.js";
-import type { State } from "./cluster.js";
+
+export type State = Result<"cluster">;
 
 type Marks = State["marks"];
 

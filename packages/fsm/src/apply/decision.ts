@@ -7,33 +7,12 @@ import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
 import { UNDO_TRACE_FORMAT } from "../command/log-format.js";
 import { withTrace } from "../past/stamps.js";
-import type { MachineState } from "../state/machine-state.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { StagedAppends } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";
 import { refuseStreamKeys } from "../stream/reserved-keys.js";
+import type { Decision, DecisionContext } from "./context.js";
 import { decideTxn } from "./txn.js";
-
-/**
- * The outcome of a log entry that reads ranges, leases or streams. Such an entry can make 100,000 changes, so they are
- * written over several event-loop turns, and then all take effect at once (C5).
- */
-export interface Decision {
-  /** Each call of `next` adds one change to the batch or does a small amount of preparatory work. */
-  readonly changes: Iterator<unknown>;
-  /** Called after the last change, in the event-loop turn in which the entry takes effect. */
-  readonly conclude: () => CommandResult;
-}
-
-/** The state after all earlier entries have been applied (F1). */
-export interface DecisionContext {
-  readonly batch: MutationBatch;
-  readonly state: MachineState;
-  /** The log time including this entry's timestamp. */
-  readonly logTimeMs: number;
-  /** The log time at which this entry renews all leases, or null. Only a term's first entry renews them (F5). */
-  readonly renewedMs: number | null;
-}
 
 /** `loaded` holds what was read from the store for this command beforehand. */
 export function decide(command: LoadedCommand, context: DecisionContext, loaded: Loaded): Decision {

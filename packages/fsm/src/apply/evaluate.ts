@@ -16,21 +16,9 @@ import { HANDLES_FROM, SPARE_LEASES_FROM, dueMark, isDueMark } from "../state/le
 import { evaluateAppend } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";
 import { refuseStreamKey } from "../stream/reserved-keys.js";
+import type { EntryContext } from "./context.js";
 import { resolveIncrement, resolvePut } from "./key-writes.js";
 import { evaluateTxn } from "./txn.js";
-
-/** Everything that the evaluation of an entry may depend on (F1). */
-export interface EntryContext {
-  /** The entry's index, which becomes the id of a lease or session that the entry creates. */
-  readonly index: number;
-  /** The entry's session, or 0. */
-  readonly session: number;
-  /** The user who will own a session that the entry opens, or 0. */
-  readonly owner: number;
-  readonly batch: MutationBatch;
-  readonly state: MachineState;
-  readonly compactionFloor: number;
-}
 
 /**
  * Executes a command that reads only single keys, in one event-loop turn. `decide` handles all other commands. Every

@@ -9,29 +9,26 @@ import type { Command, DeleteCommand } from "../command/command.js";
 import { isOneKey, rangesIntersect, rangeOfKey } from "../bytes/key-range.js";
 import { SKIPS_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
-import type { HeldRevision, RangeList, RangeQuery, RangeResult, Store } from "@raftkv/store";
+import type { HeldRevision, RangeQuery, Store } from "@raftkv/store";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 import { loadUndo } from "../past/undo.js";
 import type { Judged } from "../past/undo.js";
 import { readSelection } from "./selection.js";
+import type { Found } from "./selection.js";
 import type { Count } from "../sharing/prefix-quotas.js";
 import { streamRange } from "../stream/chunk.js";
 import { isOccupied, lookAhead } from "../stream/reserved-keys.js";
 import { planStreamCommand } from "../stream/stream-change.js";
 import type { StreamPlan } from "../stream/stream-change.js";
 import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
+import type { FoundKeys } from "./txn-view.js";
 
 /** A range compare reads from the store in pages of at most this many keys and bytes. */
 const COMPARE_PAGE_KEYS = 1000;
 const COMPARE_PAGE_BYTES = 1024 * 1024;
 /** How many expired leases load their keys in parallel. Loading must be quick, since it blocks later entries. */
 const LEASES_AT_ONCE = 32;
-
-export type Found = Omit<RangeResult, "revision">;
-
-/** A range result that avoids allocating an object per key, since there may be 100,000 keys. */
-export type FoundKeys = Omit<RangeList, "revision">;
 
 /** Commands that may read more than single keys. */
 export type LoadedCommand = Extract<

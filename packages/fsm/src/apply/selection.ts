@@ -1,11 +1,12 @@
 // Filters, sorts and limits the results of a get in a transaction.
 import type { GetExtra, KeyRange, SortTarget, TxnGet } from "@raftkv/protocol/model";
-import type { HeldRevision, KeyValue, RangeQuery } from "@raftkv/store";
+import type { HeldRevision, KeyValue, RangeQuery, RangeResult } from "@raftkv/store";
 import { compareBytes } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import type { Found } from "./loading.js";
 import { entryBytes } from "../command/result-codec.js";
 import { NO_VALUE } from "./txn-view.js";
+
+export type Found = Omit<RangeResult, "revision">;
 
 const PAGE = { limit: 1000, maxBytes: 1024 * 1024 };
 

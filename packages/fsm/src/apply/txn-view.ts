@@ -3,9 +3,11 @@ import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeContains } from "../bytes/key-range.js";
 import type { PlannedWrite } from "../sharing/prefix-quotas.js";
 import { isDueMark } from "../state/lease-numbers.js";
-import type { FoundKeys } from "./loading.js";
-import type { KeyValue } from "@raftkv/store";
+import type { KeyValue, RangeList } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
+
+/** A range result that avoids allocating an object per key, since there may be 100,000 keys. */
+export type FoundKeys = Omit<RangeList, "revision">;
 
 export const NO_VALUE = new Uint8Array();
 /** A deleted range with more keys than this is recorded as a range instead of key by key. */

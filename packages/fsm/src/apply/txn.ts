@@ -24,13 +24,11 @@ import type {
 } from "@raftkv/protocol/model";
 import { wrongRoute } from "../state/catalog-change.js";
 import { compareHolds } from "./compare.js";
-import type { Decision, DecisionContext } from "./decision.js";
-import type { EntryContext } from "./evaluate.js";
 import { rangeContains, rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
 import type { HeldRevision, KeyValue, MutationBatch, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
-import type { Found, FoundKeys, Loaded } from "./loading.js";
+import type { Loaded } from "./loading.js";
 import type { MachineState } from "../state/machine-state.js";
 import { refused, refusedFor } from "../command/result.js";
 import type { CommandResult, OpResult, Refused, TxnOutcome } from "../command/result.js";
@@ -38,10 +36,13 @@ import { entryBytes } from "../command/result-codec.js";
 import { StagedAppends } from "../stream/append.js";
 import { streamRange } from "../stream/chunk.js";
 import { refuseStreamKey, refuseStreamKeys } from "../stream/reserved-keys.js";
+import type { Decision, DecisionContext, EntryContext } from "./context.js";
 import { resolveIncrement, resolvePut } from "./key-writes.js";
 import type { WriteContext } from "./key-writes.js";
 import { matches, sortEntries } from "./selection.js";
+import type { Found } from "./selection.js";
 import { NO_VALUE, TxnView } from "./txn-view.js";
+import type { FoundKeys } from "./txn-view.js";
 
 /** Executes a transaction that reads only single keys. Its writes are buffered in a `TxnView` until all succeed. */
 export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandResult {

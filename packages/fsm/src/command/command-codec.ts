@@ -20,7 +20,6 @@ import {
   STAMPS_FORMAT,
   STREAMS_FORMAT,
   demandKnownFormat,
-  formatOf,
 } from "./log-format.js";
 import { readUndo, writeUndo } from "./undo-codec.js";
 import {
@@ -41,6 +40,7 @@ import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readBackupNote, writeBackupNote } from "../state/backup-note.js";
 import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
+import { formatOf } from "./command-kinds.js";
 
 /** A command's kind is encoded as its position in this list, starting at 1. See docs/internals/command-format.md. */
 export const KINDS = [

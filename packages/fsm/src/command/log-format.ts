@@ -1,6 +1,3 @@
-import type { TxnOp } from "@raftkv/protocol/model";
-import type { Command } from "./command.js";
-import { COMMAND_KINDS } from "./command-kinds.js";
 import { NewerFormatError } from "../errors.js";
 
 /**
@@ -43,7 +40,7 @@ export const UNDO_TRACE_FORMAT = 10;
 /** Lets an undo take back several changes of a key, and marks the stamps of undos (F17). */
 export const REVERT_FORMAT = 9;
 /** Lets a cluster that continues another one's data number its leases from a base of its own. */
-const LEASE_BASE_FORMAT = 8;
+export const LEASE_BASE_FORMAT = 8;
 /** Gives every change its time and its author. */
 export const STAMPS_FORMAT = 8;
 /** Adds the wall-clock time agreed by the voters to the log. */
@@ -59,51 +56,6 @@ export const STREAMS_FORMAT = 6;
 export const SKIPS_FORMAT = 4;
 /** The format that every version supports. It is assumed for members that announce no format. */
 export const LOG_FORMAT_BASE = 1;
-
-/** Returns the lowest format that can express the command. */
-export function formatOf(command: Command): number {
-  switch (command.kind) {
-    case "put":
-    case "txn":
-      return isNewOp(command) ? STREAMS_FORMAT : LOG_FORMAT_BASE;
-    case "delete":
-      return command.isLarge === true ? STREAMS_FORMAT : LOG_FORMAT_BASE;
-    case "leaseGrant":
-      return command.chosen === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT;
-    case "authChange":
-      return "permission" in command.change && command.change.permission.access === "append"
-        ? PERMISSIONS_FORMAT
-        : STREAMS_FORMAT;
-    case "undo":
-      return command.changes.some(({ last }) => last !== undefined) ? REVERT_FORMAT : STAMPS_FORMAT;
-    case "settingsChange":
-      // An entry that raises `logFormat` is tagged with the new format, so a member that is too old stops at it.
-      return Math.max(
-        command.settings.logFormat ?? LOG_FORMAT_BASE,
-        command.settings.streamsMax === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT,
-        command.settings.historyKeepMs === undefined ? LOG_FORMAT_BASE : CALENDAR_FORMAT,
-        command.settings.leaseBase === undefined ? LOG_FORMAT_BASE : LEASE_BASE_FORMAT,
-      );
-    default:
-      return COMMAND_KINDS[command.kind].format;
-  }
-}
-
-/** Returns whether the operation uses a feature that was added in `STREAMS_FORMAT`. */
-function isNewOp(op: TxnOp): boolean {
-  switch (op.kind) {
-    case "put":
-    case "get":
-      return op.extra !== undefined;
-    case "txn":
-      return op.then.some(isNewOp) || op.else.some(isNewOp);
-    case "delete":
-      return false;
-    case "increment":
-    case "append":
-      return true;
-  }
-}
 
 /** Checks the format byte of an entry's body. Throws `NewerFormatError` if the format is newer than `known`. */
 export function demandKnownFormat(format: number, known: number): void {

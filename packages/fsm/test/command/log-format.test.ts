@@ -1,13 +1,13 @@
 // `formatOf` returns the lowest log format that can express a command. A member that is too old stops at such an entry.
 import type { KeyChange, Permission } from "@raftkv/protocol";
 import { expect } from "chai";
+import { formatOf } from "../../dist/command/command-kinds.js";
 import {
   LOG_FORMAT_BASE,
   PERMISSIONS_FORMAT,
   REVERT_FORMAT,
   STAMPS_FORMAT,
   STREAMS_FORMAT,
-  formatOf,
 } from "../../dist/command/log-format.js";
 import { range } from "../auth/support.js";
 import { bytes, delRange, put, txn } from "../support/machine.js";

@@ -10,7 +10,7 @@ import type { ServingGroup } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { Authenticator } from "./authenticator.js";
 import type { Logger } from "../log-lines/logger.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { Audit } from "./audit.js";
 import { commandOf, validateChange, checkSettings } from "./changes.js";
 import { authorize } from "./authorize.js";

@@ -4,7 +4,7 @@ import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import type { AuthChange, KeyRange } from "@raftkv/protocol";
 import type { RequestRefusal } from "../base/refusals.js";
 import { isLoopback, parseHostPort } from "../settings/host-port.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { storedName } from "./names.js";
 import type { PasswordRequest, Passwords } from "./passwords/passwords.js";
 import { isEmptyPassword, newSecret } from "./passwords/scrypt.js";

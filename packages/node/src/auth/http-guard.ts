@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../base/refusals.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import type { Authority } from "./authority.js";
 import { Login } from "./login.js";
 import { NEEDS } from "./needs.js";

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import type { InitialMember, NodeOptions } from "../settings/node-options.js";
 import { parseMembers } from "../settings/options.js";
-import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { replaceFileDurably } from "./durable-file.js";
 import { createDirectory } from "./identity.js";
-import type { MemberRecord, NodeRecord } from "./identity.js";
+import type { MemberRecord, NodeRecord } from "./node-record.js";
 
 /**
  * The stored revision is rounded down to a multiple of this, so that the file is not rewritten at every election. It

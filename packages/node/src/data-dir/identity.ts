@@ -9,71 +9,13 @@ import { readRecovered, recoveredError } from "./recovered-file.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { holdsStore } from "../settings/holds-data.js";
 import { formatHostPort } from "../settings/host-port.js";
-import type { InitialMember, NodeOptions } from "../settings/options.js";
+import type { InitialMember, NodeOptions } from "../settings/node-options.js";
 import { ConfigurationError } from "../settings/settings.js";
+import type { MemberRecord, NodeRecord } from "./node-record.js";
 
 const FORMAT = 1;
 
-export interface MemberRecord {
-  readonly name: string;
-  /** Null until the first handshake with the member (R25). */
-  readonly serverId: string | null;
-  readonly peer: string;
-  /** The client address that the member last advertised. */
-  readonly client: string | null;
-  /** A witness votes and stores the log, but has no store (R24). */
-  readonly witness: boolean;
-}
-
-/** The snapshot from which a member of a new cluster was restored. The log starts after it (R23). */
-export interface RestoredFrom {
-  readonly index: number;
-  readonly term: number;
-  /** A fingerprint that is equal on all members restored from the same snapshot with the same options. */
-  readonly source: string;
-  /** The members that had no vote in the snapshot's cluster. It is absent if there were none (B15). */
-  readonly standbys?: readonly string[];
-  /** The cluster that had lost its majority, if `raftkv recover` made this one. Its other members then join (R37). */
-  readonly recovers?: string;
-}
-
 type OlderMemberRecord = Omit<MemberRecord, "witness"> & { readonly witness?: boolean };
-
-/** The node's identity, stored in `<data-dir>/node.json`. It is replaced atomically and synced before use (R25). */
-export interface NodeRecord {
-  readonly format: number;
-  readonly name: string;
-  readonly serverId: string;
-  /** Null until the cluster has formed. */
-  readonly clusterId: string | null;
-  /** How the directory was created. A joining node waits until the cluster has added it. */
-  readonly start: "init" | "join";
-  /** Whether this server has taken part in Raft. If so, the log must exist, since it records the votes (R25). */
-  readonly begun: boolean;
-  readonly members: readonly MemberRecord[];
-  /** Members that an earlier `--initial-cluster` listed and the current one omits. Their names stay reserved (R25). */
-  readonly former: readonly MemberRecord[];
-  /** Null if the directory was not restored from a snapshot. */
-  readonly restored: RestoredFrom | null;
-  /** The log index of the committed configuration with these members, or 0 for the founding members. */
-  readonly membersIndex: number;
-  /** Whether the cluster has removed this server, which must then never serve again. */
-  readonly removed: boolean;
-  /** Whether `force-new-cluster` was interrupted. If so, the log may lack the new configuration. */
-  readonly unfinished: boolean;
-  /** Set if this directory was found to be an outdated copy. The text describes the evidence (R27). */
-  readonly olderCopy?: string | undefined;
-  /** The round of forming in which the members' ids were learned. It is absent in the first round (R31). */
-  readonly round?: number;
-  /** The only cluster that the node may join, after its earlier data was moved aside. */
-  readonly rejoins?: string;
-  /** The clusters whose nodes this one tells to stop, because a recovery has put its own in their place (R38). */
-  readonly replaces?: readonly string[];
-  /** Set in a drill's data directory. The node then has no connection to any other (R40). */
-  readonly isDrill?: boolean;
-  /** A drill serves at this port in place of the one that production knows. Version 0.9.0 has recorded none. */
-  readonly drillPort?: number;
-}
 
 export function recordPath(dataDir: string): string {
   return join(dataDir, "node.json");

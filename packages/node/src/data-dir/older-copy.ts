@@ -1,4 +1,4 @@
-import type { NodeRecord } from "./identity.js";
+import type { NodeRecord } from "./node-record.js";
 
 /** A peer remembers a later state of this server than the data directory holds: votes or entries were lost (R27). */
 export class OlderCopyError extends Error {

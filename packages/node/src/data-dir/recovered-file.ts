@@ -4,9 +4,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
 import { shellWord } from "../base/visible-text.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { replaceFileDurably } from "./durable-file.js";
-import type { NodeRecord } from "./identity.js";
+import type { NodeRecord } from "./node-record.js";
 
 export const RECOVERED_FILE = "recovered";
 /** A process that knows the node's arguments puts them in the place of this word. */

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { clusterIdOf, readRecord, recordPath } from "./identity.js";
-import type { NodeRecord } from "./identity.js";
+import type { NodeRecord } from "./node-record.js";
 
 /** This folder exists while a restore or a recovery is under way. If it remains, that did not finish. */
 export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");

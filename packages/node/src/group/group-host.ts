@@ -1,10 +1,10 @@
 import type { Lane, PackedFrame } from "@raftkv/protocol";
 import type { GroupId, LogWriter, ServerId } from "raft-ts";
-import type { NodeRecord } from "../data-dir/identity.js";
 import type { ReplicaDiffersError } from "../base/errors.js";
 import type { Room } from "../base/room.js";
 import type { Timings } from "../base/timings.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import type { LeadershipOptions } from "./leadership.js";
 import type { MembersOptions } from "./members/members.js";
 import type { SpaceForEntries } from "./space-for-entries.js";

@@ -1,7 +1,7 @@
 import type { Logger } from "../log-lines/logger.js";
 import { clientFrameBytes } from "../settings/limits.js";
 import type { FrameSizes } from "../settings/limits.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 
 /** The most bytes that an entry adds to the client's request, for the log time, session, sequence number and so on. */

@@ -1,9 +1,9 @@
 // Derives the Raft core's options and timings from the node's settings, and decides how long an idle server may sleep.
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
 import type { Configuration, RaftOptions, RaftStatus, ServerId } from "raft-ts";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 
 /** A leader ticks at least this often while something is about to expire, so leases and keys expire at most this late. */

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { UNKNOWN_HOST, isOwnHost } from "../net/own-host.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 
 /** These headers keep another site from embedding a response as a script, an image or a frame. */
 export const NOT_EMBEDDABLE = {

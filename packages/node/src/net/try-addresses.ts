@@ -3,8 +3,8 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { nodeFileSystem } from "raft-ts";
 import type { HostPort } from "../settings/host-port.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { listen } from "./listen.js";
-import type { NodeOptions } from "../settings/options.js";
 
 /** Checks that the address can be bound, and releases it again. @throws {ListenError} */
 export async function tryAddress(address: HostPort): Promise<void> {

@@ -21,16 +21,18 @@ import {
 import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import { readNodeOptions } from "../settings/options.js";
-import type { NodeOptions } from "../settings/options.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 import { SETTINGS } from "../settings/setting-table.js";
-import { Settings, environmentNameOf } from "../settings/settings.js";
-import type { Environment, RawNodeOptions } from "../settings/settings.js";
+import { environmentNameOf } from "../settings/settings.js";
+import type { Environment } from "../settings/settings.js";
 import { SETTING_NAMES, warnOfUnknown } from "../settings/unknown-settings.js";
 import { readCertificates, warningsAbout } from "../settings/certificates.js";
 import type { CertificateFiles } from "../settings/certificates.js";
 import { tryAddress } from "../net/try-addresses.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
+import type { NodeOptions } from "../settings/node-options.js";
+import { Settings } from "../settings/sources.js";
+import type { RawNodeOptions } from "../settings/sources.js";
 
 const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
   | keyof typeof SETTINGS

@@ -12,7 +12,7 @@ import { FIRST_GROUP } from "../group/open-group.js";
 import { leaseBaseEntry } from "../group/replica/lease-base.js";
 import { hasDrill } from "../data-dir/drill.js";
 import { isWitness, newServerId, openRecordOf, saveRecord } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 
 const READ_BYTES = 4 * 1024 * 1024;

@@ -7,13 +7,13 @@ import { DataDirectoryError } from "../base/errors.js";
 import { drillOf, endDrill, hasDrill } from "../data-dir/drill.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
 import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
 import { RECOVERED_FILE } from "../data-dir/recovered-file.js";
 import { hasOrigin, restoringOf, stagedOf } from "../data-dir/restored.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { ConfigurationError } from "../settings/settings.js";
 
 /**

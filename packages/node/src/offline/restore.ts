@@ -17,10 +17,10 @@ import { DataDirectoryError } from "../base/errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { changedHead, replayedDigest, sourceOf } from "../group/snapshot/restored-head.js";
 import { createDirectory, newRecord, saveRecord } from "../data-dir/identity.js";
-import type { InitialMember } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { warnOfUnknown } from "../settings/unknown-settings.js";
 import { requireWritable } from "../data-dir/writable-directory.js";
+import type { InitialMember } from "../settings/node-options.js";
 
 const READ_BYTES = 1024 * 1024;
 

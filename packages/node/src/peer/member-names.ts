@@ -4,7 +4,7 @@ import { ADDRESSES_FILE, readAddresses, saveAddresses } from "../data-dir/addres
 import type { Logger } from "../log-lines/logger.js";
 import { ownAddresses } from "./own-addresses.js";
 import { parseHostPort } from "../settings/host-port.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 
 /** A name in trouble is looked up this often even while its member is connected, so that the report ends with it. */
 const RECHECK_MS = 5_000;

@@ -1,6 +1,6 @@
 import { setTimeout } from "@raftkv/protocol/timers";
 import { formatHostPort } from "../settings/host-port.js";
-import type { InitialMember } from "../settings/options.js";
+import type { InitialMember } from "../settings/node-options.js";
 import { ASK_LISTED_MS } from "./formation/foreign-members.js";
 import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";

@@ -2,8 +2,8 @@ import { isIP } from "node:net";
 import { systemLookup } from "@raftkv/protocol/internal/names";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { readAddresses } from "../data-dir/addresses-file.js";
-import type { NodeOptions } from "../settings/options.js";
 import type { ListenAddress } from "../net/listen.js";
+import type { NodeOptions } from "../settings/node-options.js";
 
 /** A node keeps its listening address for as long as it runs, so it waits longer for an answer than a dial does. */
 const PATIENCE_MS = 3_000;

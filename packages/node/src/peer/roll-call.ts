@@ -9,7 +9,7 @@ import { withResolvers } from "../base/with-resolvers.js";
 import { readAddresses } from "../data-dir/addresses-file.js";
 import { createLogger } from "../log-lines/logger.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { LaneConnection } from "./lane.js";
 
 const ROLL_CALL_MS = 5_000;

@@ -2,7 +2,7 @@ import type { DataMessage, PeerFrame } from "@raftkv/protocol";
 import type { ServerId } from "raft-ts";
 import type { Standing } from "../base/standing.js";
 import type { Logger } from "../log-lines/logger.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import type { AcceptorOptions } from "./acceptor.js";
 import type { Formation } from "./formation/formation.js";
 import type { ForwardEnds } from "./forward-lane.js";

@@ -1,5 +1,5 @@
 import { firstDrillPort, hasUsualAddress } from "../data-dir/drill.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
 import { tryAddress } from "../net/try-addresses.js";
 import { ownAddresses } from "../peer/own-addresses.js";
 import { parseHostPort } from "../settings/host-port.js";

@@ -4,7 +4,7 @@ import { peekCheckpoint } from "@raftkv/store";
 import type { Frame } from "raft-ts";
 import { storeOf } from "../backup/founding/restore-in-place.js";
 import { FIRST_GROUP } from "../group/open-group.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import type { Start } from "./remains.js";
 import { SurvivorLog } from "./survivor-log.js";
 

@@ -2,7 +2,7 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { majority } from "raft-ts";
 import type { ClusterBackup } from "../backup/replay/catalog.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
 import { clusterIn } from "../peer/formation/check-peer.js";
 import type { Answers } from "../peer/roll-call.js";
 import { isNewer } from "./survivor-log.js";

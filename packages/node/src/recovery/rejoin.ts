@@ -9,7 +9,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import type { PeerIdentity } from "@raftkv/protocol";
 import { endDrill, hasDrill } from "../data-dir/drill.js";
 import { membersAtStart, newRecord, saveRecord } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../data-dir/node-record.js";
 import { earlierServerOf, putBack } from "../offline/put-back.js";
 import {
   endStaging,
@@ -23,7 +23,7 @@ import { clusterIn } from "../peer/formation/check-peer.js";
 import { identityOf } from "../peer/formation/member-lists.js";
 import { rollCall } from "../peer/roll-call.js";
 import type { Answer, Answers } from "../peer/roll-call.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import { RecoveryError } from "./obstacles.js";
 import { SurvivorLog, isNewer } from "./survivor-log.js";
 

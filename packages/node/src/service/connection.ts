@@ -29,7 +29,6 @@ import { refusalOf, refusalReply } from "./refusals.js";
 import { ClientAdmission, counted } from "./scheduling/client-admission.js";
 import type { RatedApplicant } from "./scheduling/client-admission.js";
 import type {
-  PendingCall,
   Read,
   ServiceClient,
   ServiceConnection,
@@ -38,6 +37,7 @@ import type {
   WriteAnswer,
 } from "./service.js";
 import { expiryOf, hasEnded } from "./time-left.js";
+import type { PendingCall } from "./time-left.js";
 import { Meter } from "./vitals/load-ledger.js";
 import type { LoadLedger, Tally } from "./vitals/load-ledger.js";
 import { WatchSet } from "./watch/watch-set.js";

@@ -1,4 +1,4 @@
-import type { Finding } from "./findings.js";
+import type { Finding } from "./finding.js";
 import type { NodeStatus } from "./status.js";
 
 const FREE_SPACE =

@@ -3,6 +3,7 @@
 // docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
 import { backupConcerns } from "./backup-concerns.js";
 import { diskFindings } from "./disk-findings.js";
+import type { Finding } from "./finding.js";
 import { limitFindings } from "./holders/limit-findings.js";
 import { holdBackFindings, lagFindings, overdueFindings } from "./lag-findings.js";
 import type { NodeStatus } from "./status.js";
@@ -16,20 +17,6 @@ const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 const LAG_ENTRIES = 20_000;
 /** Another leader would be much faster if its round trip to a majority is shorter by this factor and by this time. */
 const MUCH_FASTER = { factor: 3, ms: 20 };
-
-/** Something that needs an operator. Text in backticks is a command. */
-export interface Finding {
-  readonly level: "warn" | "bad";
-  /** The member concerned, and one or two words for its row. */
-  readonly about: { readonly name: string; readonly word: string } | null;
-  /** A clause that can follow "The cluster is serving, but". */
-  readonly title: string;
-  /** A lowercase clause. */
-  readonly reason: string;
-  readonly advice: string;
-  /** Replaces the title in `findingLine`. It keeps the wording of earlier releases, which scripts may match. */
-  readonly label?: string;
-}
 
 type Headline = Pick<Finding, "level" | "about" | "title">;
 

@@ -1,5 +1,5 @@
 import { lagText } from "../base/lag.js";
-import type { Finding } from "./findings.js";
+import type { Finding } from "./finding.js";
 import type { NodeStatus } from "./status.js";
 
 /** @param missing the log entries that the member lacks if they are too many, as the leader's figures show. */

@@ -20,9 +20,10 @@ import type { ServingData } from "../group/serving.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { ProtocolHandler } from "../net/protocol-handler.js";
 import type { KeptAccount } from "../pace/kept-bytes.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import type { LentRead } from "./reads/lent-read.js";
 import type { NodeStatus } from "./status.js";
+import type { PendingCall } from "./time-left.js";
 import type { MemberVitals } from "./vitals/vitals.js";
 
 export type { KeptAccount, Logger, MemberVitals, NodeStatus, RequestRefusal };
@@ -124,13 +125,6 @@ export interface ServiceConnection {
   watches(sink: WatchSink): WatchGroup;
   /** Drops the requests that have not started, and cancels all watches. */
   close(): void;
-}
-
-/** @internal The protocol's call that a request serves. A request that still waits when its call ends is refused. */
-export interface PendingCall {
-  readonly isOver: boolean;
-  /** The monotonic time at which the client gives up, or Infinity. */
-  readonly deadlineMs: number;
 }
 
 export interface WriteAnswer {

@@ -16,9 +16,9 @@ import { isWitness } from "../data-dir/identity.js";
 import type { DiskSpace } from "../data-dir/disk-space.js";
 import { setAsideFolders } from "../data-dir/move-aside.js";
 import type { CertificateEnd } from "../settings/certificate-end.js";
-import type { NodeOptions } from "../settings/options.js";
 import type { Lag } from "../base/lag.js";
 import { VERSION } from "../base/version.js";
+import type { NodeOptions } from "../settings/node-options.js";
 import type { NearLimit } from "./holders/limit-findings.js";
 
 /** The response of `GET /v1/status`. Indexes and revisions are 0 until the cluster has formed. */

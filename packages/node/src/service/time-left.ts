@@ -1,5 +1,11 @@
 import { performance } from "@raftkv/protocol/timers";
-import type { PendingCall } from "./service.js";
+
+/** @internal The protocol's call that a request serves. A request that still waits when its call ends is refused. */
+export interface PendingCall {
+  readonly isOver: boolean;
+  /** The monotonic time at which the client gives up, or Infinity. */
+  readonly deadlineMs: number;
+}
 
 /** To avoid copying the request, its deadline is not adjusted for a wait shorter than this fraction of the deadline. */
 const PART_MIN = 0.1;

@@ -1,17 +1,9 @@
 import { existsSync } from "node:fs";
 import { KEY_FILE_ALLOWED, keyFileOf, readBackupKeys } from "./backup-keys.js";
 import { locationOf } from "./backup-location.js";
+import type { BackupOptions } from "./node-options.js";
 import { ConfigurationError, flagOf } from "./settings.js";
-import type { Settings } from "./settings.js";
-
-export interface BackupOptions {
-  /** The directory or `s3://` URL to which the leader copies the log and snapshots. */
-  readonly backupTo?: string;
-  /** The absolute path of the keys that encrypt the backup. `backupTo` needs it. */
-  readonly backupKeyFile?: string;
-  /** Whether founding members without data restore the backup at `backupTo` by themselves. It needs `auto`. */
-  readonly autoRestore?: boolean;
-}
+import type { Settings } from "./sources.js";
 
 export function readBackupOptions(
   settings: Settings,

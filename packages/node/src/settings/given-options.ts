@@ -6,8 +6,8 @@ import { knobAllowed, parseKnob } from "./knobs/knob.js";
 import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { defaultOf } from "./memory-limit.js";
-import type { NodeOptions } from "./options.js";
 import type { STREAM_KNOBS } from "./knobs/stream-knobs.js";
+import type { NodeOptions } from "./node-options.js";
 import { ConfigurationError } from "./settings.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 

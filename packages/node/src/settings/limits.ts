@@ -1,7 +1,7 @@
 import type { CommandLimits, Settings } from "@raftkv/fsm";
 import { REQUEST_OVERHEAD_BYTES, TXN_DEPTH_MAX } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
-import type { NodeOptions } from "./options.js";
+import type { NodeOptions } from "./node-options.js";
 
 const PAGE_BYTES = 4096;
 

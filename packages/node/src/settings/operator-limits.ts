@@ -1,7 +1,7 @@
 // A number that an operator has set is a hard limit, even if it equals the default. A program may also change a number
 // in the options after they were parsed.
 import { KNOBS } from "./knobs/knobs.js";
-import type { NodeOptions } from "./options.js";
+import type { NodeOptions } from "./node-options.js";
 
 /** Returns whether `--snapshot-bytes-per-second` was given a number. `auto` is stored as 0. */
 export function hasOwnBandwidth({ hasDefaultBandwidth, snapshotBytesPerSecond: rate }: NodeOptions): boolean {

@@ -1,7 +1,6 @@
 import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { readBackupOptions } from "./backup-options.js";
-import type { BackupOptions } from "./backup-options.js";
 import { openConfigFile } from "./config-file.js";
 import { directoryPath, filePath } from "./given-path.js";
 import {
@@ -19,69 +18,14 @@ import { defaultOf } from "./memory-limit.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
-import { ConfigurationError, Settings, environmentNameOf, flagOf } from "./settings.js";
-import type { Environment, RawNodeOptions } from "./settings.js";
+import type { InitialMember, NodeOptions, TlsOptions } from "./node-options.js";
+import { STATUS_ACCESSES } from "./node-options.js";
+import { ConfigurationError, environmentNameOf, flagOf } from "./settings.js";
+import type { Environment } from "./settings.js";
+import { Settings } from "./sources.js";
+import type { RawNodeOptions } from "./sources.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 import { readTlsOptions } from "./tls-options.js";
-import type { TlsOptions } from "./tls-options.js";
-
-/** A member of a new cluster, with its peer address. */
-export interface InitialMember extends HostPort {
-  readonly name: string;
-  /** A witness votes and stores the log, but has no data (R24). */
-  readonly witness: boolean;
-}
-
-/** A node's validated options. Times are in milliseconds, and sizes in bytes. */
-export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
-  readonly name: string;
-  /** An absolute path. */
-  readonly dataDir: string;
-  /** The action to take if the data directory is empty (R25). A node whose directory has data always resumes. */
-  readonly start: "init" | "join" | "resume";
-  /** Whether an empty node joins a cluster that exists, and a leader replaces members that have lost their data. */
-  readonly auto?: boolean;
-  /** The only cluster to which this node may belong. It needs `auto`, and keeps the node from forming a cluster. */
-  readonly clusterId?: string;
-  /** An absolute path, at which the node notes its cluster. While that file exists, an empty node forms no cluster. */
-  readonly clusterFile?: string;
-  readonly listenClient: HostPort;
-  readonly listenPeer: HostPort;
-  readonly advertiseClient: HostPort;
-  readonly advertisePeer: HostPort;
-  readonly initialCluster: readonly InitialMember[];
-  /** This node votes and stores the log, and has no data (R24). */
-  readonly witness: boolean;
-  readonly fsmSyncMode: "sync" | "nosync";
-  /** Whether the node may listen on non-loopback addresses without TLS (C9). */
-  readonly insecure: boolean;
-  readonly logLevel: LogLevel;
-  /** Defaults to `auto`. */
-  readonly logStyle?: LogStyle;
-  /** Defaults to `on`. */
-  readonly etcdApi?: "on" | "off";
-  /** Defaults to `on`. */
-  readonly kvApi?: "on" | "off";
-  /** By default the console is read-only if the address is not loopback and users are off, and otherwise on. */
-  readonly console?: "off" | "read-only" | "on" | null;
-  /** Further host names under which browsers may reach the node. */
-  readonly consoleHosts?: readonly string[];
-  /** Defaults to `anybody`. */
-  readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
-  readonly authWithoutPeerTls?: boolean;
-  /** @internal Whether the operator chose `heartbeatMs`. An idle leader then keeps to it, even if it is the default. */
-  readonly isHeartbeatGiven?: boolean;
-  /** @internal Whether the operator chose `backupKeepMs`, which may then shorten the retention to the default. */
-  readonly isBackupKeepGiven?: boolean;
-  /** An extra address that serves the metrics and health probes without TLS. */
-  readonly listenMetrics?: HostPort;
-  /** Whether `snapshotBytesPerSecond` was not given. A save may then ask for `auto`. */
-  readonly hasDefaultBandwidth?: boolean;
-  /** @internal Names those of `logKeepBytes` and `logKeepEntries` that were not given. */
-  readonly unsetLogTail?: readonly string[];
-}
-
-const STATUS_ACCESSES = ["anybody", "login", "root"] as const;
 
 const NAME_ALLOWED =
   "1 to 64 letters, digits, dots, dashes or underscores, beginning with a letter or a digit";

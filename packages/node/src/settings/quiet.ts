@@ -1,6 +1,6 @@
 // The longer intervals that an idle node uses, so that it wakes up less often.
 import { KNOBS } from "./knobs/knobs.js";
-import type { NodeOptions } from "./options.js";
+import type { NodeOptions } from "./node-options.js";
 
 /**
  * The heartbeat interval of an idle leader. Two intervals fit well into the default election timeout. An idle follower

@@ -1,23 +1,9 @@
 import { filePath } from "./given-path.js";
 import { ConfigurationError, flagOf } from "./settings.js";
-import type { Settings } from "./settings.js";
 import { readCertificates } from "./certificates.js";
 import type { CertificateFiles, NamedFile } from "./certificates.js";
-
-export type TlsFileName =
-  | "certFile"
-  | "keyFile"
-  | "trustedCaFile"
-  | "peerCertFile"
-  | "peerKeyFile"
-  | "peerTrustedCaFile";
-
-/** The certificates of the node's two addresses. An address without certificates does not use TLS. */
-export interface TlsOptions {
-  readonly clientCertificates: CertificateFiles | null;
-  /** Used for outgoing connections too, because members always authenticate each other. */
-  readonly peerCertificates: CertificateFiles | null;
-}
+import type { TlsFileName, TlsOptions } from "./node-options.js";
+import type { Settings } from "./sources.js";
 
 /**
  * Reads the TLS settings and loads the files, so that problems are reported before the node starts.

@@ -6,7 +6,7 @@ import {
   warnOfFields,
 } from "@raftkv/protocol/options";
 import { ConfigurationError } from "../settings/settings.js";
-import type { RawNodeOptions } from "../settings/settings.js";
+import type { RawNodeOptions } from "../settings/sources.js";
 import { SETTING_NAMES } from "../settings/unknown-settings.js";
 
 export interface TestClusterOptions {

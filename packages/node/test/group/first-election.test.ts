@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { Configuration, RaftOptions } from "raft-ts";
 import { skippedTicks } from "../../dist/group/raft-options.js";
-import type { NodeOptions } from "../../dist/settings/options.js";
+import type { NodeOptions } from "../../dist/settings/node-options.js";
 
 describe("skippedTicks", () => {
   const skipped = (electionTimeoutTicks: number, lease: object | null = null): number =>

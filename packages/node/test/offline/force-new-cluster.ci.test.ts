@@ -8,7 +8,7 @@ import type { Store } from "@raftkv/store";
 import { expect } from "chai";
 import { LogWriter, encodeFrame, logIndex, serverId, term } from "raft-ts";
 import { openRecord, openRecordOf, saveRecord } from "../../dist/data-dir/identity.js";
-import type { NodeRecord } from "../../dist/data-dir/identity.js";
+import type { NodeRecord } from "../../dist/data-dir/node-record.js";
 import { FIRST_GROUP } from "../../dist/group/open-group.js";
 import { Replica } from "../../dist/group/replica/replica.js";
 import { configurationOf } from "../../dist/group/writes/entry-bodies.js";

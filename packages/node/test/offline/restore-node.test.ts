@@ -6,10 +6,10 @@ import { codeOf, failure } from "@raftkv/kit";
 import { Store, encodeAbout } from "@raftkv/store";
 import { expect } from "chai";
 import { newRecord, openRecordOf, saveRecord } from "../../dist/data-dir/identity.js";
-import type { NodeRecord } from "../../dist/data-dir/identity.js";
+import type { NodeRecord } from "../../dist/data-dir/node-record.js";
 import { restoringOf } from "../../dist/data-dir/restored.js";
 import { membersToRestore, requireStopped, restoreNode } from "../../dist/offline/restore-node.js";
-import type { InitialMember, NodeOptions } from "../../dist/settings/options.js";
+import type { InitialMember, NodeOptions } from "../../dist/settings/node-options.js";
 import { scratchDirectory } from "../support/scratch-directory.js";
 import { optionsWith } from "../support/plain-parts.js";
 

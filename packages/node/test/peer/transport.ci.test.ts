@@ -16,8 +16,8 @@ import { FIRST_GROUP } from "../../dist/group/open-group.js";
 import { ForeignMembers } from "../../dist/peer/formation/foreign-members.js";
 import type { PeerRefusal } from "../../dist/peer/formation/peer-refusals.js";
 import { PeerTransport } from "../../dist/peer/transport.js";
+import type { InitialMember } from "../../dist/settings/node-options.js";
 import { parseNodeOptions } from "../../dist/settings/options.js";
-import type { InitialMember } from "../../dist/settings/options.js";
 import { testDirectory } from "../support/test-directory.js";
 import {
   CLUSTER_ID,

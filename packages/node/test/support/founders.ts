@@ -1,5 +1,5 @@
 import type { PeerIdentity } from "@raftkv/protocol";
-import type { MemberRecord, NodeRecord } from "../../dist/data-dir/identity.js";
+import type { MemberRecord, NodeRecord } from "../../dist/data-dir/node-record.js";
 
 export const member = (name: string, more: Partial<MemberRecord> = {}): MemberRecord => ({
   name,

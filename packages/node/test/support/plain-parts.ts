@@ -4,8 +4,8 @@ import { Socket } from "node:net";
 import type { PeerIdentity } from "@raftkv/protocol";
 import { pino } from "pino";
 import type { Logger } from "../../dist/log-lines/logger.js";
+import type { NodeOptions } from "../../dist/settings/node-options.js";
 import { parseNodeOptions } from "../../dist/settings/options.js";
-import type { NodeOptions } from "../../dist/settings/options.js";
 
 const DEFAULTS = parseNodeOptions(
   { name: "n1", dataDir: "unused", listenClient: "127.0.0.1:1", listenPeer: "127.0.0.1:2" },

@@ -1,7 +1,7 @@
 import { ProtocolError } from "../errors.js";
 import type { Permission } from "../model.js";
 import { Op } from "../op.js";
-import type { WireReply } from "../reply/reply-encode.js";
+import type { WireReply } from "../op.js";
 import { boolean, bytes, count, describe, list, text, tuple } from "../wire/values.js";
 import { ACCESSES } from "./auth.js";
 import type { AuthReply, AuthView, LoginResult, RoleInfo, UserInfo } from "./auth.js";

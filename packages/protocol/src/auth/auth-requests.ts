@@ -2,7 +2,7 @@
 import { rangeToWire } from "../key-range.js";
 import type { Limits } from "../limits.js";
 import { Op } from "../op.js";
-import type { WireRequest } from "../request/request-encode.js";
+import type { WireRequest } from "../op.js";
 import { RequestFault, wantArray, wantBoolean, wantTuple } from "../request/request-fault.js";
 import { wantRange } from "../transaction/transaction-decode.js";
 import { describe } from "../wire/values.js";

@@ -1,8 +1,7 @@
 import { ProtocolError } from "../errors.js";
 import { count, describe, tuple } from "../wire/values.js";
 import { Op } from "../op.js";
-import type { WireReply } from "../reply/reply-encode.js";
-import type { WireRequest } from "../request/request-encode.js";
+import type { WireReply, WireRequest } from "../op.js";
 import { wantCount } from "../request/request-fault.js";
 
 /** The default safety margin of leader leases. It covers clock rates that differ by 10%. */

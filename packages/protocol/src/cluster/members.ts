@@ -6,8 +6,7 @@ import { ProtocolError } from "../errors.js";
 import { isMemberName } from "../member-name.js";
 import { count, describe, list, text, tuple } from "../wire/values.js";
 import { Op } from "../op.js";
-import type { WireReply } from "../reply/reply-encode.js";
-import type { WireRequest } from "../request/request-encode.js";
+import type { WireReply, WireRequest } from "../op.js";
 import { RequestFault, wantCount } from "../request/request-fault.js";
 
 /**

@@ -1,8 +1,7 @@
 // The operations on quotas and on the owners of leases. The listings are JSON, so that a later version can add figures.
 import { ProtocolError } from "../errors.js";
 import { Op } from "../op.js";
-import type { WireReply } from "../reply/reply-encode.js";
-import type { WireRequest } from "../request/request-encode.js";
+import type { WireReply, WireRequest } from "../op.js";
 import { RequestFault, wantBoolean, wantBytes, wantCount, wantTuple } from "../request/request-fault.js";
 import { text, tuple } from "../wire/values.js";
 

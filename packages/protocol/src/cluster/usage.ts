@@ -2,8 +2,7 @@
 // a combination of user, client name and IP address.
 import { ProtocolError } from "../errors.js";
 import { Op } from "../op.js";
-import type { WireReply } from "../reply/reply-encode.js";
-import type { WireRequest } from "../request/request-encode.js";
+import type { WireReply, WireRequest } from "../op.js";
 import { text, tuple } from "../wire/values.js";
 
 /** The requests and bytes of one author at one member, since that member started. */

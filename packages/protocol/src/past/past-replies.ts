@@ -12,7 +12,7 @@ import type {
   UndoVerdict,
 } from "../model.js";
 import { Op } from "../op.js";
-import type { WireReply } from "../reply/reply-encode.js";
+import type { WireReply } from "../op.js";
 import { boolean, bytes, count, describe, list, text, tuple } from "../wire/values.js";
 
 export type PastReply = { readonly requestId: number } & (

@@ -5,7 +5,7 @@ import { rangeToWire } from "../key-range.js";
 import type { Limits } from "../limits.js";
 import type { HistoryQuery, KeyChange, Undo, UndoQuery } from "../model.js";
 import { Op } from "../op.js";
-import type { WireRequest } from "../request/request-encode.js";
+import type { WireRequest } from "../op.js";
 import { RequestFault, wantBoolean, wantCount, wantId, wantTuple } from "../request/request-fault.js";
 import { wantKey, wantRange } from "../transaction/transaction-decode.js";
 import { describe } from "../wire/values.js";

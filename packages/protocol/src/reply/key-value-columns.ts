@@ -1,4 +1,17 @@
-import type { KeyValue } from "./key-value.js";
+/** A key and its value at one revision. Decoded bytes are views into the frame, so copy any that you retain. */
+export interface KeyValue {
+  readonly key: Uint8Array;
+  /** Empty if only keys were requested. */
+  readonly value: Uint8Array;
+  /** The revision that created the key. */
+  readonly createRevision: number;
+  /** The revision that last modified the key. */
+  readonly modRevision: number;
+  /** The number of puts since the key was created, starting at 1. */
+  readonly version: number;
+  /** The lease that the key is attached to, or 0. */
+  readonly lease: number;
+}
 
 /** The maximum encoded size of an entry without its key and value bytes. */
 const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;

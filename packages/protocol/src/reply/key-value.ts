@@ -1,21 +1,7 @@
 import { bytes, count, list, tuple } from "../wire/values.js";
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
-
-/** A key and its value at one revision. Decoded bytes are views into the frame, so copy any that you retain. */
-export interface KeyValue {
-  readonly key: Uint8Array;
-  /** Empty if only keys were requested. */
-  readonly value: Uint8Array;
-  /** The revision that created the key. */
-  readonly createRevision: number;
-  /** The revision that last modified the key. */
-  readonly modRevision: number;
-  /** The number of puts since the key was created, starting at 1. */
-  readonly version: number;
-  /** The lease that the key is attached to, or 0. */
-  readonly lease: number;
-}
+import type { KeyValue } from "./key-value-columns.js";
 
 /** `[key, value, createRevision, modRevision, version, lease]` */
 export type WireKeyValue = readonly [Uint8Array, Uint8Array, number, number, number, number];

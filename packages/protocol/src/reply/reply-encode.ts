@@ -2,9 +2,8 @@ import { MARKED_CODES, factOfErrorCode, wireOfErrorCode } from "../error-codes.j
 import type { ErrorFact, WireErrorCode } from "../error-codes.js";
 import type { LeaderHint } from "../errors.js";
 import { WireKeyValues } from "./key-value-columns.js";
-import type { KeyValueColumns } from "./key-value-columns.js";
+import type { KeyValue, KeyValueColumns } from "./key-value-columns.js";
 import { keyValueToWire } from "./key-value.js";
-import type { KeyValue } from "./key-value.js";
 import { leaderToWire } from "../cluster/leader.js";
 import { shownLease } from "../lease-numbers.js";
 import { REQUEST_OVERHEAD_BYTES } from "../limits.js";
@@ -21,10 +20,8 @@ import {
   Op,
   REPLY_ERROR,
 } from "../op.js";
+import type { WireReply } from "../op.js";
 import type { ExpiringKey, LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
-
-/** A reply in wire form. docs/internals/protocol.md lists the fields. */
-export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];
 
 /** @param previous the previous entry, null if there was none, or undefined if it was not requested. */
 export function putReply(requestId: number, revision: number, previous?: KeyValue | null): WireReply {

@@ -1,11 +1,11 @@
 import { shownLease } from "../lease-numbers.js";
 import { ProtocolError } from "../errors.js";
 import { keyValueToWire, previousFromWire } from "./key-value.js";
-import type { KeyValue } from "./key-value.js";
 import { Packed, pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { bytes, count, describe, isCount, list, tuple } from "../wire/values.js";
 import { EVENTS_MORE_OF_REVISION, EVENTS_PROGRESS, NODE_FRAME_EVENTS, NODE_FRAME_WATCH_END } from "../op.js";
+import type { KeyValue } from "./key-value-columns.js";
 import { refusalToWire } from "./reply-encode.js";
 import type { ReplyFacts, WireRefusal } from "./reply-encode.js";
 

@@ -13,6 +13,7 @@ import {
   WATCH_WANTS_PREVIOUS,
   WRITE_WANTS_PREVIOUS,
 } from "../op.js";
+import type { WireRequest } from "../op.js";
 import type { RangeRequest, SessionPlace, WatchRequest } from "./request.js";
 import { putExtraToWire } from "../transaction/extras.js";
 import {
@@ -22,8 +23,6 @@ import {
   txnOperations,
   txnToWire,
 } from "../transaction/transaction-encode.js";
-
-export type WireRequest = [id: number, op: Op, deadlineMs: number, ...fields: unknown[]];
 
 export function putRequest(
   id: number,

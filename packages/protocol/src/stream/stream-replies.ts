@@ -1,7 +1,7 @@
 import type { StreamInfo } from "../model.js";
 import { Op } from "../op.js";
+import type { WireReply } from "../op.js";
 import type { Appended, Reply } from "../reply/reply.js";
-import type { WireReply } from "../reply/reply-encode.js";
 import { boolean, bytes, count, list, tuple } from "../wire/values.js";
 
 /** The numeric fields of a stream in wire order. They follow name, fence and requireFence. */

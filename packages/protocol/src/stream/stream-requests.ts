@@ -5,8 +5,8 @@ import { FENCE_BYTES_MAX, STREAM_NAME_BYTES_MAX, appendLimitsOf } from "../limit
 import type { Limits } from "../limits.js";
 import type { StreamChange, StreamSeek, StreamSettings, TxnAppend } from "../model.js";
 import { Op } from "../op.js";
+import type { WireRequest } from "../op.js";
 import type { StreamListRequest } from "../request/request.js";
-import type { WireRequest } from "../request/request-encode.js";
 import { RequestFault, wantArray, wantBoolean, wantCount, wantTuple } from "../request/request-fault.js";
 import { describe } from "../wire/values.js";
 

@@ -7,6 +7,7 @@ import { nodeFileSystem } from "../disk/file-system.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
+import type { SmallState } from "./small-state.js";
 
 /**
  * The version of the storage format. Format 1 kept everything in one LevelDB, and format 2 moved the latest versions to
@@ -24,9 +25,6 @@ const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;
 const HEAD_PREFIX = /^raftkv-checkpoint (\d+) /;
 const NEWLINE = 0x0a;
 const HEAD_BYTES_MAX = 128;
-
-/** Named, opaque pieces of state that are small enough to be written in full with every checkpoint. */
-export type SmallState = ReadonlyMap<string, Uint8Array>;
 
 /** A durable state of the store. Every open rolls the store back to the last checkpoint (S3). */
 export interface Checkpoint extends Position {

@@ -1,5 +1,7 @@
 import { nextTurn } from "raft-ts/timers";
-import type { SmallState } from "./checkpoint-file.js";
+
+/** Named, opaque pieces of state that are small enough to be written in full with every checkpoint. */
+export type SmallState = ReadonlyMap<string, Uint8Array>;
 
 /**
  * A point-in-time copy of the state other than keys, such as leases and sessions. The state consists of named pieces.

@@ -2,11 +2,11 @@ import { StoreOpenError } from "../bytes/errors.js";
 import { CopiedChanges } from "../check/copied-changes.js";
 import { verifyLevelFiles } from "../leveldb/level-files.js";
 import { eachChange, isPack } from "../disk/change-packs.js";
-import { latestPath, levelOfLatestPath, openLevel } from "../disk/database.js";
 import type { Database, DatabaseBatch, Records } from "../disk/database.js";
 import { createNextGeneration, databasePath } from "../disk/generations.js";
 import { levelFailure } from "../disk/level-failure.js";
 import { makeAllDurable } from "../disk/make-durable.js";
+import { latestPath, levelOfLatestPath, openLevel } from "../disk/open-database.js";
 import { isNote } from "../disk/pack-notes.js";
 import type { ResolvedOptions, StoreDisk } from "../options.js";
 import {

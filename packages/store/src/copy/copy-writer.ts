@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { invariant } from "../bytes/errors.js";
 import { decodeCheckpoint, writeIncoming } from "../checkpoint/checkpoint-file.js";
-import { latestPath } from "../disk/database.js";
 import { nodeFileSystem as fileSystem } from "../disk/file-system.js";
 import type { WritableFile } from "../disk/file-system.js";
 import { databasePath, nextGeneration } from "../disk/generations.js";
+import { latestPath } from "../disk/open-database.js";
 import { levelTableBlocks } from "../leveldb/level-files.js";
 import type { StoreOptions } from "../options.js";
 import { SnapshotDamagedError } from "../snapshot/snapshot-chunk.js";

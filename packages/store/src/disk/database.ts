@@ -1,22 +1,9 @@
-import { access } from "node:fs/promises";
-import { join } from "node:path";
-import { Level } from "level";
-import { StoreCorruptError, StoreOpenError, isError } from "../bytes/errors.js";
-import { nodeFileSystem } from "./file-system.js";
-import { GatedLevel } from "./gated-level.js";
-import type { LevelUpkeep } from "./level-upkeep.js";
-import { levelFailure } from "./level-failure.js";
+import type { KeySpan } from "../leveldb/level-tables.js";
 import type { PinnedFiles } from "./pinned-files.js";
 import { BARRIER_KEY, MARK } from "../record/record-keys.js";
-import { ReusedBatches, isReusable } from "./reused-batches.js";
-import type { NativeBatch } from "./reused-batches.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
-import { SplitDatabase } from "./split-database.js";
 import type { EntryOffsets, EntrySource } from "../tables/entries.js";
-import { SortedTables } from "../tables/sorted-tables.js";
 import type { TablesOptions } from "../tables/tables-options.js";
-
-const OPEN_FILES_MAX = 1_000;
 
 /** An ordered key-value store, implemented by LevelDB and by `SortedTables`. */
 export interface Records {
@@ -45,7 +32,11 @@ export interface LevelDatabase extends Records {
  * eight revisions (change-packs.ts).
  */
 export interface Database extends Records {
-  readonly upkeep?: Pick<LevelUpkeep, "isDue" | "rewrite" | "step">;
+  readonly upkeep?: {
+    readonly isDue: boolean;
+    step(freeBytes: () => Promise<number>): Promise<void>;
+    rewrite(span: KeySpan): Promise<void>;
+  };
   /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
   /**
@@ -162,80 +153,7 @@ export type OpenDatabase = (
   options: DatabaseOptions & Pick<TablesOptions, "create" | "betweenTurns" | "liveKeys">,
 ) => Promise<Database>;
 
-/**
- * Opens LevelDB, which recovers its logs, and the sorted tables inside its directory.
- * @throws {StoreCorruptError} the database is missing or corrupt.
- * @throws {StoreOpenError} any other failure, such as a lock held by another process.
- */
-export const openDatabase: OpenDatabase = async (location, options) => {
-  const changes = new GatedLevel(await openLevel(location, options));
-  try {
-    const latest = await SortedTables.open(latestPath(location), options, nodeFileSystem);
-    return new SplitDatabase(changes, latest, options);
-  } catch (error) {
-    await changes.close();
-    throw levelFailure(location, error);
-  }
-};
-
-/** Returns the directory of the sorted tables, which hold the latest versions. */
-export function latestPath(location: string): string {
-  return join(location, "tables");
-}
-
-/** Returns the directory of the second LevelDB in which format 2 kept the latest versions. */
-export function levelOfLatestPath(location: string): string {
-  return join(location, "latest");
-}
-
-/** Opens only LevelDB, without record checksums. It throws the same errors as `openDatabase`. */
-export async function openLevel(
-  location: string,
-  options: DatabaseOptions & { readonly create: boolean },
-): Promise<LevelDatabase> {
-  if (!options.create) await expectDatabase(location);
-  const level = new Level<Buffer, Buffer>(location, {
-    keyEncoding: "buffer",
-    valueEncoding: "buffer",
-    createIfMissing: options.create,
-    errorIfExists: options.create,
-    compression: options.compression,
-    writeBufferSize: options.writeBufferBytes,
-    cacheSize: options.blockCacheBytes,
-    blockSize: options.blockBytes,
-    maxFileSize: options.tableBytes,
-    maxOpenFiles: OPEN_FILES_MAX,
-  });
-  try {
-    await level.open();
-  } catch (error) {
-    const cause = isError(error) && error.cause !== undefined ? error.cause : error;
-    const failure = levelFailure(location, cause);
-    throw failure instanceof StoreCorruptError ? failure : new StoreOpenError(location, cause);
-  }
-  // The types of `level` omit the methods that browsers lack. On Node.js, those methods exist.
-  const database = level as unknown as LevelDatabase;
-  const newNativeBatch = database.batch.bind(database);
-  const sampleBatch = newNativeBatch();
-  await sampleBatch.close();
-  if (!isReusable(sampleBatch)) return database;
-  const batches = new ReusedBatches({
-    isOpen: () => level.status === "open",
-    batch: newNativeBatch as unknown as () => NativeBatch,
-  });
-  return Object.assign(database, { batch: () => batches.take() });
-}
-
 /** Adds the dummy write that must follow `flushChanges`. */
 export function putBarrier(batch: DatabaseBatch): void {
   batch.put(BARRIER_KEY, MARK);
-}
-
-/** Reports a missing directory clearly. LevelDB would only say "invalid argument". */
-async function expectDatabase(location: string): Promise<void> {
-  try {
-    await access(join(location, "CURRENT"));
-  } catch (cause) {
-    throw new StoreCorruptError(location, "the LevelDB that the checkpoint names", "none", { cause });
-  }
 }

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { latestPath } from "./database.js";
 import type { FileSystem } from "./file-system.js";
 import { briefPause } from "../bytes/brief-pause.js";
+import { latestPath } from "./open-database.js";
 
 export interface OldGenerationsOptions {
   readonly locations: readonly string[];

@@ -1,10 +1,15 @@
 import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { compareKeyRefs } from "./sort-by-key.js";
-import type { Memtable } from "./memtable.js";
 import type { Version } from "../record/version.js";
+import type { SortedSlots } from "./sorted-slots.js";
 
 const FIRST_KEY = Buffer.alloc(0);
+
+export interface MemtableContents {
+  readonly changes: ChangeMemory;
+  readonly slots: SortedSlots;
+}
 
 /** A point-in-time view of a memtable's latest versions in key order. Later puts and flushes do not affect it. */
 export class ImmutableMemtableView {
@@ -14,7 +19,7 @@ export class ImmutableMemtableView {
   /** The location of the current version, while `hasMore` is true. */
   readonly ref = new ChangeRef();
 
-  constructor({ changes, slots }: Memtable) {
+  constructor({ changes, slots }: MemtableContents) {
     changes.lend();
     this.#changes = changes;
     this.#addresses = slots.immutableCopy().in(FIRST_KEY, null);

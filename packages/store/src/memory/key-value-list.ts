@@ -1,7 +1,7 @@
 import { NO_BYTES } from "../bytes/bytes.js";
 import type { KeyValue } from "../record/key-value.js";
-import type { ScannedKey } from "./latest-scan.js";
 import { copyBytes } from "../tables/entries.js";
+import type { ScannedKey } from "./scanned-key.js";
 
 /** Each entry has this many elements in `KeyValueList.numbers`, at the following offsets. */
 const NUMBERS = 8;

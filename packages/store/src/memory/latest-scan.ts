@@ -1,25 +1,21 @@
 import { performance } from "raft-ts/timers";
-import { NO_BYTES } from "../bytes/bytes.js";
 import type { ChangeRef } from "../record/change-ref.js";
 import type { Database, LatestRecords } from "../disk/database.js";
 import type { History } from "../read/history.js";
 import type { KeyRange } from "../bytes/key-range.js";
-import { RecordHeader, damaged, decodeRecord } from "../record/record.js";
 import { LATEST_PREFIX_BYTES, latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "../read/scan-turns.js";
 import { compareKeys } from "../tables/key-order.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 import type { Memtables } from "./memtable.js";
-import type { MemtableScan } from "./memtable-scan.js";
-import type { Version } from "../record/version.js";
+import type { MemtableScan, Order } from "./memtable-scan.js";
 import type { WriteQueue } from "../disk/write-queue.js";
+import { ScannedKey } from "./scanned-key.js";
 
 /** A scan runs in synchronous steps and may yield between them. A step visits at most this many keys. */
 const KEYS_PER_STEP = 256;
 /** A step checks the clock after this many keys (C5). A key limit alone is not enough, as key costs vary 50-fold. */
 const KEYS_PER_CLOCK_CHECK = 16;
-
-export type Order = "ascending" | "descending";
 
 type TableRecord = NonNullable<LatestRecords["current"]>;
 
@@ -38,47 +34,6 @@ export interface ScanOptions {
   readonly isForEntry?: boolean;
   /** The scan may leave out the keys that were deleted by this revision (S21). */
   readonly liveAt?: number;
-}
-
-/** A key and its latest version's record, as adjacent byte ranges. A scan reuses one instance. */
-export class ScannedKey {
-  bytes = NO_BYTES;
-  keyFrom = 0;
-  keyTo = 0;
-  to = 0;
-  /**
-   * True if the bytes belong to a memtable. Otherwise they are part of a large read buffer, and the caller must copy
-   * any bytes that it keeps, so that the buffer can be freed (C7).
-   */
-  isHeld = false;
-  readonly header = new RecordHeader();
-  readonly #directory: string;
-
-  constructor(directory: string) {
-    this.#directory = directory;
-  }
-
-  /** @throws {StoreCorruptError} the bytes in [keyTo, to) are not a valid record. */
-  read(bytes: Buffer, keyFrom: number, keyTo: number, to: number): void {
-    this.bytes = bytes;
-    this.keyFrom = keyFrom;
-    this.keyTo = keyTo;
-    this.to = to;
-    const fault = this.header.read(bytes, keyTo, to);
-    if (fault !== null) throw damaged(this.#directory, bytes.toString("latin1", keyFrom, keyTo), fault);
-  }
-
-  /** A copy of the key. */
-  get key(): Buffer {
-    return Buffer.from(this.bytes.subarray(this.keyFrom, this.keyTo));
-  }
-
-  get latest(): Version {
-    const { bytes, isHeld, keyFrom, keyTo, to } = this;
-    const name = bytes.toString("latin1", keyFrom, keyTo);
-    if (isHeld) return decodeRecord(name, bytes, this.#directory, keyTo, to);
-    return decodeRecord(name, Buffer.from(bytes.subarray(keyTo, to)), this.#directory);
-  }
 }
 
 /**

@@ -7,7 +7,6 @@ import { Entry, KEY_BYTES_MAX } from "./header-entry.js";
 import { HeaderIndex } from "./header-index.js";
 import { Predecessor } from "../record/predecessor.js";
 import type { ValueRef } from "./key-value-list.js";
-import type { ScannedKey } from "./latest-scan.js";
 import type { NextVersion } from "../record/predecessor.js";
 import { ROOT_NUMBERS_MAX, decodeRecord, encodeHeader, headerBytesMax } from "../record/record.js";
 import { LATEST, LATEST_PREFIX_BYTES } from "../record/record-keys.js";
@@ -17,6 +16,7 @@ import type { Memtables } from "./memtable.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import { isDeletion } from "../record/version.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
+import type { ScannedKey } from "./scanned-key.js";
 
 /** A key and its header are assembled here for the index. */
 const SCRATCH = Buffer.alloc(KEY_BYTES_MAX + headerBytesMax(ROOT_NUMBERS_MAX));

@@ -1,10 +1,11 @@
 import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
-import type { Order } from "./latest-scan.js";
 import { compareKeys } from "../tables/key-order.js";
-import type { Memtable } from "./memtable.js";
+import type { MemtableContents } from "./immutable-memtable-view.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
+
+export type Order = "ascending" | "descending";
 
 /** Versions are scattered in memory, so a scan prefetches this many at a time to overlap the cache misses. */
 const CHUNK = 16;
@@ -27,7 +28,7 @@ export class MemtableScan {
   #current: SingleScan | null = null;
 
   /** `lend` keeps the memtables' memory from ever being reused, so a scan stays valid and needs no closing. */
-  constructor(memtables: readonly Memtable[], keys: Keys, order: Order) {
+  constructor(memtables: readonly MemtableContents[], keys: Keys, order: Order) {
     for (const { changes } of memtables) changes.lend();
     this.#scans = memtables
       .map((memtable) => new SingleScan(memtable, keys, order))
@@ -81,7 +82,7 @@ class SingleScan {
   #length = 0;
   #at = 0;
 
-  constructor({ changes, slots }: Memtable, { end, start }: Keys, order: Order) {
+  constructor({ changes, slots }: MemtableContents, { end, start }: Keys, order: Order) {
     this.#changes = changes;
     this.#slots = slots;
     this.#cursor = order === "ascending" ? slots.ascending(start, end) : slots.descending(start, end);

@@ -4,10 +4,10 @@ import { CHANGE_OVERHEAD_BYTES, ChangeMemory } from "./change-memory.js";
 import type { PlacedPut } from "./change-memory.js";
 import { invariant } from "../bytes/errors.js";
 import type { KeyRange } from "../bytes/key-range.js";
-import type { Order } from "./latest-scan.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
 import { SortedSlots } from "./sorted-slots.js";
 import { MemtableScan } from "./memtable-scan.js";
+import type { Order } from "./memtable-scan.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
 import { nextTurn, performance } from "raft-ts/timers";
-import type { SmallState } from "../checkpoint/checkpoint-file.js";
 import { LatestScan } from "../memory/latest-scan.js";
 import type { Position } from "../record/position.js";
 import { attachedKey } from "../record/record-keys.js";
@@ -9,6 +8,7 @@ import { expectMark } from "./lease-marks.js";
 import type { MarkSource } from "./lease-marks.js";
 import { aliveAt } from "./range.js";
 import { shortParts } from "../checkpoint/small-state.js";
+import type { SmallState } from "../checkpoint/small-state.js";
 import type { Version } from "../record/version.js";
 
 const METADATA_BYTES = 40;

@@ -1,12 +1,18 @@
 import { NO_BYTES } from "../bytes/bytes.js";
 import { findChange } from "./history.js";
 import type { ValueRef } from "../memory/key-value-list.js";
-import type { RangeSource } from "./range-values.js";
 import { RecordHeader, markValueInline } from "../record/record.js";
 import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
 import { writeVarint } from "../bytes/varint.js";
+import type { ScanSource } from "../memory/latest-scan.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
 import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
+
+export interface RangeSource extends ScanSource {
+  readonly latest: LatestVersions;
+  readonly scanValueBytesMax: number;
+}
 
 /** Copies values from the history into the sorted tables during a merge, so that later scans need not look them up. */
 export class InlinedValues implements EntryFiller {

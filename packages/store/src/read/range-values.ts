@@ -1,16 +1,11 @@
 import { InlinedValues } from "./inlined-values.js";
+import type { RangeSource } from "./inlined-values.js";
 import { isTimeLeft } from "./scan-turns.js";
 import type { KeyValueList, ValueRef } from "../memory/key-value-list.js";
-import type { LatestScan, ScanSource } from "../memory/latest-scan.js";
-import type { LatestVersions } from "../memory/latest-versions.js";
+import type { LatestScan } from "../memory/latest-scan.js";
 
 /** Values are looked up in groups of this size, so that the CPU can overlap their cache misses. */
 export const VALUES_AT_ONCE = 32;
-
-export interface RangeSource extends ScanSource {
-  readonly latest: LatestVersions;
-  readonly scanValueBytesMax: number;
-}
 
 /** The key hashes of the group that `prepare` last prefetched. All instances share this array. */
 const HASHES = new Int32Array(VALUES_AT_ONCE);

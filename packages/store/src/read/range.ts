@@ -3,12 +3,14 @@ import type { KeyValue } from "../record/key-value.js";
 import { KeyValueList } from "../memory/key-value-list.js";
 import type { KeyMetadata, MutableValueRef, ValueRef } from "../memory/key-value-list.js";
 import { LatestScan } from "../memory/latest-scan.js";
-import type { Order, ScanSource, ScannedKey } from "../memory/latest-scan.js";
+import type { ScanSource } from "../memory/latest-scan.js";
+import type { Order } from "../memory/memtable-scan.js";
+import type { ScannedKey } from "../memory/scanned-key.js";
 import { RangeValues, VALUES_AT_ONCE } from "./range-values.js";
-import type { RangeSource } from "./range-values.js";
 import { isTimeLeft } from "./scan-turns.js";
 import { isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
+import type { RangeSource } from "./inlined-values.js";
 
 /** Describes a range read. Omitted fields do not restrict the result. */
 export interface RangeQuery {

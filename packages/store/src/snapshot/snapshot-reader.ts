@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { SNAPSHOT_HEAD_FORMAT, encodeCheckpoint } from "../checkpoint/checkpoint-file.js";
-import type { SmallState } from "../checkpoint/checkpoint-file.js";
 import { asError, invariant } from "../bytes/errors.js";
+import type { SmallState } from "../checkpoint/small-state.js";
 import type { Position } from "../record/position.js";
 import { CHUNK_BYTES_TARGET, encodeChunk } from "./snapshot-chunk.js";
 import { SnapshotRecords } from "./snapshot-records.js";

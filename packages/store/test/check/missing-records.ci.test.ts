@@ -13,7 +13,7 @@ import {
 } from "@raftkv/store";
 import type { Checkpoint, StoreOptions } from "@raftkv/store";
 import { expect } from "chai";
-import { openDatabase } from "../../dist/disk/database.js";
+import { openDatabase } from "../../dist/disk/open-database.js";
 import { MARK, attachedKey, changeKey, latestKey } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";

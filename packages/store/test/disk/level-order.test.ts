@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { openDatabase, openLevel } from "../../dist/disk/database.js";
+import { openDatabase, openLevel } from "../../dist/disk/open-database.js";
 import { REAL_DISK, storeOptions } from "../../dist/options.js";
 import type { StoreDisk } from "../../dist/options.js";
 import { MARK, attachedKey, changesAfter } from "../../dist/record/record-keys.js";

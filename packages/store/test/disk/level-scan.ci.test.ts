@@ -1,8 +1,8 @@
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { openLevel } from "../../dist/disk/database.js";
 import type { DatabaseIterator, LevelDatabase } from "../../dist/disk/database.js";
+import { openLevel } from "../../dist/disk/open-database.js";
 import { scanLevel } from "../../dist/leveldb/level-scan.js";
 import { storeOptions } from "../../dist/options.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";

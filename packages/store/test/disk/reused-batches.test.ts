@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { openLevel } from "../../dist/disk/database.js";
 import type { LevelDatabase } from "../../dist/disk/database.js";
+import { openLevel } from "../../dist/disk/open-database.js";
 import { storeOptions } from "../../dist/options.js";
 import { ReusedBatches, isReusable } from "../../dist/disk/reused-batches.js";
 import type { NativeBatch } from "../../dist/disk/reused-batches.js";

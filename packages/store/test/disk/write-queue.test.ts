@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { openDatabase } from "../../dist/disk/database.js";
 import type { Database } from "../../dist/disk/database.js";
+import { openDatabase } from "../../dist/disk/open-database.js";
 import { storeOptions } from "../../dist/options.js";
 import { attachedKey } from "../../dist/record/record-keys.js";
 import { WriteQueue } from "../../dist/disk/write-queue.js";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { ChangeRef } from "../../dist/record/change-ref.js";
-import type { Order } from "../../dist/memory/latest-scan.js";
 import { MemtableScan } from "../../dist/memory/memtable-scan.js";
+import type { Order } from "../../dist/memory/memtable-scan.js";
 import { TestMemtable } from "../support/memtable.js";
 import type { Random } from "../support/random.js";
 import { withSeeds } from "../support/random.js";

@@ -1,8 +1,8 @@
 import { basename } from "node:path";
-import { openDatabase } from "../../dist/disk/database.js";
 import type { Database } from "../../dist/disk/database.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
+import { openDatabase } from "../../dist/disk/open-database.js";
 import type { StoreDisk } from "../../dist/options.js";
 
 /**

@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { openLevel } from "../../dist/disk/database.js";
 import type { DatabaseBatch, Records } from "../../dist/disk/database.js";
+import { openLevel } from "../../dist/disk/open-database.js";
 import { storeOptions } from "../../dist/options.js";
 
 /** The options for opening a LevelDB that already exists. */

@@ -2,10 +2,10 @@ import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import { decodeCheckpoint } from "../../dist/checkpoint/checkpoint-file.js";
-import { openDatabase } from "../../dist/disk/database.js";
 import type { Database, DatabaseBatch, DatabaseIterator, OpenDatabase } from "../../dist/disk/database.js";
 import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
+import { openDatabase } from "../../dist/disk/open-database.js";
 import type { StoreDisk } from "../../dist/options.js";
 import {
   CHANGE_PREFIX_BYTES,

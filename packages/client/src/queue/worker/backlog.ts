@@ -4,8 +4,8 @@ import type { Claim, Claims } from "../claims.js";
 import type { QueueContext } from "../context.js";
 import type { Entry } from "../layout.js";
 import { LINES } from "../lines.js";
+import type { Choice } from "./choice.js";
 import { LineView } from "./line-view.js";
-import type { Choice } from "./line-view.js";
 
 /**
  * A worker's cache of the unclaimed jobs, with one `LineView` for each priority ("line"), highest first. It offers a

@@ -4,11 +4,9 @@
 // last attempt alone. A crash costs every claimed job an attempt, even one that has not begun, so the limits apply to
 // claiming. An "epoch" is a worker under one lease.
 import { performance } from "@raftkv/protocol/timers";
-import type { Backlog } from "./backlog.js";
-import type { ClaimedJobs } from "./claimed-jobs.js";
-import type { WorkerConfig } from "./config.js";
 import { decodeJob } from "../layout.js";
 import type { Entry } from "../layout.js";
+import type { Choice } from "./choice.js";
 
 /** How long a worker stops claiming, both to become idle for a suspect and while that suspect runs alone. */
 const PATIENCE_MS = 30_000;
@@ -20,7 +18,13 @@ const ALONE = 0;
 const NEVER_FAILED = Buffer.from("[null,0,");
 
 /** Asks for `count` of the first `due` jobs, drawn at random from the first `among`. `among: 0` takes them in order. */
-type Choice = Parameters<Backlog["take"]>[0];
+type TimedChoice = Choice & { nowMs: number };
+type Choose = (choice: TimedChoice, admits: (entry: Entry) => boolean) => Entry[];
+
+interface Claimed {
+  readonly isEmpty: boolean;
+  has(entry: Entry): boolean;
+}
 
 interface Suspect {
   readonly entry: Entry;
@@ -50,7 +54,7 @@ export class Isolation {
   readonly #concurrency: number;
   /** The instances of all this client's workers on the queue, which share a process and so crash together. */
   readonly #epochs: Set<Isolation>;
-  readonly #claimedJobs: Pick<ClaimedJobs, "has" | "isEmpty">;
+  readonly #claimedJobs: Claimed;
   readonly #runs: ReadonlySet<unknown>;
   #suspects: Suspect[] = [];
   /** The time since which the epoch has claimed nothing for the sake of a suspect, or null. */
@@ -64,8 +68,8 @@ export class Isolation {
   #slowJobChecks: (() => boolean)[] = [];
 
   constructor(
-    config: { readonly concurrency: number; readonly context: Pick<WorkerConfig["context"], "epochs"> },
-    claimedJobs: Pick<ClaimedJobs, "has" | "isEmpty">,
+    config: { readonly concurrency: number; readonly context: { readonly epochs: Set<Isolation> } },
+    claimedJobs: Claimed,
     runs: ReadonlySet<unknown>,
   ) {
     this.#concurrency = config.concurrency;
@@ -82,9 +86,9 @@ export class Isolation {
    * Counts the jobs that `take` would return, by running it on a backlog that only peeks. The suspects that this dry
    * run records are not claimed, so the next `take` forgets them.
    */
-  count(backlog: Pick<Backlog, "peek">, choice: Omit<Choice, "among">): number {
+  count(backlog: { peek: Choose }, choice: Omit<TimedChoice, "among">): number {
     const waitingSinceMs = this.#waitingSinceMs;
-    const peeking: Pick<Backlog, "take"> = { take: (...given) => backlog.peek(...given) };
+    const peeking: { take: Choose } = { take: (...given) => backlog.peek(...given) };
     const { length } = this.take(peeking, { ...choice, among: 0 });
     // The dry run may have ended the wait for a suspect, which only its real claim should do.
     if (length > 0) this.#waitingSinceMs ??= waitingSinceMs;
@@ -92,7 +96,7 @@ export class Isolation {
   }
 
   /** Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. */
-  take(backlog: Pick<Backlog, "take">, choice: Choice): Entry[] {
+  take(backlog: { take: Choose }, choice: TimedChoice): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
     const isolatingEpoch = [...this.#epochs].find((epoch) => epoch.#holdsOneAlone);
     if (isolatingEpoch === undefined) return this.#takeWithinLimits(backlog, choice);
@@ -106,7 +110,7 @@ export class Isolation {
   }
 
   /** Takes jobs while no suspect runs alone. The backlog offers each candidate to `admits`, in order. */
-  #takeWithinLimits(backlog: Pick<Backlog, "take">, choice: Choice): Entry[] {
+  #takeWithinLimits(backlog: { take: Choose }, choice: TimedChoice): Entry[] {
     const mayWait = this.#mayWait();
     let admission = "empty" as Admission;
     const admits = (entry: Entry): boolean => {

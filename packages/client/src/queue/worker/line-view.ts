@@ -8,16 +8,10 @@ import { dueMsOf, entryOf, nameOf } from "../layout.js";
 import type { Entry } from "../layout.js";
 import { isNameInLine } from "../lines.js";
 import type { Line } from "../lines.js";
+import type { Choice } from "./choice.js";
 
 const PAGE_ENTRIES = 512;
 const WINDOW_ENTRIES_MAX = 4_096;
-
-/** Asks for `count` jobs, drawn at random from the first `among`. Only the first `due` jobs may be taken at all. */
-export interface Choice {
-  readonly count: number;
-  readonly among: number;
-  readonly due: number;
-}
 
 interface Page {
   readonly cursor: string | null;

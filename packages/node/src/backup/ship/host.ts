@@ -1,6 +1,6 @@
 import type { Serving } from "../../group/serving.js";
 import type { Logger } from "../../log-lines/logger.js";
-import type { NodeOptions } from "../../settings/options.js";
+import type { NodeOptions } from "../../settings/node-options.js";
 import type { Folder } from "../format/folder.js";
 import type { ReplicatedRecord } from "../promise/replicated-record.js";
 

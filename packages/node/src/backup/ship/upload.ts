@@ -3,7 +3,7 @@ import type { SnapshotReader } from "@raftkv/store";
 import { VERSION } from "../../base/version.js";
 import { Bandwidth } from "../../group/snapshot/bandwidth.js";
 import { handOut } from "../../group/snapshot/save.js";
-import type { NodeOptions } from "../../settings/options.js";
+import type { NodeOptions } from "../../settings/node-options.js";
 import { BackupError } from "../errors.js";
 import { OBJECT_BYTES } from "../format/folder.js";
 import type { Folder, Manifest } from "../format/folder.js";

@@ -5,10 +5,10 @@ import type { SecureContext } from "node:tls";
 import { formatHostPort, isLoopback } from "../../settings/host-port.js";
 import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
-import type { NodeOptions } from "../../settings/options.js";
 import type { CertificateEnd } from "../../settings/certificate-end.js";
 import { oldIfOnlyTrusted, readCertificates, warningsAbout } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
+import type { NodeOptions } from "../../settings/node-options.js";
 
 /** The `tls.connect` options for connecting to another member. */
 export interface MemberDial {

@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { formatHostPort } from "../../settings/host-port.js";
-import type { InitialMember } from "../../settings/options.js";
+import type { InitialMember } from "../../settings/node-options.js";
 
 /**
  * Keeps alternative addresses for members. Updating an address in the configuration needs a leader, but no leader can

@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import type { NodeRecord } from "../../data-dir/identity.js";
+import type { NodeRecord } from "../../data-dir/node-record.js";
 import { STILL_HELD } from "./founding-hold.js";
 import type { Wait } from "./wait.js";
 

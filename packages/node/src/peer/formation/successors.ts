@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import type { MemberRecord } from "../../data-dir/identity.js";
+import type { MemberRecord } from "../../data-dir/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 import { strangerAt } from "./strangers.js";
 

@@ -7,8 +7,9 @@ import { performance } from "@raftkv/protocol/timers";
 import type { DurationHistogram } from "../../base/duration-histogram.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import type { PendingCall, WriteAnswer } from "../service.js";
+import type { WriteAnswer } from "../service.js";
 import { hasEnded } from "../time-left.js";
+import type { PendingCall } from "../time-left.js";
 import type { BudgetedWrite } from "../writes/write-budget.js";
 
 /** The client on whose behalf this node forwards a call to the leader. */

@@ -1,4 +1,4 @@
-import type { Finding } from "../findings.js";
+import type { Finding } from "../finding.js";
 
 /** A limit that all clients share, and of which they use 80% or more. */
 export interface NearLimit {

@@ -5,7 +5,7 @@ import { Account } from "../../pace/scheduling/counters.js";
 import { Flow } from "../../pace/scheduling/fair-queue.js";
 import { HEAVY_COST, LARGE_COST, REQUEST_COST } from "../../pace/scheduling/scheduler.js";
 import type { RunningRead, Scheduler } from "../../pace/scheduling/scheduler.js";
-import type { PendingCall } from "../service.js";
+import type { PendingCall } from "../time-left.js";
 import type { UserRate } from "./user-rate.js";
 
 /** A client's demand halves in this time. It is capped, so the heaviest client is light again after a second. */

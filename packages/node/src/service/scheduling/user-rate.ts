@@ -7,8 +7,8 @@ import type { Store } from "@raftkv/store";
 import { overPassingQuota, overloaded } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { KeptBytes } from "../../pace/kept-bytes.js";
-import type { PendingCall } from "../service.js";
 import { hasEnded } from "../time-left.js";
+import type { PendingCall } from "../time-left.js";
 
 /** How often the waiting requests are polled. */
 const STEP_MS = 10;

@@ -9,7 +9,7 @@ import type { ServerId } from "raft-ts";
 import type { Authority } from "../../auth/authority.js";
 import { BOUNDS_MS } from "../../base/duration-histogram.js";
 import type { DiskSpace } from "../../data-dir/disk-space.js";
-import type { MemberRecord } from "../../data-dir/identity.js";
+import type { MemberRecord } from "../../data-dir/node-record.js";
 import type { Group } from "../../group/group.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import type { Serving } from "../../group/serving.js";

@@ -2,7 +2,7 @@ import { CommandTooLargeError, InvalidCommandError, validateCommand } from "@raf
 import type { Command, CommandLimits } from "@raftkv/fsm";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { commandLimits } from "../../settings/limits.js";
-import type { NodeOptions } from "../../settings/options.js";
+import type { NodeOptions } from "../../settings/node-options.js";
 
 /**
  * Returns the limits on commands from non-native protocols. They are looser, because etcd nests transactions more

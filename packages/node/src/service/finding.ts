@@ -1,0 +1,13 @@
+/** Something that needs an operator. Text in backticks is a command. */
+export interface Finding {
+  readonly level: "warn" | "bad";
+  /** The member concerned, and one or two words for its row. */
+  readonly about: { readonly name: string; readonly word: string } | null;
+  /** A clause that can follow "The cluster is serving, but". */
+  readonly title: string;
+  /** A lowercase clause. */
+  readonly reason: string;
+  readonly advice: string;
+  /** Replaces the title in `findingLine`. It keeps the wording of earlier releases, which scripts may match. */
+  readonly label?: string;
+}
