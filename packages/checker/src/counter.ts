@@ -1,3 +1,4 @@
+import { firstIndexWhere } from "./binary-search.js";
 import { splitByKey } from "./history.js";
 import type { CounterOperation, Increment } from "./history.js";
 import { validateHistory } from "./validate.js";
@@ -131,13 +132,7 @@ class RunningSums {
   }
 
   before(position: number): Sums {
-    let low = 0;
-    let high = this.#positions.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#positions[middle] as number) < position) low = middle + 1;
-      else high = middle;
-    }
-    return this.#sums[low] as Sums;
+    const count = firstIndexWhere(0, this.#positions.length, (at) => this.#positions[at]! >= position);
+    return this.#sums[count] as Sums;
   }
 }

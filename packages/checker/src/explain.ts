@@ -1,3 +1,4 @@
+import { firstIndexWhere } from "./binary-search.js";
 import { endOf } from "./history.js";
 import type { Operation } from "./history.js";
 import type { KeyModel, Model } from "./model.js";
@@ -100,15 +101,9 @@ function shortestWrongPrefix<O extends Operation, State>(
   const { operations, isFromStart } = whole;
   const answered = operations.filter((operation) => operation.outcome === "ok");
   answered.sort((a, b) => endOf(a) - endOf(b));
-  let low = 0;
-  let high = answered.length - 1;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const beginning = cutAt(operations, endOf(answered[middle] as O));
-    if (search.isWrong({ operations: beginning, isFromStart })) high = middle;
-    else low = middle + 1;
-  }
-  const at = answered[high] as O;
+  const isWrongAt = (index: number): boolean =>
+    search.isWrong({ operations: cutAt(operations, endOf(answered[index] as O)), isFromStart });
+  const at = answered[firstIndexWhere(0, answered.length - 1, isWrongAt)] as O;
   return { part: { operations: cutAt(operations, endOf(at)), isFromStart }, at };
 }
 

@@ -1,3 +1,4 @@
+import { firstIndexWhere } from "./binary-search.js";
 import { endOf, splitByKey } from "./history.js";
 import type { Consume, Fence, Publish, StreamOperation, Trim } from "./history.js";
 import { validateHistory } from "./validate.js";
@@ -69,14 +70,8 @@ class ProvenTails {
 
   /** Returns the highest tail that was shown before a position in the history, by binary search. */
   before(position: number): number {
-    let low = 0;
-    let high = this.#proofs.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#proofs[middle]?.at ?? 0) < position) low = middle + 1;
-      else high = middle;
-    }
-    return this.#proofs[low - 1]?.tail ?? 0;
+    const count = firstIndexWhere(0, this.#proofs.length, (index) => this.#proofs[index]!.at >= position);
+    return this.#proofs[count - 1]?.tail ?? 0;
   }
 }
 

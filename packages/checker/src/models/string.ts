@@ -1,3 +1,4 @@
+import { firstIndexWhere } from "../binary-search.js";
 import { endOf, inCallOrder } from "../history.js";
 import type { StringOperation } from "../history.js";
 import { ANYTHING } from "../model.js";
@@ -203,18 +204,6 @@ function running(pick: (a: number, b: number) => number, values: readonly number
   const picked: number[] = [];
   for (const value of values) picked.push(pick(picked.at(-1) ?? value, value));
   return picked;
-}
-
-/** Returns the first index in [from, to) where the monotonic predicate holds, or `to` if there is none. */
-function firstIndexWhere(from: number, to: number, holds: (at: number) => boolean): number {
-  let low = from;
-  let high = to;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 /** Sorts in the order of the `<` operator, which the prefix search relies on. */
