@@ -56,7 +56,8 @@ function checkRead(read: ReadBalances, opening: OpeningBalances): FindingOrNull 
     return { kind: "wrong accounts", reason: `it shows ${accountsRead}; there are ${accounts}` };
   const debtor = Object.entries(balances).find(([, balance]) => balance < 0);
   if (debtor !== undefined) return { kind: "negative", reason: `${debtor[0]} holds ${debtor[1]}` };
-  const [sum, expected] = [sumOf(balances), sumOf(opening)];
+  const sum = sumOf(balances);
+  const expected = sumOf(opening);
   if (sum !== expected) return { kind: "wrong sum", reason: `the sum is ${sum}, but ${expected} was there` };
   return null;
 }
@@ -103,7 +104,8 @@ class Bounds {
       add(most, from, -amount);
     }
     for (const [account, balance] of Object.entries(read.balances ?? {})) {
-      const [low, high] = [least.get(account) ?? 0, most.get(account) ?? 0];
+      const low = least.get(account) ?? 0;
+      const high = most.get(account) ?? 0;
       if (balance >= low && balance <= high) continue;
       return {
         kind: "impossible balance",

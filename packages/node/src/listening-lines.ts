@@ -19,8 +19,10 @@ export function reportListening(
   { members, name, serverId }: Pick<NodeRecord, "members" | "name" | "serverId">,
   logger: Logger,
 ): void {
-  const [client, peer] = [formatHostPort(options.advertiseClient), formatHostPort(options.advertisePeer)];
-  const [boundClient, boundPeer] = [formatHostPort(bound.client), formatHostPort(bound.peer)];
+  const client = formatHostPort(options.advertiseClient);
+  const peer = formatHostPort(options.advertisePeer);
+  const boundClient = formatHostPort(bound.client);
+  const boundPeer = formatHostPort(bound.peer);
   logger.info(
     { client, peer, boundClient, boundPeer, serverId },
     `listening: clients at ${describeAddress(client, boundClient)}, peers at ${describeAddress(peer, boundPeer)}`,

@@ -151,7 +151,8 @@ export function answerHello(
 }
 
 function refuse(error: RaftKvError): { readonly answer: Refusal; readonly bytes: PackedFrame } {
-  const [versionMin, versionMax] = [PROTOCOL_VERSION_MIN, PROTOCOL_VERSION_MAX];
+  const versionMin = PROTOCOL_VERSION_MIN;
+  const versionMax = PROTOCOL_VERSION_MAX;
   return {
     answer: { accepted: false, versionMin, versionMax, error },
     bytes: pack([MAGIC, false, versionMin, versionMax, wireOfErrorCode(error.code), error.message]),

@@ -178,7 +178,8 @@ function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[
 }
 
 function describeDependency({ from, to, kind, key }: Dependency): string {
-  const [a, b] = [nameOf(from), nameOf(to)];
+  const a = nameOf(from);
+  const b = nameOf(to);
   switch (kind) {
     case "ww":
       return `${a} appended to ${key} before ${b} (ww)`;

@@ -149,7 +149,8 @@ function sayEachSecond(
     const elapsed = Math.round((performance.now() - fromMs) / SECOND_MS);
     if (elapsed === second) return;
     second = elapsed;
-    const [figures, { leader }] = [meter.takeLatest(), seen];
+    const figures = meter.takeLatest();
+    const { leader } = seen;
     const change = leader === shownLeader ? "" : ` (was ${shownLeader})`;
     shownLeader = leader;
     if (json) sayJson(context, { second, ...figures, leader });
@@ -215,7 +216,8 @@ async function measure(
       },
     );
     if (!argv.json) context.err.write(planText(plan));
-    const [meter, { budget }] = [new Meter(), seen];
+    const meter = new Meter();
+    const { budget } = seen;
     const sayLastSecond = sayEachSecond(context, argv.json, meter, seen);
     const { failure, isAnswered, totals } = await runLoad(plan, { budget, meter, registers }, signal);
     sayLastSecond();

@@ -76,7 +76,8 @@ async function show(context: Context, argv: ListArguments, quotas: readonly Quot
 }
 
 async function set(context: Context, argv: Parameters<typeof limitsOf>[0]): Promise<ExitCode> {
-  const [target, limits] = [targetOf(argv), limitsOf(argv)];
+  const target = targetOf(argv);
+  const limits = limitsOf(argv);
   const quotas = await withClient(context, argv, async (client, timeoutMs) => {
     await client.quotas.set(target, limits, { timeoutMs });
     return client.quotas.list({ timeoutMs });

@@ -33,7 +33,8 @@ export function settingsIn(
   const values = new Map<string, string>();
   let writtenAt = 0;
   for (const { kind, kv } of stored.keys.values()) {
-    const [key, value] = [textOf(kv.key), textOf(kv.value)];
+    const key = textOf(kv.key);
+    const value = textOf(kv.value);
     if (!kinds.includes(kind) || key === null || value === null) continue;
     values.set(key.slice(prefix.length), value);
     writtenAt = Math.max(writtenAt, kv.modRevision);

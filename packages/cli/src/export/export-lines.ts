@@ -48,7 +48,8 @@ export class ExportLines {
   /** The second pass writes the records, and skips the ordinary keys between the streams. */
   async *#recordPages(streams: readonly SourceStream[]): AsyncGenerator<string, void, undefined> {
     const chunks = streams.map(({ name }) => chunksOf(name));
-    const [first, last] = [chunks[0], chunks.at(-1)];
+    const first = chunks[0];
+    const last = chunks.at(-1);
     if (first === undefined || last === undefined) return;
     let at = 0;
     const startOfNextStream = (key: Buffer) => {

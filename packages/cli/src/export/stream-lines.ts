@@ -44,7 +44,8 @@ export function recordLine({ body, headers, seq, timestampMs }: StreamRecord): s
 export function parseStreamLine(fields: Fields, number: number): StreamLine | RecordLine | null {
   if (fields["stream"] !== undefined || fields["streamBase64"] !== undefined) return streamIn(fields, number);
   if (fields["seq"] === undefined) return null;
-  const [seq, timestampMs] = [countIn(fields, "seq", number), countIn(fields, "timestampMs", number)];
+  const seq = countIn(fields, "seq", number);
+  const timestampMs = countIn(fields, "timestampMs", number);
   if (seq === null || timestampMs === null)
     throw badLine(number, "must have numbers in `seq` and `timestampMs`");
   const headers = fields["headers"] ?? {};

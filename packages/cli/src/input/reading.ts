@@ -90,7 +90,8 @@ function sortWords(typed: readonly string[], { path, syntax }: Named, command: s
   const isPlain = (at: number): boolean => at < end && (at > dashesAt || !isOption(typed[at] ?? ""));
   for (let at = 0; at < end; at++) {
     if (at === dashesAt || path.includes(at)) continue;
-    const [word = "", before = ""] = [typed[at], typed[at - 1]];
+    const word = typed[at] ?? "";
+    const before = typed[at - 1] ?? "";
     const [flag = "", inline] = word.split(/=(.*)/s);
     const name = nameOf(flag);
     const option = syntax.options.get(name);
@@ -166,7 +167,8 @@ function refuseStrayOperands({ operands, options }: Words, syntax: Syntax, comma
 /** Refuses a bound that starts with an invisible character. It only warns where no data is at stake, unless an option follows END. */
 function refuseInvisibleBound({ operands, warnings }: Words, syntax: Syntax, command: string): void {
   const at = syntax.operands.indexOf("end");
-  const [key, end] = [operands[at - 1], operands[at]];
+  const key = operands[at - 1];
+  const end = operands[at];
   if (key === undefined || end === undefined || end.isAfterDashes) return;
   // A real KEY may begin with such a character, so it is doubted only if no letter or digit follows that.
   const ofKey = /^.[\p{L}\p{N}]/u.test(key.word) ? null : invisibleStart(key.word, end.word);

@@ -7,7 +7,8 @@ import { willPass } from "@raftkv/client/internal";
 const START_MS = 500;
 const POLL_MS = 250;
 /** These keys lie between the lock's name and an entry's id. The first has the entry's lease, and the second expires. */
-const [RESERVED, DEADLINE] = ["/raftkv-reserved/", "/raftkv-deadline/"];
+const RESERVED = "/raftkv-reserved/";
+const DEADLINE = "/raftkv-deadline/";
 
 /** Removes the reservations whose deadline has passed, and returns whether there were any reservations. */
 export async function removeOverdue(client: Client, name: string, signal: AbortSignal): Promise<boolean> {

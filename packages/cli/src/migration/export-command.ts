@@ -43,7 +43,8 @@ async function copyOnce(
 ): Promise<void> {
   const { client, cluster, etcd, span, warn } = parts;
   await parts.connect();
-  const [revision, timeoutMs] = [await cluster.revision(), RETRY_FOR_MS];
+  const revision = await cluster.revision();
+  const timeoutMs = RETRY_FOR_MS;
   const beganMs = performance.now();
   const writer = new EtcdWriter(
     etcd,
@@ -103,7 +104,9 @@ async function copyOnce(
   const advice =
     "stop its writers, and export again with --replace, which deletes the keys that only etcd has";
   refuseMissedWrites(missed, "the cluster", advice);
-  const [{ keys }, deleted, etcdRevision] = [plan, plan.surplus.length, await etcd.revision()];
+  const { keys } = plan;
+  const deleted = plan.surplus.length;
+  const etcdRevision = await etcd.revision();
   if (etcdRevision < revision)
     warn(
       `etcd is at the lower revision ${etcdRevision}: restart the clients that remember a revision, and reset stored fencing tokens`,

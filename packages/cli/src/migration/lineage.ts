@@ -28,7 +28,8 @@ export async function checkLineage(
   options: CallOptions,
   withAnchor = true,
 ): Promise<number> {
-  const [{ index, revision }, anchor] = [state.seen, withAnchor ? state.anchor : NO_ANCHOR];
+  const { index, revision } = state.seen;
+  const anchor = withAnchor ? state.anchor : NO_ANCHOR;
   const stop = (how: string): Stop =>
     new Stop("SOURCE_WENT_BACK", `etcd has gone back ${how}, as after a lost disk or a restore`);
   const latest = (await etcd.call(KV.Range, { key, count_only: true }, options)).header?.revision ?? 0;

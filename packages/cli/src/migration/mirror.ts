@@ -253,7 +253,9 @@ export class Mirror {
   }
 
   async #follow(): Promise<Phase> {
-    let [nextPollMs, latest, silentUpTo] = [0, 0, 0];
+    let nextPollMs = 0;
+    let latest = 0;
+    let silentUpTo = 0;
     while (this.#switchSignal?.aborted === false) {
       if (performance.now() >= nextPollMs) {
         latest = await this.#poll({ withAnchor: !this.#changes.isOpen });

@@ -43,7 +43,8 @@ export async function withSides(
 ): Promise<void> {
   const { span, way } = etcdArguments;
   const warn = (text: string): void => void context.err.write(`warning: ${text}\n`);
-  const [timeoutMs, range] = [parseDuration("--timeout", argv.timeout), rangeOf(span)];
+  const timeoutMs = parseDuration("--timeout", argv.timeout);
+  const range = rangeOf(span);
   const etcd = new Link({ ...(await etcdOf(context, etcdArguments)), range, warn }, timeoutMs);
   const cluster = new Link({ ...(await clusterOf(context, argv)), range, warn }, timeoutMs);
   const connect = async (): Promise<void> => {
@@ -75,7 +76,8 @@ async function etcdOf(context: Context, etcdArguments: EtcdArguments): Promise<S
     `--${etcdArguments.way}-etcd`,
     unescapeText(etcdArguments.endpoints ?? ""),
   );
-  const [tls, user] = [await etcdTls(context, etcdArguments), etcdUser(context, etcdArguments)];
+  const tls = await etcdTls(context, etcdArguments);
+  const user = etcdUser(context, etcdArguments);
   return {
     name: "etcd",
     addresses: endpoints.map(({ address }) => address),
@@ -105,7 +107,8 @@ async function etcdTls({ cwd, env }: Context, etcdArguments: EtcdArguments): Pro
 function etcdUser({ env }: Context, { user, way }: EtcdArguments): User | null {
   if (user === undefined) return null;
   const variable = way === "from" ? "RAFTKV_FROM_PASSWORD" : "RAFTKV_TO_PASSWORD";
-  const [name, password] = [unescapeText(user), env[variable]];
+  const name = unescapeText(user);
+  const password = env[variable];
   // Unlike in etcdctl, NAME:PASSWORD is rejected, because other users on the machine can read a process's arguments.
   if (name === "" || name.includes(":") || password === undefined)
     throw usageError(`--${way}-user takes only a name: put the password into ${variable}`);

@@ -20,7 +20,8 @@ export function stepsFrom(source: Link, revision: number, err: Output["err"]) {
       doing: string,
       isWanted: (kv: KeyValue) => boolean = () => true,
     ): AsyncGenerator<KeyValue, undefined> {
-      const [progress, total] = [progressOf(err, doing), await countKeys(source, revision)];
+      const progress = progressOf(err, doing);
+      const total = await countKeys(source, revision);
       let done = 0;
       try {
         for await (const kv of allKeys(source, revision)) {

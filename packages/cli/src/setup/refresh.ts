@@ -49,7 +49,8 @@ export async function refreshSetup(
   directory: string,
   members: readonly MemberInfo[],
 ): Promise<Refreshed | null> {
-  const [listed, removed] = [await readMembers(directory), readRemoved(directory)];
+  const listed = await readMembers(directory);
+  const removed = readRemoved(directory);
   const machines = [...listed, ...removed];
   const inCluster = machines.filter(({ name }) => members.some((member) => member.name === name));
   if (inCluster.length === 0) return null;
@@ -66,7 +67,8 @@ export async function refreshSetup(
     const path = settingsPath(directory, machine);
     if (existsSync(path)) files.set(path, settingsFor(path, machine, members));
   }
-  const [machineEndpoints, endpoints] = [endpointsOf(machines), endpointsOf(inCluster)];
+  const machineEndpoints = endpointsOf(machines);
+  const endpoints = endpointsOf(inCluster);
   const clients = join(directory, "clients");
   for (const user of existsSync(clients) && endpoints.length > 0 ? readdirSync(clients) : []) {
     const path = join(clients, user, CLIENT_FILES.endpoints);

@@ -73,7 +73,8 @@ export function fastifyRateLimitStore(
     decr(caller: string, callback: HitsCallback, windowMs: number): void {
       // A hit that may be taken back must have been counted in the cluster.
       this.#limit = null;
-      const [store, key] = [this.#storeFor(windowMs), this.#scope + caller];
+      const store = this.#storeFor(windowMs);
+      const key = this.#scope + caller;
       report(
         store.decrement(key).then(() => store.get(key)),
         callback,

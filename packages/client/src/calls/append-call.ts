@@ -94,7 +94,8 @@ class PartsCall extends TxnCall implements RecordsCall {
   override resultOf(reply: Exclude<Reply, ErrorReply>): AppendResult | undefined {
     if (reply.op !== Op.txn) return undefined;
     const results = reply.results.filter((result) => result.kind === "append");
-    const [head, last] = [results[0], results.at(-1)];
+    const head = results[0];
+    const last = results.at(-1);
     if (head === undefined || last === undefined) return undefined;
     this.#timestamps = results.map(({ timestampMs }) => timestampMs);
     return { first: head.first, next: last.next, timestampMs: last.timestampMs, revision: reply.revision };

@@ -193,7 +193,8 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
 
   async #loadOnce(options: GetOptions): Promise<void> {
     const writes: Write[] = [];
-    let [revision, size] = [0, 0];
+    let revision = 0;
+    let size = 0;
     for await (const page of this.#client.rangePages(this.#range, { ...options, skipStreams: true })) {
       ({ revision } = page);
       for (const { key, value } of page.entries) {

@@ -206,7 +206,8 @@ export class Lease {
       this.#lossTimer = timer(this.#msUntilLost, () => this.#checkForLoss(false));
       return;
     }
-    const [renewals, expiresAtMs] = [this[RENEWALS], this.#expiresAtMs];
+    const renewals = this[RENEWALS];
+    const expiresAtMs = this.#expiresAtMs;
     renewals.lateMs = Math.max(renewals.lateMs, -this.#msUntilLost);
     // After a blocked event loop, timers fire before sockets are read, so a renewal's reply may still be unread. The
     // check is therefore repeated after the next read. If that read extends the lease, the program may have blocked

@@ -188,11 +188,9 @@ export function append(
       "in a transaction, the records of one append() must share one timestampMs: use one append() per timestamp";
     throw invalid(message);
   }
-  const [name, matchSeq, fence] = [
-    toStreamName(stream),
-    toMatchSeq(conditions.matchSeq),
-    toFence(conditions.fence),
-  ];
+  const name = toStreamName(stream);
+  const matchSeq = toMatchSeq(conditions.matchSeq);
+  const fence = toFence(conditions.fence);
   return {
     op: { kind: "append", name, records: bytes, matchSeq, fence, timestampMs },
     asText: true,

@@ -29,7 +29,8 @@ export function jobWrites(context: AddingContext, job: NewJob): { id: string; wr
   const { data, delayMs, extras } = job;
   // The plain name is also the default id. The entry's name adds a mark for a priority or newer option (lines.ts).
   const plainName = nameAfter(clock, delayMs, extras);
-  const [id, name] = [job.id ?? plainName, nameInLine(plainName, extras)];
+  const id = job.id ?? plainName;
+  const name = nameInLine(plainName, extras);
   // Only a job whose id is the name of its entry can be found without a key under `job`.
   const stored = name === plainName ? job : { ...job, id };
   const isLarge = !fitsEntry(context, job);

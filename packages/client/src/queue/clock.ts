@@ -49,7 +49,8 @@ export class ClusterClock {
   }
 
   get isFresh(): boolean {
-    const [reading, now] = [this.#reading, performance.now()];
+    const reading = this.#reading;
+    const now = performance.now();
     if (reading === null || now > reading.staleAt) return false;
     return Math.abs(Date.now() - now - reading.wallOffsetMs) < JUMP_MS;
   }

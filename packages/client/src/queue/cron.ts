@@ -46,7 +46,8 @@ export class CronTimes {
     nowMs: number,
     counted = 0,
   ): Promise<{ missed: number; nextAtMs: number | null }> {
-    let [missed, nextAtMs] = [counted, this.after(dueMs)];
+    let missed = counted;
+    let nextAtMs = this.after(dueMs);
     while (nextAtMs !== null && nextAtMs <= nowMs) {
       missed = Math.min(missed + 1, MISSED_MAX);
       nextAtMs = this.after(missed < MISSED_MAX ? nextAtMs : nowMs);

@@ -62,7 +62,8 @@ function causesOf(error: unknown): string[] {
         chain.push(next);
   }
   return chain.slice(1, 1 + CAUSES_MAX).map((cause) => {
-    const [text, { code }] = [messageOf(cause), Object(cause) as { readonly code?: unknown }];
+    const text = messageOf(cause);
+    const { code } = Object(cause) as { readonly code?: unknown };
     return typeof code === "string" && !text.includes(code) ? `${code}: ${text}` : text;
   });
 }

@@ -180,7 +180,8 @@ export function toKeepMs(value: number): number | undefined {
 
 /** Returns the same rate as a whole number of attempts in a window that is long enough. */
 export function toRate(given: Rate): Rate {
-  const [max, perMs] = [toPositive("rate.max", given.max), toPositive("rate.perMs", inMs(given.perMs))];
+  const max = toPositive("rate.max", given.max);
+  const perMs = toPositive("rate.perMs", inMs(given.perMs));
   const mergedWindows = Math.ceil(WINDOW_MS_MIN / perMs);
   const wholeMax = Math.max(1, Math.floor(max * mergedWindows));
   // Rounding a small `max` is made up for by scaling the window. A large one, such as 333.3 a day, keeps its window,

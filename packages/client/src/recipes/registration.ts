@@ -212,7 +212,9 @@ export class Registration {
 
   /** Makes the key this instance's, unless a younger one has it. Returns the revision at which that was so. */
   async #mend(value: Uint8Array): Promise<number> {
-    const [{ client }, key, signal] = [this.#registrar, this.#key, this.#stop.signal];
+    const { client } = this.#registrar;
+    const key = this.#key;
+    const signal = this.#stop.signal;
     const lease = await liveLease(client, this.#lease, { ttlSeconds: this.#ttlSeconds, signal });
     if (lease !== this.#lease && this.#owner === "this") this.#owner = "nobody";
     this.#lease = lease;
@@ -268,7 +270,8 @@ export class Registration {
 
   /** Sleeps until `wake` aborts, the lease is lost, or the key changes after `revision`, if there is one. */
   async #sleep(wake: AbortController, revision: number | null): Promise<void> {
-    const [{ signal }, lost] = [wake, this.#lease?.signal];
+    const { signal } = wake;
+    const lost = this.#lease?.signal;
     if (signal.aborted || lost?.aborted === true) return;
     const forgetLease = lost && whenAborted(lost, () => wake.abort());
     try {

@@ -93,7 +93,9 @@ export class WaitingLine {
     const found: KeyValue<Uint8Array>[] = [];
     // Every suffix begins with a minus or a hex digit, and all of these come before "g".
     let unreadEnd = end ?? Buffer.from(`${this.prefix}g`);
-    let [limit, revision, dataKeys] = [PAGE_KEYS.first, 0, 0];
+    let limit = PAGE_KEYS.first;
+    let revision = 0;
+    let dataKeys = 0;
     for (;;) {
       const query = { ...options, ...filter, order: "descending", keysOnly: true, limit, revision } as const;
       const page = await this.#client.getRange({ start, end: unreadEnd }, query);

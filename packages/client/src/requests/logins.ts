@@ -173,7 +173,8 @@ export class Logins {
     if (last !== null && !insists && sentAt < last.untilMs)
       return this.#failWithoutPassword(connection, last.error);
     return this.#sendPassword(connection, password).catch((error: RaftKvError) => {
-      const [times, nowMs] = [(last?.times ?? 0) + 1, performance.now()];
+      const times = (last?.times ?? 0) + 1;
+      const nowMs = performance.now();
       const first = Math.max(HOLD.msMin, HOLD.factor * (nowMs - sentAt));
       const untilMs = nowMs + backoffMs(times, { first, last: HOLD.msMax });
       if (error.code === "LOGIN_FAILED") this.#refused = { password, error, times, untilMs };

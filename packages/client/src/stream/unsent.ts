@@ -45,7 +45,8 @@ export class Unsent<Ticket> {
   }
 
   add({ parts, ticket }: Entry<Ticket>): void {
-    let [records, bytes] = [0, 0];
+    let records = 0;
+    let bytes = 0;
     for (const part of parts) {
       records += part.count;
       bytes += part.bytes.length;
@@ -63,7 +64,8 @@ export class Unsent<Ticket> {
     // Consecutive parts with the same timestamp form a run, and each run becomes one part of the batch.
     const runs: Part[][] = [];
     const members: Batch<Ticket>["members"][number][] = [];
-    let [records, bytes] = [0, 0];
+    let records = 0;
+    let bytes = 0;
     for (let link = this.#head; link !== null; link = this.#head) {
       const exceedsSize = records + link.records > max.records || bytes + link.bytes > max.bytes;
       if (members.length > 0 && (exceedsSize || runs.length + link.parts.length > max.parts)) break;
@@ -96,7 +98,8 @@ export class Unsent<Ticket> {
 function joinParts(run: readonly Part[]): Part {
   const first = run[0] as Part;
   if (run.length === 1) return first;
-  let [count, headers] = [0, 0];
+  let count = 0;
+  let headers = 0;
   for (const part of run) {
     count += part.count;
     headers = Math.max(headers, part.headers);

@@ -35,7 +35,8 @@ const clients = defineCall({
   takes: {},
   async run(user) {
     user.admit("root");
-    const [{ service }, atMs] = [user, performance.now()];
+    const { service } = user;
+    const atMs = performance.now();
     let pair = lastTwoSamples.get(service);
     if (pair === undefined || atMs - pair.now.atMs >= SPAN_MS.min) {
       const before = pair !== undefined && atMs - pair.now.atMs <= SPAN_MS.max ? pair.now : null;

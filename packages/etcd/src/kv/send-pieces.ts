@@ -54,7 +54,8 @@ export async function drained(caller: Caller, call: Call<unknown>): Promise<void
   let timer: ReturnType<typeof setInterval> | undefined;
   try {
     await caller.wait<void>((resolve, fail) => {
-      let [unsentBytes, idleChecks] = [call.unsentBytes, 0];
+      let unsentBytes = call.unsentBytes;
+      let idleChecks = 0;
       call.onDrain = resolve;
       timer = setInterval(() => {
         idleChecks = call.unsentBytes < unsentBytes ? 0 : idleChecks + 1;

@@ -84,7 +84,8 @@ export class ByteReader {
   skipBlob(): number {
     const length = this.varint();
     if (length > this.#to - this.at) {
-      const [at, bytes] = [this.at - this.#from, this.#to - this.#from];
+      const at = this.at - this.#from;
+      const bytes = this.#to - this.#from;
       throw this.#error(`a field of ${length} bytes does not fit at byte ${at} of ${bytes}`);
     }
     this.at += length;

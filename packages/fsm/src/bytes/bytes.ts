@@ -40,7 +40,8 @@ function fromCharacters(bytes: Uint8Array): string {
 
 /** Returns the index of the first name that is at or above `name`. */
 export function lowerBound(sorted: readonly string[], name: string): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((sorted[middle] ?? "") < name) low = middle + 1;

@@ -130,7 +130,7 @@ export async function runFrom(target: Version, search: Search): Promise<Run> {
   if (last === null || !isOfUndo(past.stampOf(last)) || last.modRevision === revision) return { revision };
   /** The undo whose reverted changes the walk is passing. */
   let undo = last;
-  for (let [later, count] = [last, 0]; later.modRevision > revision && count < LATER_MAX; count += 1) {
+  for (let later = last, count = 0; later.modRevision > revision && count < LATER_MAX; count += 1) {
     const change = await back(later, later.previous);
     if (change === null) break;
     if (mayUndoFrom(past.stampOf(undo), later.modRevision) && isSameState(search, undo, change)) {

@@ -41,7 +41,8 @@ export class Owners {
   read(reader: ByteReader): void {
     const holders: Holder[] = [];
     for (let left = reader.varint(); left > 0; left--) {
-      const [id, number] = [reader.varint(), reader.varint()];
+      const id = reader.varint();
+      const number = reader.varint();
       if (number === holders.length) holders.push(reader.text() as Holder);
       const holder = holders[number] ?? reader.fail(`holder ${number} is unknown`);
       this.take(id, holder);

@@ -7,7 +7,9 @@ import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
 
 /** Each limit has one of these tags, and a figure follows the last. */
-const [ABSENT, LIFTED, GIVEN] = [0, 1, 2];
+const ABSENT = 0;
+const LIFTED = 1;
+const GIVEN = 2;
 
 export type Figures = Pick<Use, "keys" | "bytes">;
 

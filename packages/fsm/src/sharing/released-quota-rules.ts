@@ -25,7 +25,8 @@ export class LegacyEffect {
   }
 
   add(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch): void {
-    const [before, after] = [batch.sizeOf(key), value && key.length + value.length];
+    const before = batch.sizeOf(key);
+    const after = value && key.length + value.length;
     const queueKey = QUEUE_KEY.exec(nameOf(key));
     const state = queueKey?.[1];
     this.#net.change(before, after);
@@ -38,7 +39,8 @@ export class LegacyEffect {
 
   exceeds(used: Figures, limit: keyof Figures, max: number): boolean {
     const room = max - used[limit];
-    const [enqueues, hasMoreJobs] = [this.#newEntries.keys > 0, this.#jobs.keys > 0];
+    const enqueues = this.#newEntries.keys > 0;
+    const hasMoreJobs = this.#jobs.keys > 0;
     const addsJob =
       this.#entries.keys > 0 || (this.#logFormat >= SUCCESSORS_FORMAT && enqueues && hasMoreJobs);
     if ((addsJob ? this.#net : this.#withoutQueueGrowth)[limit] > Math.max(room, 0)) return true;

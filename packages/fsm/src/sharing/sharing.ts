@@ -96,7 +96,8 @@ export class Sharing {
     const { holdings, limit, total } = this.held(kind);
     const name = users.numbered(user)?.name;
     if (name !== undefined && kind !== "sessions") {
-      const [max = Infinity, used] = [this.#userQuotas.get(name)?.[kind], holdings.of(userHolder(name))];
+      const max = this.#userQuotas.get(name)?.[kind] ?? Infinity;
+      const used = holdings.of(userHolder(name));
       if (used + pending >= max) return overQuota(name, kind, max, used);
     }
     const { holder } = this;

@@ -31,7 +31,8 @@ export async function firstChunkWhere(
   holds: (chunk: ChunkPosition) => boolean,
 ): Promise<ChunkPosition> {
   if (holds(head)) return head;
-  let [low, high] = [head.seq, tail];
+  let low = head.seq;
+  let high = tail;
   while (low < high.seq) {
     const chunk = await lookBack(source, name, low, low + Math.floor((high.seq - low) / 2));
     if (holds(chunk)) high = chunk;

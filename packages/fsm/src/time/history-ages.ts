@@ -28,7 +28,8 @@ export class HistoryAges {
     // Each new sample evicts at most one old sample. A sample can be evicted if the distance between its two neighbors
     // is at most `SPACING` times the age of the newer neighbor. The oldest sample is never evicted.
     const spare = samples.findLastIndex((_, at) => {
-      const [before, after] = [samples[at - 1], samples[at + 1]];
+      const before = samples[at - 1];
+      const after = samples[at + 1];
       if (before === undefined || after === undefined) return false;
       return after.atMs - before.atMs <= (atMs - after.atMs) * SPACING;
     });

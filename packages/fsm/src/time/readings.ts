@@ -63,7 +63,8 @@ export function readingsOf(eras: readonly Era[], timeMs: number): Reading[] {
   const others: Reading[] = [];
   for (const [place, next] of sound.entries()) {
     const first = (sound[place - 1] ?? -1) + 1;
-    const [before, after] = [eras[first - 1], at(next)];
+    const before = eras[first - 1];
+    const after = at(next);
     if (first === next) {
       // The clocks have skipped this time without any downtime, so they were wrong before or after their jump.
       const originMs = timeMs - after.fromMs;
@@ -93,7 +94,8 @@ export function readingsOf(eras: readonly Era[], timeMs: number): Reading[] {
     const shown = wrong
       .flatMap(({ fromMs, originMs, toMs }) => [fromMs + originMs, toMs + originMs])
       .filter(Number.isFinite);
-    const [fromMs, toMs] = [hasReturned ? Math.min(...shown) : -Infinity, Math.max(...shown)];
+    const fromMs = hasReturned ? Math.min(...shown) : -Infinity;
+    const toMs = Math.max(...shown);
     const wasShown = timeMs >= fromMs - CLOCK_TOLERANCE_MS && timeMs <= toMs + CLOCK_TOLERANCE_MS;
     const end = at(eras.length - 1);
     const mayEndBehind =

@@ -45,7 +45,8 @@ export class Destination {
   async try(ownClusterId: string | null): Promise<ClusterBackup[]> {
     const { location } = this;
     const clusters = await catalogOf(location, "recent");
-    const [name, bytes] = [`check-${newId()}`, Buffer.from("raftkv")];
+    const name = `check-${newId()}`;
+    const bytes = Buffer.from("raftkv");
     await location.put(name, bytes);
     const readBack = await location.get(name);
     await location.remove([name]);

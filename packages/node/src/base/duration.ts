@@ -4,7 +4,9 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 /** Parses `500ms`, `1.5h`, `7d` or Go's `1h30m`, in which the units must decrease. Returns NaN for anything else. */
 export function millisecondsOf(text: string): number {
   const compact = text.trim().replaceAll(/(?<=\d) (?=[a-z])/g, "");
-  let [sumMs, lastUnitMs, length] = [0, Infinity, 0];
+  let sumMs = 0;
+  let lastUnitMs = Infinity;
+  let length = 0;
   for (const [part, count, unit = ""] of compact.matchAll(/(\d+(?:\.\d+)?)(ms|[a-z])/gy)) {
     const unitMs = UNIT_MS[unit] ?? Infinity;
     if (unitMs >= lastUnitMs) return Number.NaN;

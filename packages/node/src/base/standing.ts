@@ -20,7 +20,9 @@ export interface Standing {
  * the other fields in 1, 2 and 8 bytes. Each release ignores the pings whose length it does not know.
  */
 const PING_BYTES = { short: 2, long: 13 };
-const [FIT, STOPPING, HUNG_LATELY] = [1, 2, 4];
+const FIT = 1;
+const STOPPING = 2;
+const HUNG_LATELY = 4;
 
 export function encodeStandingPings(standing: Standing): Buffer[] {
   const { isFit, isStopping, priority, reachedVoters = 0, shipsFromIndex = NaN, syncMs = 0 } = standing;
@@ -44,6 +46,7 @@ export function decodeStandingPing(bytes: Buffer): Standing | null {
     hasHungLately: (flags & HUNG_LATELY) !== 0,
   };
   if (bytes.length === PING_BYTES.short) return short;
-  const [reachedVoters, syncMs] = [bytes.readUInt8(2), bytes.readUInt16BE(3)];
+  const reachedVoters = bytes.readUInt8(2);
+  const syncMs = bytes.readUInt16BE(3);
   return { ...short, reachedVoters, syncMs, shipsFromIndex: bytes.readDoubleBE(5) };
 }

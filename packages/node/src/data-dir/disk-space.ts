@@ -379,8 +379,10 @@ type Disk = ReturnType<typeof judged>;
 /** A disk's `rank` is the position of the lowest threshold that it falls below, so the worst disk sorts first. */
 function judged(folder: string, space: FileSystemSpace, options: DiskSpaceOptions) {
   const { bavail, blocks, bsize, ffree = 0, files = 0 } = space;
-  const [totalBytes, freeBytes] = [bsize * blocks, bsize * bavail];
-  const [bytes, inodes] = [watermarks(totalBytes, options), watermarks(files, INODES)];
+  const totalBytes = bsize * blocks;
+  const freeBytes = bsize * bavail;
+  const bytes = watermarks(totalBytes, options);
+  const inodes = watermarks(files, INODES);
   const lacks = USES.toReversed().map((use) => freeBytes < bytes[use] || (files > 0 && ffree < inodes[use]));
   const rank = [...lacks, freeBytes < warningBytes(totalBytes), true].indexOf(true);
   return {

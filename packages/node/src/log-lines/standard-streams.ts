@@ -89,7 +89,8 @@ function flushAtExit(): void {
 
 function isSameFile(one: number, other: number): boolean {
   // `bigint` avoids a Node.js bug: after a non-bigint stat of a pipe, `realpathSync` stops early and imports fail.
-  const [first, second] = [fstatSync(one, { bigint: true }), fstatSync(other, { bigint: true })];
+  const first = fstatSync(one, { bigint: true });
+  const second = fstatSync(other, { bigint: true });
   // Some systems report inode 0 for every pipe.
   return first.ino !== 0n && first.ino === second.ino && first.dev === second.dev;
 }

@@ -133,7 +133,9 @@ async function inspect(
     );
   }
   const replay = await Replay.ofNode(storeOf(dataDir), recovered.base);
-  const [appliedIndex, revision, { lastIndex }] = [replay.index, replay.store.revision, recovered];
+  const appliedIndex = replay.index;
+  const revision = replay.store.revision;
+  const { lastIndex } = recovered;
   let lastRevision: number | null = null;
   try {
     if (appliedIndex > lastIndex || recovered.base.index > appliedIndex) {

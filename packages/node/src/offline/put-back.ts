@@ -28,7 +28,8 @@ export function earlierServerOf(
 
 /** Exchanges the node's data for that in `folder`, or finishes doing so. Returns where the former went, or null. */
 export function putBack(dataDir: string, folder: string): string | null {
-  const [name, log] = [basename(folder), partOf(folder, "wal")];
+  const name = basename(folder);
+  const log = partOf(folder, "wal");
   const isBegun = existsSync(join(marksOf(dataDir), name));
   // An interrupted `setAside` has yet to move the log into its folder.
   const isFilling = existsSync(join(restoringOf(dataDir), name));

@@ -10,7 +10,8 @@ export function readBackupOptions(
   { auto, clusterId }: { readonly auto?: boolean; readonly clusterId?: string },
   dataDir: string,
 ): BackupOptions {
-  const [location, keyFile] = [settings.given("backupTo"), settings.given("backupKeyFile")];
+  const location = settings.given("backupTo");
+  const keyFile = settings.given("backupKeyFile");
   const autoRestore = settings.isOn("autoRestore");
   const refusal = (allowed: string): Error =>
     new ConfigurationError(settings.nameOf("autoRestore"), "true", allowed);

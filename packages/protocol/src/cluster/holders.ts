@@ -15,7 +15,8 @@ export function holdersTogether(rows: readonly HolderRow[]): HolderRow[] {
   const joined = new Map<string, HolderRow>();
   for (const row of rows) {
     const key = JSON.stringify([row.user, row.name, row.address]);
-    const [sum, earlier] = [{ ...row }, joined.get(key)];
+    const sum = { ...row };
+    const earlier = joined.get(key);
     for (const kind of HELD_KINDS) {
       const count = earlier?.[kind] ?? 0;
       sum[kind] =

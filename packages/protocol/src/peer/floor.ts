@@ -37,6 +37,7 @@ export function encodeFloorPing({ index, term }: LogFloor): Buffer {
 /** Returns null if the ping carries no watermark. */
 export function decodeFloorPing(serverId: string, bytes: Buffer): LogFloor | null {
   if (bytes.length !== PING_BYTES) return null;
-  const [term, index] = [Number(bytes.readBigUInt64BE(0)), Number(bytes.readBigUInt64BE(8))];
+  const term = Number(bytes.readBigUInt64BE(0));
+  const index = Number(bytes.readBigUInt64BE(8));
   return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { serverId, term, index } : null;
 }

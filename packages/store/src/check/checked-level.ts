@@ -156,7 +156,8 @@ function damagedRecord(location: string, recordKey: Buffer, how: string, found: 
   const isNumbered = recordKey.length >= CHANGE_PREFIX_BYTES;
   if (!isNumbered || (recordKey[0] !== CHANGE && recordKey[0] !== ATTACHED))
     return new StoreCorruptError(location, `the record ${shownKey(recordKey)} ${how}`, found);
-  const [number, key] = [revisionOfChange(recordKey), Buffer.from(userKeyOf(recordKey))];
+  const number = revisionOfChange(recordKey);
+  const key = Buffer.from(userKeyOf(recordKey));
   if (recordKey[0] === ATTACHED) {
     const expected = `the mark of lease ${number} on the key ${shownKey(key)} ${how}`;
     return new StoreCorruptError(location, expected, found, { keys: [key] });

@@ -34,7 +34,8 @@ export class CopiedChanges {
     this.passed(revision);
     if (this.#heldChange?.revision !== revision) this.end(batch);
     HEADER.read(record, 0, record.length);
-    const [heldChange, { sub }] = [this.#heldChange, HEADER];
+    const heldChange = this.#heldChange;
+    const { sub } = HEADER;
     if (heldChange !== null && heldChange.sub > sub) {
       putFollowed(batch, key, record);
       return;

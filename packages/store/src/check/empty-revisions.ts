@@ -32,7 +32,8 @@ export class EmptyRevisions {
   /** Returns the first non-empty revision at or above `revision`. */
   skip(revision: number): number {
     const spans = this.#spans;
-    let [low, high] = [0, spans.length];
+    let low = 0;
+    let high = spans.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((spans[middle] as RevisionSpan)[1] < revision) low = middle + 1;

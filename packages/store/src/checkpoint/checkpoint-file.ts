@@ -110,7 +110,8 @@ export function writeCheckpoint(
   directory: string,
   checkpoint: Checkpoint,
 ): Promise<void> {
-  const [path, temporary] = [checkpointPath(directory), temporaryPath(directory)];
+  const path = checkpointPath(directory);
+  const temporary = temporaryPath(directory);
   return replaceFile(fileSystem, { directory, path, temporary }, checkpoint);
 }
 
@@ -159,7 +160,8 @@ export async function encodeCheckpoint(
   // The header is written last, when the checksum is known. Its length does not depend on the checksum.
   const headBytes = head(0).length;
   const bytes = Buffer.allocUnsafeSlow(headBytes + bodyBytes);
-  let [crc, at] = [crcOfFormat(format), headBytes];
+  let crc = crcOfFormat(format);
+  let at = headBytes;
   for (const part of parts) {
     for (const slice of shortParts(part)) {
       crc = crc32(slice, crc);

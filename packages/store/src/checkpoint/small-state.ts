@@ -34,7 +34,8 @@ async function joined(parts: readonly Uint8Array[]): Promise<Uint8Array> {
   const [only] = parts;
   if (only !== undefined && parts.length === 1) return only;
   const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let [at, turnEndsAt] = [0, BYTES_PER_TURN];
+  let at = 0;
+  let turnEndsAt = BYTES_PER_TURN;
   for (const part of parts) {
     whole.set(part, at);
     at += part.length;

@@ -20,7 +20,9 @@ export interface HistorySample {
  */
 export async function sampleHistory(database: Database, from: number, to: number): Promise<HistorySample> {
   const { gte, lt } = changesIn(from, to);
-  let [changes, bytes, end] = [0, 0, lt];
+  let changes = 0;
+  let bytes = 0;
+  let end = lt;
   for await (const found of eachLiveChange(database, from, to)) {
     changes += found.length;
     for (const [key, record] of found) bytes += key.length + record.length;

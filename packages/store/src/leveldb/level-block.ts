@@ -51,7 +51,8 @@ export class BlockEntry {
     };
     // A binary search finds the last restart point before `key`, and a linear search continues from there. The words
     // after `end` are the restart offsets and their count, so the last offset is the second word from the end.
-    let [low, high] = [0, (block.length - end) / 4 - 2];
+    let low = 0;
+    let high = (block.length - end) / 4 - 2;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if (orderAt(block.readUInt32LE(end + 4 * middle)) < 0) low = middle;

@@ -90,7 +90,8 @@ async function readIndex(file: ReadableFile): Promise<BlockHandle[]> {
   if (indexHandle === undefined) throw new RangeError("a table without a footer");
   const [index] = (await readBlocks(file, [indexHandle])) as [Buffer];
   const reader = new VarintReader();
-  const [entry, end] = [new BlockEntry(), entriesEnd(index)];
+  const entry = new BlockEntry();
+  const end = entriesEnd(index);
   const handles: BlockHandle[] = [];
   for (let at = 0, from = 0; at !== end; at = entry.valueTo) {
     entry.read(index, at);

@@ -112,7 +112,8 @@ export function runsOf(manifest: LevelManifest): Runs {
 
 /** Returns the tables of a run whose ranges meet the span. */
 export function overlapping(run: readonly LevelTable[], { largest, smallest }: KeySpan): LevelTable[] {
-  let [low, high] = [0, run.length];
+  let low = 0;
+  let high = run.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (compare((run[middle] as LevelTable).largest, smallest) < 0) low = middle + 1;

@@ -4,7 +4,9 @@
 
 import { VarintReader } from "../bytes/varint.js";
 
-const [LITERAL, SHORT_COPY, COPY] = [0, 1, 2];
+const LITERAL = 0;
+const SHORT_COPY = 1;
+const COPY = 2;
 /** A literal's tag holds a length below this, or else says how many bytes hold it. */
 const LONG_LITERAL = 60;
 /** Three bytes expand to at most 64. This bounds the allocation if the stated length is corrupt. */
@@ -18,7 +20,8 @@ export function uncompressed(block: Buffer): Buffer {
   const readInt = (bytes: number): number => block.readUIntLE((reader.at += bytes) - bytes, bytes);
   for (let to = 0; to < out.length;) {
     const tag = readInt(1);
-    const [kind, upper] = [tag & 3, tag >> 2];
+    const kind = tag & 3;
+    const upper = tag >> 2;
     if (kind === LITERAL) {
       const length = 1 + (upper < LONG_LITERAL ? upper : readInt(upper - LONG_LITERAL + 1));
       to += block.copy(out, to, reader.at, (reader.at += length));

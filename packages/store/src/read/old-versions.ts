@@ -139,7 +139,8 @@ class SizeIndex {
   }
 
   async revisionAt(offset: number): Promise<number> {
-    let [low, high] = [0, this.#revision];
+    let low = 0;
+    let high = this.#revision;
     while (low < high) {
       const middle = low + Math.floor((high - low) / 2);
       if ((await this.bytesUpTo(middle)) > offset) high = middle;

@@ -105,7 +105,8 @@ export class Past {
   async latestIn(range: KeyRange, fromRevision: number): Promise<LatestPage> {
     const scan = new LatestScan(this.#parts, range);
     const versions: Version[] = [];
-    let [keys, bytes] = [0, 0];
+    let keys = 0;
+    let bytes = 0;
     try {
       while (await scan.nextStep()) {
         for (const { at } = scan; scan.isAtKey; scan.advance()) {

@@ -199,7 +199,8 @@ export class EntryList {
     if (this.#isAscending) return;
     this.#isDense = false;
     const bytes = this.#bytes;
-    const [a, b] = [new EntryOffsets(), new EntryOffsets()];
+    const a = new EntryOffsets();
+    const b = new EntryOffsets();
     const compare = (startA: number, startB: number): number => {
       a.read(bytes, startA, this.#usedBytes);
       b.read(bytes, startB, this.#usedBytes);
@@ -240,7 +241,8 @@ export class EntryList {
   #canAppend(other: EntryList): boolean {
     if (!other.#isDense || other.count === 0) return false;
     if (this.count === 0) return true;
-    const [offsets, bytes] = [new EntryOffsets(), other.#bytes];
+    const offsets = new EntryOffsets();
+    const bytes = other.#bytes;
     offsets.read(bytes, other.#starts[0] ?? 0, other.#usedBytes);
     return (
       compareKeys(this.#bytes, this.#lastKeyFrom, this.#lastKeyTo, bytes, offsets.keyFrom, offsets.keyTo) < 0

@@ -157,8 +157,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S2", "the D file is written in place", "checkpoint/checkpoint-file.ts", [
-    "[checkpointPath(directory), temporaryPath(directory)]",
-    "[checkpointPath(directory), checkpointPath(directory)]",
+    "const temporary = temporaryPath(directory);",
+    "const temporary = path;",
   ]),
   mutant("S2", "a checkpoint does not wait for the node's own log", "checkpoint/checkpointer.ts", [
     "      await whenDurable(checkpoint.index);\n",

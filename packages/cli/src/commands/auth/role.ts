@@ -73,7 +73,8 @@ async function allow(
   context: Context,
   argv: RoleArguments & KeyArguments & { readonly access: string },
 ): Promise<ExitCode> {
-  const [role, keys] = [nonEmptyText("NAME", argv.name), keysOf(argv)];
+  const role = nonEmptyText("NAME", argv.name);
+  const keys = keysOf(argv);
   const access = ACCESSES.find((candidate) => candidate === argv.access.toLowerCase());
   if (access === undefined)
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
@@ -90,7 +91,8 @@ async function allow(
 }
 
 async function deny(context: Context, argv: RoleArguments & KeyArguments): Promise<ExitCode> {
-  const [role, keys] = [nonEmptyText("NAME", argv.name), keysOf(argv)];
+  const role = nonEmptyText("NAME", argv.name);
+  const keys = keysOf(argv);
   await withAuth(context, argv, (auth, options) => auth.deny(role, keys, options));
   return sayDone(context, argv.json, `role ${role} has lost the permission`, { role });
 }

@@ -59,7 +59,8 @@ async function setRole(
   argv: UserArguments & { readonly role: string },
   change: "grant" | "revoke",
 ): Promise<ExitCode> {
-  const [user, role] = [nonEmptyText("NAME", argv.name), nonEmptyText("ROLE", argv.role)];
+  const user = nonEmptyText("NAME", argv.name);
+  const role = nonEmptyText("ROLE", argv.role);
   await withAuth(context, argv, (auth, options) => auth[change](user, role, options));
   const text = `${user} has ${change === "grant" ? "the" : "lost the"} role ${role}`;
   return sayDone(context, argv.json, text, { user, role });

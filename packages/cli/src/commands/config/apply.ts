@@ -59,7 +59,8 @@ function undoLine(
   prefix: string,
   revisions: readonly number[],
 ): string | null {
-  const [first, last] = [revisions[0], revisions.at(-1)];
+  const first = revisions[0];
+  const last = revisions.at(-1);
   if (first === undefined) return null;
   if (first === last) return suggested(context, argv, ["kv", "undo", `${first}`]);
   const period = ["--from-revision", `${first}`, "--to-revision", `${last}`];

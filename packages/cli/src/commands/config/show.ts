@@ -35,7 +35,8 @@ async function show(context: Context, argv: ShowArguments): Promise<ExitCode> {
   const settings = [...keys.values()]
     .filter(({ kind }) => kind === "setting")
     .map(({ kv }) => {
-      const [key, value] = [textOf(kv.key), textOf(kv.value)];
+      const key = textOf(kv.key);
+      const value = textOf(kv.value);
       if (key === null || value === null)
         throw cannotHold(format, quoted(kv.key), "it or its value is not UTF-8; use `raftkv export`");
       return [key.slice(prefix.length), value] as const;

@@ -27,7 +27,9 @@ interface Step extends Deleted {
 
 /** Deletes a span in key order, in many revisions. It keeps no state, so a second run continues an interrupted one. */
 export async function deleteInSteps(context: Context, argv: ClusterOptions, span: Span): Promise<Deleted> {
-  let [revision, deleted, total] = [0, 0, 0];
+  let revision = 0;
+  let deleted = 0;
+  let total = 0;
   let times: Deleted["times"];
   const progress = new Progress(context.err, {
     shownFrom: STEP_KEYS,

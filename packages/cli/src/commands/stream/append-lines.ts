@@ -84,7 +84,8 @@ export class LineAppender {
 
   /** Calls `giveUp` if appends stall for `timeoutMs` after the input has ended. The caller must clear the timer. */
   timeOutAfterInputEnds({ isLive }: Ahead, timeoutMs: number, giveUp: () => void): NodeJS.Timeout {
-    let [before, stalledMs] = [0, 0];
+    let before = 0;
+    let stalledMs = 0;
     return setInterval(() => {
       const isStalled = !isLive() && this.waiting > 0 && this.records === before;
       stalledMs = isStalled ? stalledMs + POLL_MS : 0;

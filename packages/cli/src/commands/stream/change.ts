@@ -19,7 +19,8 @@ export function trimCommand(parser: Argv, chosen: Chosen): Argv {
         .positional("seq", { type: "string", demandOption: true, describe: "the first record to keep" })
         .example("$0 stream trim orders 1000", "delete records 0 to 999"),
     chosen.runs(async (context, argv) => {
-      const [name, seq] = [nonEmptyText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
+      const name = nonEmptyText("NAME", argv.name);
+      const seq = wholeNumber("SEQ", argv.seq);
       const info = await withClient(context, argv, (client, timeoutMs) =>
         client.stream(name).trim(seq, { timeoutMs }),
       );

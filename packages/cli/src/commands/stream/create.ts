@@ -55,7 +55,8 @@ async function isNeverCompacted(
 ): Promise<boolean> {
   if (leader === undefined || leader.client === null) return false;
   const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const [tls, login] = [findTls(argv, context), await findLogin(argv, context)];
+  const tls = findTls(argv, context);
+  const login = await findLogin(argv, context);
   const [firstEndpoint] = findEndpoints(argv.endpoints, context.env, context.cwd);
   // The leader is asked through an endpoint that relays the request, and failing that at its own address.
   const relayed =
@@ -67,7 +68,8 @@ async function isNeverCompacted(
 }
 
 async function create(context: Context, argv: CreateArguments): Promise<ExitCode> {
-  const [name, settings] = [nonEmptyText("NAME", argv.name), settingsOf(argv)];
+  const name = nonEmptyText("NAME", argv.name);
+  const settings = settingsOf(argv);
   const { info, members } = await withClient(context, argv, async (client, timeoutMs) => ({
     info: await client.stream(name).create({ ...settings, timeoutMs }),
     members: await client.members.list({ timeoutMs }).catch(() => []),

@@ -48,7 +48,8 @@ export class Presence {
   }
 
   report(client: Client, report: Report): void {
-    const [last, value] = [this.#last, JSON.stringify(report)];
+    const last = this.#last;
+    const value = JSON.stringify(report);
     if (last?.client === client && last.value === value) return;
     const onError = (error: Error & { code?: string }): null => {
       if (!this.#hasWarned && error.code !== "CLOSED")
@@ -68,7 +69,8 @@ export class Presence {
     if (this.#last === null) return;
     const { client, registration, value } = this.#last;
     // A registration leaves the key to a younger lease only once it has had it (C24).
-    const [last, own] = [reportIn(value), await registration];
+    const last = reportIn(value);
+    const own = await registration;
     const report = async (): Promise<void> => {
       const lease = await client.lease({ ttlSeconds: EXITED_TTL_SECONDS });
       lease.stop();

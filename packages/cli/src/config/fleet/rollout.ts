@@ -43,7 +43,8 @@ const living = (copies: readonly Copy[]): Copy[] => copies.filter(({ state }) =>
 
 /** An exit no longer counts once every copy has the release, and a new copy has begun for it and for each later exit. */
 function failedAmong(copies: readonly Copy[]): Copy | null {
-  const [live, newest] = [living(copies), copies.filter(({ isNewest }) => isNewest)];
+  const live = living(copies);
+  const newest = copies.filter(({ isNewest }) => isNewest);
   const exited = newest.filter(({ state }) => state === "exited");
   const isReplaced = ({ reportedAt }: Copy): boolean =>
     live.every(({ isNewest }) => isNewest) &&
@@ -60,7 +61,8 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
   const digests = [settings.digest, settingsIn(settings.stored, prefix, ["setting", "ttl"]).digest];
   const registered = entries.filter(({ key }) => key.startsWith(lock + COPIES));
   const copies = registered.flatMap((kv) => {
-    const [report, name] = [reportIn(kv.text()), kv.key.slice((lock + COPIES).length)];
+    const report = reportIn(kv.text());
+    const name = kv.key.slice((lock + COPIES).length);
     const seen = { name, began: report?.began ?? kv.createRevision, reportedAt: kv.modRevision };
     return report?.prefix === prefix
       ? [{ ...report, ...seen, isNewest: digests.includes(report.digest) }]

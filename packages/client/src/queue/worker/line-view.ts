@@ -191,7 +191,8 @@ export class LineView {
 
   /** Returns the number of leading entries for which `isBefore` holds. */
   #search(isBefore: (entry: Entry) => boolean): number {
-    let [low, high] = [0, this.#free.length];
+    let low = 0;
+    let high = this.#free.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (isBefore(this.#free[middle] as Entry)) low = middle + 1;

@@ -47,7 +47,8 @@ export class ScheduleRunner {
   }
 
   static async read(epoch: RunContext, options: GetOptions): Promise<ScheduleRunner> {
-    const [{ client, layout }, scheduleRunner] = [epoch.context, new ScheduleRunner(epoch)];
+    const { client, layout } = epoch.context;
+    const scheduleRunner = new ScheduleRunner(epoch);
     for await (const { entries } of pages(client, prefixed(layout.cron), { ...options, limit: 4 * BATCH }))
       for (const kv of entries) scheduleRunner.apply(kv.key, kv);
     return scheduleRunner;
@@ -117,7 +118,8 @@ export class ScheduleRunner {
     const { key, modRevision, value } = tracker.kv;
     const { batcher, context } = this.#epoch;
     const schedule = decodeSchedule(value);
-    const [job, scheduledAtMs] = [decodeJob(schedule.job), schedule.nextAtMs ?? 0];
+    const job = decodeJob(schedule.job);
+    const scheduledAtMs = schedule.nextAtMs ?? 0;
     const { overlap = true, ...extras } = job.extras ?? {};
     if (!overlap && (await this.#isUnfinished(schedule.lastId))) {
       const waitMs = Math.max(POLL.msMin, (nowMs - scheduledAtMs) * POLL.share);

@@ -77,7 +77,8 @@ export async function someJobs(
   jobsMin: number,
 ): Promise<{ jobs: JobInfo[]; next: string | null }> {
   const jobsRead: JobInfo[] = [];
-  let [cursor, pageCount] = ["", 0];
+  let cursor = "";
+  let pageCount = 0;
   for await (const page of readJobs(withoutPayloads, { state, nowMs, after: after.toString() }, {})) {
     if (jobsRead.length >= jobsMin || (pageCount += 1) > jobsMin)
       return { jobs: jobsRead, next: byteString(Buffer.from(cursor)) };

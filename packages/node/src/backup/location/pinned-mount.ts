@@ -14,7 +14,8 @@ export function pinnedMountCheck(path: string, proc = "/proc"): () => Promise<vo
     const real = await realpath(path).catch(() => path);
     const seenBy = async (pid: string): Promise<string | null> =>
       placeOf(real, await readFile(`${proc}/${pid}/mountinfo`, "utf8").catch(() => ""));
-    const [machine, own] = [await seenBy("1"), await seenBy("self")];
+    const machine = await seenBy("1");
+    const own = await seenBy("self");
     if (machine === null || own === null) return;
     hasAgreed ||= machine === own;
     if (hasAgreed && machine !== own)

@@ -9,7 +9,8 @@ export class Coverage {
 
   /** Adds the entries [first, last]. Adjacent objects share an index, as each repeats its predecessor's last (B2). */
   add(first: number, last: number): void {
-    const [from, to] = [this.#firstOf.get(first) ?? first, this.#lastOf.get(last) ?? last];
+    const from = this.#firstOf.get(first) ?? first;
+    const to = this.#lastOf.get(last) ?? last;
     this.#firstOf.delete(first);
     this.#lastOf.delete(last);
     this.#lastOf.set(from, Math.max(to, this.#lastOf.get(from) ?? to));

@@ -30,7 +30,8 @@ interface Run {
 
 /** Returns the index at which the objects' times have made up for the last time that they went back, or 0. */
 export function endOfSetBacks(logs: readonly Mark[]): number {
-  let [latestMs, end] = [0, 0];
+  let latestMs = 0;
+  let end = 0;
   for (const [at, { timeMs }] of logs.entries()) {
     if (timeMs < latestMs - CLOCK_NOISE_MS) end = (logs[at + 1]?.index ?? Infinity) + 1;
     latestMs = Math.max(latestMs, timeMs);
@@ -107,7 +108,8 @@ export class Dates {
   }
 
   async #read(batches: AsyncIterable<Batch>, term: number, through: Omit<Mark, "revision">): Promise<void> {
-    let [logTimeMs, termFirst] = [this.#logTimeMs, 0];
+    let logTimeMs = this.#logTimeMs;
+    let termFirst = 0;
     for await (const { frames, object } of batches) {
       for (const frame of frames) {
         logTimeMs = Math.max(logTimeMs, stampOf(frame));

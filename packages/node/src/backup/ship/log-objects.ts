@@ -37,7 +37,8 @@ export async function readEntries(
   last: number,
 ): Promise<Entries | null> {
   const pieces: Buffer[] = [];
-  let [next, bytes] = [first, 0];
+  let next = first;
+  let bytes = 0;
   try {
     while (next <= last && (bytes < OBJECT_BYTES || next === first + 1)) {
       const range = { from: logIndex(next), to: logIndex(last + 1) };

@@ -157,7 +157,8 @@ export class Shipper {
     onStored: (object: Stored) => void,
   ): Promise<void> {
     const { log } = this.#serving;
-    const [{ index: appliedIndex }, { revision }] = [store.applied, store];
+    const appliedIndex = store.applied.index;
+    const { revision } = store;
     const timeMs = this.nowMs();
     // A switch of formats gets an object of its own, without a revision, at which an older version stops (B2).
     const { index: switchIndex = 0, revision: atSwitch = 0 } =

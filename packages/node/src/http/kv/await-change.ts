@@ -28,7 +28,8 @@ export async function awaitChange(
   if (client.isClosing) throw new Refusal(GOING_AWAY);
   let end = (_mayHaveChanged: boolean): void => {};
   const ended = new Promise<boolean>((resolve) => (end = resolve));
-  const [wake, giveUp] = [() => end(true), () => end(false)];
+  const wake = () => end(true);
+  const giveUp = () => end(false);
   const watches = connection.watches({ unsentBytes: 0, tell: wake, compacted: wake, denied: wake });
   const timer = setTimeout(giveUp, withinMs).unref();
   response.once("close", giveUp);

@@ -16,7 +16,8 @@ export async function listTag(
   firstPage: { readonly entries: readonly KeyValue[]; readonly more: boolean },
   keysMax: number,
 ): Promise<string | null> {
-  let [count, newest] = [0, 0];
+  let count = 0;
+  let newest = 0;
   for (let page = firstPage; ;) {
     count += page.entries.length;
     for (const { modRevision } of page.entries) newest = Math.max(newest, modRevision);

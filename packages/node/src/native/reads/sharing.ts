@@ -24,7 +24,8 @@ export async function sharingReply(
   { allHolders, limits: { frameBytes } }: SharingOptions,
 ): Promise<WireReply> {
   const number = login?.numberIn(users) ?? 0;
-  const [rights, name = ""] = [users.rightsOf(number), users.numbered(number)?.name];
+  const rights = users.rightsOf(number);
+  const name = users.numbered(number)?.name ?? "";
   const isRoot = rights?.isRoot === true;
   const bytesMax = Math.min(PAGE_BYTES, frameBytes >> 1);
   if (op === Op.leaseOwners)
@@ -44,7 +45,8 @@ export async function sharingReply(
     .some(({ limits }) => (limits.connections ?? limits.watches) !== undefined);
   const rows = (isPerMember ? await allHolders() : []).flatMap(({ answer }) => answer?.holders ?? []);
   const quotas = shown.map((quota) => withFullestUse(quota, rows));
-  let [to, bytes] = [from, 0];
+  let to = from;
+  let bytes = 0;
   while (to < quotas.length && bytes < bytesMax) bytes += Buffer.byteLength(JSON.stringify(quotas[to++]));
   return listPageReply(requestId, op, { rows: quotas.slice(from, to), next: to < quotas.length ? to : null });
 }

@@ -51,7 +51,8 @@ export class AddressBook {
   asHeard(members: readonly PeerMember[]): readonly PeerMember[] {
     return members.map((member) => {
       const id = member.serverId ?? "";
-      const [said, reached] = [this.said(id), this.#reached.get(id)];
+      const said = this.said(id);
+      const reached = this.#reached.get(id);
       const isInPlace = reached?.address === member.peer && reached.said === said;
       return said === null || isInPlace ? member : { ...member, peer: said };
     });

@@ -96,7 +96,8 @@ export class Holders {
    * refusal would otherwise keep the node busy with handshakes.
    */
   refusalWaitMs(login: Login): number {
-    const [user, nowMs] = [this.#userOf(login), performance.now()];
+    const user = this.#userOf(login);
+    const nowMs = performance.now();
     const waitMs = Math.min(REFUSAL_WAIT_MS_MAX, Math.max(0, (this.#nextRefusalAtMs.get(user) ?? 0) - nowMs));
     this.#nextRefusalAtMs.set(user, nowMs + waitMs + REFUSAL_GAP_MS);
     // A guest that is evicted while it waits would never learn the cause.

@@ -128,7 +128,8 @@ export class CatchingUp {
   }
 
   async #read(store: Pick<WatchHistory, "changes">, from: number, fromFloor: boolean): Promise<Chunk | null> {
-    const [maxChanges, maxBytes] = [CHUNK.maxChanges * this.#stepFactor, CHUNK.maxBytes * this.#stepFactor];
+    const maxChanges = CHUNK.maxChanges * this.#stepFactor;
+    const maxBytes = CHUNK.maxBytes * this.#stepFactor;
     try {
       return await store.changes(from, { maxChanges, maxBytes, fromFloor });
     } catch (error) {

@@ -77,7 +77,8 @@ export class Gaps {
 
   /** Returns the index of the first gap that ends at or after `key`. */
   #firstReaching(key: string): number {
-    let [low, high] = [0, this.#gaps.length];
+    let low = 0;
+    let high = this.#gaps.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#gaps[middle] as Gap).to < key) low = middle + 1;

@@ -31,8 +31,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     ]),
   ),
   inShipper("B1", "entries are shipped before they are applied", [
-    "= [store.applied, store];",
-    "= [{ index: Math.max(store.applied.index, this.#serving.group.status.durableIndex) }, { revision: 0 }];",
+    "= store.applied.index;\n    const { revision } = store;",
+    "= Math.max(store.applied.index, this.#serving.group.status.durableIndex);\n    const revision = 0;",
   ]),
   inUpload("B1", "a snapshot counts although one of its parts was refused", [
     '!== "BACKUP_UNAVAILABLE") throw error;',

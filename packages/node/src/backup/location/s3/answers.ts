@@ -28,7 +28,8 @@ export async function successOf(response: AsyncIterable<Buffer>): Promise<Buffer
 export function pageOf(xml: string, prefix: string): { items: Listed[]; next: string | null } {
   if (!/<\/ListBucketResult>\s*$/.test(xml)) throw new Error("the answer is not a whole listing");
   const items = [...xml.matchAll(/<(Contents|CommonPrefixes)>.*?<\/\1>/gs)].map(([item, kind]) => {
-    const [key, size] = [textOf(item, kind === "Contents" ? "Key" : "Prefix"), textOf(item, "Size")];
+    const key = textOf(item, kind === "Contents" ? "Key" : "Prefix");
+    const size = textOf(item, "Size");
     // The copy keeps a name from holding the whole answer in memory.
     const name = Buffer.from(key.slice(prefix.length).replace(/\/$/, "")).toString();
     return { name, bytes: size === "" ? null : Number(size) };

@@ -96,7 +96,8 @@ export async function roleCredentials(
 }
 
 function credentialsIn(text: string): Credentials {
-  const [accessKey, secretKey] = [fieldOf(text, "AccessKeyId"), fieldOf(text, "SecretAccessKey")];
+  const accessKey = fieldOf(text, "AccessKeyId");
+  const secretKey = fieldOf(text, "SecretAccessKey");
   const expiresMs = Date.parse(fieldOf(text, "Expiration"));
   if (accessKey === "" || secretKey === "" || Number.isNaN(expiresMs))
     throw new Error("the answer holds no key");
