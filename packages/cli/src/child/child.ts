@@ -354,7 +354,9 @@ export class Child {
 
   #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
     if (work === undefined) return;
-    const [{ graceMs }, held, untilMs] = [this.#options, this.#work?.held ?? [], this.#guardDeadlineMs];
+    const { graceMs } = this.#options;
+    const held = this.#work?.held ?? [];
+    const untilMs = this.#guardDeadlineMs;
     this.#guard?.send({
       work,
       held,

@@ -105,7 +105,7 @@ export function processRow(pid: number): ProcessRow | null {
   return hasOwnProc() ? rowFromProc(pid) : (processTable().find((row) => row.pid === pid) ?? null);
 }
 
-export const tableOfOne = ({ pid }: ProcessId) => [processRow(pid)].filter((row) => row !== null);
+export const rowsOfPid = ({ pid }: ProcessId) => [processRow(pid)].filter((row) => row !== null);
 
 /** A process that has left its session counts as ended, and so does any process without /proc. */
 export function stateNow({ pid, started, session }: ProcessRow): ProcessRow["state"] {
@@ -160,4 +160,4 @@ export function isForeground({ group, parent, pid }: ProcessRow): boolean {
 }
 
 /** Returns the stack pointer of a blocked process, which tells one of its waits from another. */
-export const waitOf = (pid: number): string => procText(pid, "syscall")?.split(" ").at(-2) ?? "";
+export const stackPointerOf = (pid: number): string => procText(pid, "syscall")?.split(" ").at(-2) ?? "";

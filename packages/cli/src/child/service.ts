@@ -1,4 +1,4 @@
-import { catchesSigterm, idOf, isForeground, isShell, waitOf } from "./process-table.js";
+import { catchesSigterm, idOf, isForeground, isShell, stackPointerOf } from "./process-table.js";
 import type { ProcessRow } from "./process-table.js";
 import type { Work } from "./work.js";
 
@@ -70,7 +70,7 @@ export class Service {
     const isLate = isGraceOver || (isHalfOver && this.#work.isHurried);
     const rows = this.#work.list();
     const isHeldUp = (row: ProcessRow): boolean =>
-      (isLate || (isHalfOver && this.#foreground.get(idOf(row)) === waitOf(row.parent))) &&
+      (isLate || (isHalfOver && this.#foreground.get(idOf(row)) === stackPointerOf(row.parent))) &&
       this.#present?.has(idOf(row)) === true &&
       rows.some((parent) => parent.pid === row.parent && this.#terminated.has(idOf(parent))) &&
       isShell(row.parent);
@@ -90,7 +90,9 @@ export class Service {
     if (this.#present !== null) return;
     this.#present = new Set(rows.map(idOf));
     this.#catching = new Set(rows.filter(({ pid }) => catchesSigterm(pid)).map(idOf));
-    this.#foreground = new Map(rows.filter(isForeground).map((row) => [idOf(row), waitOf(row.parent)]));
+    this.#foreground = new Map(
+      rows.filter(isForeground).map((row) => [idOf(row), stackPointerOf(row.parent)]),
+    );
     this.#halfTimeMs = performance.now() + this.#graceMs / 2;
     this.#mainIsShell = rows.some(({ pid }) => pid === this.#work.identity.pid && isShell(pid));
   }

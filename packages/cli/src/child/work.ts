@@ -11,7 +11,7 @@
 // The processes are looked up only for a signal, and after the command has exited. Of a process outside the job, this
 // file reads only its row in the process table, because its other files block whenever it hangs (C24).
 import { Marks } from "./marks.js";
-import { exists, hasSession, idOf, processRow, processTable, stateNow, tableOfOne } from "./process-table.js";
+import { exists, hasSession, idOf, processRow, processTable, stateNow, rowsOfPid } from "./process-table.js";
 import type { ProcessId, ProcessRow } from "./process-table.js";
 
 const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
@@ -61,7 +61,7 @@ export class Work {
     this.#say = say;
     this.marks = new Marks(identity.mark);
     this.#hasOwnSession = identity.sharedSession === null;
-    this.#found = tableOfOne(identity).filter((row) => idOf(row) === idOf(identity));
+    this.#found = rowsOfPid(identity).filter((row) => idOf(row) === idOf(identity));
   }
 
   get processes(): ProcessRow[] {
@@ -117,9 +117,9 @@ export class Work {
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
     if (this.#isOver) return;
     const { pid } = this.identity;
-    // Even a row may block, so the command's group comes first. In a shared session only the scan can tell the work.
+    // Reading /proc can hang, so the group is signalled first. In a shared session only the scan can tell the work.
     // `su` would not outlive SIGKILL until the scan, so the group is only paused until then.
-    const hasGroup = this.#hasOwnSession && hasSession(this.identity, tableOfOne(this.identity));
+    const hasGroup = this.#hasOwnSession && hasSession(this.identity, rowsOfPid(this.identity));
     if (hasGroup) this.send(-pid, signal === "SIGKILL" ? "SIGSTOP" : signal);
     this.hold();
     if (hasGroup && signal === "SIGKILL") this.send(-pid, signal);
@@ -141,7 +141,8 @@ export class Work {
     try {
       process.kill(target, signal);
     } catch (error) {
-      const [{ code, message }, pid] = [error as NodeJS.ErrnoException, Math.abs(target)];
+      const { code, message } = error as NodeJS.ErrnoException;
+      const pid = Math.abs(target);
       if (code === "ESRCH" || this.#unsignallablePids.has(pid)) return;
       this.#unsignallablePids.add(pid);
       this.#say(`warning: process ${pid} could not be signalled: ${message}`);
@@ -157,7 +158,7 @@ export class Work {
   #scan(): void {
     if (this.#isOver) return;
     const { isCommandOnly, pid, sharedSession, started } = this.identity;
-    const table = isCommandOnly === true ? tableOfOne(this.identity) : processTable();
+    const table = isCommandOnly === true ? rowsOfPid(this.identity) : processTable();
     this.#hasOwnSession &&= hasSession(this.identity, table);
     this.held = this.held.filter((leader) => hasSession(leader, table));
     const known = new Set([...this.#found, ...this.#innerGuards].map(idOf));

@@ -43,7 +43,11 @@ async function setUp(more: RawNodeOptions = {}) {
   const serve = <T>(use: (client: Client, node: RunningNode) => Promise<T>, flags?: RawNodeOptions) =>
     run(async (node) => {
       const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
-      return use(client, node).finally(() => client.close());
+      try {
+        return await use(client, node);
+      } finally {
+        await client.close();
+      }
     }, flags);
   const ask = (line: string, at = endpoint) => place.run(...line.split(" "), "--endpoints", at, PATIENTLY);
   const offline = (line: string) => place.run(...line.split(" "), "--config", config);

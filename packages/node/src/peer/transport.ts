@@ -390,7 +390,7 @@ export class PeerTransport {
     try {
       this.#judge(peer, null, evidence);
     } catch (error) {
-      this.#options.onFailed(error as Error);
+      this.#options.onFailed(error);
     }
   }
 

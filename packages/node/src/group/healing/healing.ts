@@ -7,8 +7,8 @@
 //                                                      the leader's own snapshot replaces the store   intact
 //   installing   the snapshot replaces the store       the new store opens                            intact
 //
-// A snapshot that is damaged too leads back to `fetching`. Damage is fatal after `healingsMax` healings, or if no other
-// member has data.
+// A cancelled install, or a snapshot that is damaged too, leads back to `fetching`. Damage is fatal after `healingsMax`
+// healings, or if no other member has data.
 import { StoreCorruptError, levelFailure } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";

@@ -5,7 +5,7 @@
 //   asked                the member is `heard`                         streaming
 //                        it is `disconnected`                          free
 //   asked or streaming   it refuses, or on `reset`                     free
-//                        it stays silent, and `next` chooses another   asked
+//                        it stays silent, and `next` chooses anew      asked, or free
 import type { ServerId } from "raft-ts";
 import { senderTimeoutMs } from "../snapshot/sender-timeout.js";
 
