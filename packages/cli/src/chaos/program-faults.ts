@@ -35,13 +35,13 @@ const rest = ({ signal }: ProgramScene, ms: number): Promise<void> =>
 
 /** Resolves just after a write, because a program that is still connecting holds nothing that it could lose. */
 async function atWork(scene: ProgramScene): Promise<void> {
-  const {
-    cluster: { links },
-    signal,
-  } = scene;
-  await scene.cluster.nextWrite(AIM_MS);
+  const { cluster, signal } = scene;
+  const isConnected = (): boolean => cluster.links.opened > cluster.links.closed;
+  await cluster.nextWrite(AIM_MS);
   await rest(scene, AT_WORK_MS);
-  await waitUntil(() => links.opened > links.closed || signal.aborted, { limitMs: AIM_MS, everyMs: 1 });
+  // A program that leaves right after its write can be met only before the reply.
+  if (!isConnected()) await written(scene);
+  await waitUntil(() => isConnected() || signal.aborted, { limitMs: AIM_MS, everyMs: 1 });
 }
 
 /** Resolves between a write and its reply. At a random moment, a program would mostly be sleeping or reading. */

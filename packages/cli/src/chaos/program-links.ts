@@ -35,7 +35,9 @@ export class ProgramLinks {
   get isCut(): boolean {
     const links = [...this.#nodes.values()].map(({ link }) => link);
     return (
-      this.#barred.length > 0 || links.some((link) => link.quality("there").cut || link.quality("back").cut)
+      this.#doors.size === 0 ||
+      this.#barred.length > 0 ||
+      links.some((link) => link.quality("there").cut || link.quality("back").cut)
     );
   }
 

@@ -35,12 +35,12 @@ export class ScratchCluster implements Target {
   readonly #running = new Map<string, NodeProcess>();
   readonly #wakers = new Map<string, ChildProcess>();
   readonly #created = new Set<string>();
-  readonly #onExit: (what: string) => void;
+  readonly #onExit: (what: string, blame?: null) => void;
   #links: ProgramLinks | null = null;
   #isClosed = false;
 
-  /** @param onExit is called when a node ends that was not killed. */
-  constructor(count: number, env: Environment, onExit: (what: string) => void) {
+  /** @param onExit is called when a node ends that was not killed, and with a `blame` of null if its proxy fails. */
+  constructor(count: number, env: Environment, onExit: (what: string, blame?: null) => void) {
     this.names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     this.#env = env;
     this.#onExit = onExit;
@@ -87,7 +87,7 @@ export class ScratchCluster implements Target {
         this.#created.add(name);
         this.#links
           ?.openDoor(name)
-          .catch(({ message }: Error) => this.#onExit(`${name} has no proxy: ${message}`));
+          .catch(({ message }: Error) => this.#onExit(`${name} has no proxy: ${message}`, null));
       },
     });
     this.#running.set(name, node);

@@ -140,6 +140,17 @@ describe("raftkv chaos", function () {
       /^INCOMPLETE: the program never connected/m,
     ));
 
+  it("keeps its variable from an etcdctl that has --endpoints, which would refuse both", async () => {
+    const bin = temporaryDirectory();
+    writeFileSync(join(bin, "etcdctl"), '#!/bin/sh\necho "$1 ${ETCDCTL_ENDPOINTS:-unset}"\n', {
+      mode: 0o755,
+    });
+    const run = chaos(script("etcdctl get; etcdctl put --endpoints x"), {
+      PATH: `${bin}:${process.env["PATH"]}`,
+    });
+    await run.ends(3, /^get 127[^]*^put unset$/m);
+  });
+
   it("does not take its own load's connections for the program's @long", () =>
     chaos(["--faults=kill-leader", "--", "sleep", "15"]).ends(
       3,

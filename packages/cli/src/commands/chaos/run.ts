@@ -16,6 +16,7 @@ import { Child } from "../../child/child.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
 import { CheckedLoad, PREFIX } from "./checked-load.js";
 import { LOAD_NAME, findInterference } from "./interference.js";
+import { programEnvironment } from "./program-environment.js";
 
 const GRACE_MS = 5_000;
 /** Each new leader renews all leases, so a default lease of 10 s can expire only in a calm. */
@@ -26,7 +27,7 @@ const CLOCK_MS = 100;
 /** --repeat gives up on a fault that the program has not met in this many rounds. */
 const ROUNDS_MAX = 5;
 const NEVER_CONNECTED =
-  "never connected to the scratch cluster. Does it take its addresses from RAFTKV_ENDPOINTS?";
+  "never connected to the scratch cluster, so it may not take its addresses from RAFTKV_ENDPOINTS";
 /** Shells and `Child` give these exit codes for a program that is missing or not executable. */
 const CANNOT_RUN = [126, 127];
 /** These variables could lead a node or the program to another cluster, or to its backup. */
@@ -76,7 +77,7 @@ export class Run {
     );
     this.#plan = plan;
     this.#context = { ...context, env };
-    this.cluster = new ScratchCluster(plan.nodes, env, (what) => this.#abandon(what));
+    this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#abandon(what, blame));
   }
 
   async run(tell: FaultReporter, signal: AbortSignal): Promise<void> {
@@ -150,8 +151,7 @@ export class Run {
   /** Runs the program once, or with --repeat until it fails or the faults are over. */
   async #runProgram(): Promise<void> {
     const { program, repeats, timeMs } = this.#plan;
-    const endpoints = this.#links.endpoints.join();
-    const env = { RAFTKV_ENDPOINTS: endpoints, ETCDCTL_ENDPOINTS: endpoints };
+    const env = programEnvironment(this.#context, this.#links.endpoints.join(), this.cluster.dir);
     do {
       const child = (this.#child = new Child(program, this.#context, {
         graceMs: GRACE_MS,
@@ -167,19 +167,20 @@ export class Run {
         this.#faultsOver.abort();
         child.terminate();
       };
+      const isHeldUp = (): boolean => child.isPaused || this.#links.isCut;
       let leftMs = timeMs ?? Infinity;
       // The time during which a fault holds the program up is not the program's.
       const clock = setInterval(() => {
-        if (!child.isPaused && !this.#links.isCut) leftMs -= CLOCK_MS;
+        if (!isHeldUp()) leftMs -= CLOCK_MS;
         if (leftMs <= 0 && !child.isTerminating) fail("it hung, and was stopped at the end of --time");
       }, CLOCK_MS);
       const code = await child.run().finally(() => clearInterval(clock));
       if (CANNOT_RUN.includes(code) && this.lastFaults.length === 0)
         throw new Error(`it exited with ${code}`);
       if (code !== 0) return fail(`it exited with ${code}`);
-      if (!repeats || this.#links.opened === opened) return;
+      if (!repeats || (this.#links.opened === opened && !isHeldUp())) return;
       // No run begins in an outage, because few programs retry their first connection.
-      await waitUntil(() => !this.#links.isCut, { limitMs: RECOVERY_MS });
+      await waitUntil(() => !isHeldUp() || this.#faultsOver.signal.aborted, { limitMs: RECOVERY_MS });
     } while (!this.#faultsOver.signal.aborted);
   }
 

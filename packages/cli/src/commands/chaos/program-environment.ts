@@ -1,0 +1,28 @@
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import { shellWord } from "@raftkv/node/visible-text";
+import type { Context } from "../../base/context.js";
+
+/**
+ * Returns the variables that lead a program to the scratch cluster. etcdctl exits if it gets both its variable and
+ * `--endpoints`, which scripts for 0.9.0 pass, so a wrapper in `directory` takes the variable away from such a call.
+ */
+export function programEnvironment(
+  { cwd, env }: Context,
+  endpoints: string,
+  directory: string,
+): Record<string, string> {
+  const variables = { RAFTKV_ENDPOINTS: endpoints, ETCDCTL_ENDPOINTS: endpoints };
+  const folders = env["PATH"]?.split(delimiter) ?? [];
+  const etcdctl = folders.map((folder) => resolve(cwd, folder, "etcdctl")).find((path) => existsSync(path));
+  if (etcdctl === undefined) return variables;
+  const bin = join(directory, "bin");
+  const lines = [
+    "#!/bin/sh",
+    "for word; do case $word in --endpoints | --endpoints=*) unset ETCDCTL_ENDPOINTS ;; esac; done",
+    `exec ${shellWord(etcdctl)} "$@"\n`,
+  ];
+  mkdirSync(bin);
+  writeFileSync(join(bin, "etcdctl"), lines.join("\n"), { mode: 0o755 });
+  return { ...variables, PATH: [bin, ...folders].join(delimiter) };
+}
