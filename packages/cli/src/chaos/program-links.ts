@@ -20,7 +20,8 @@ export class ProgramLinks {
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** A door is open only while its node listens, because a refused connection tells a program that nothing was sent. */
   readonly #doors = new Map<string, Promise<Door>>();
-  readonly #ownSockets = new Set<Socket>();
+  /** This process's sockets, each with its local port, which a socket forgets when it closes. */
+  readonly #ownSockets = new Map<Socket, number | undefined>();
   /** The nodes that the program cannot connect to. */
   #barred: readonly string[] = [];
 
@@ -53,6 +54,8 @@ export class ProgramLinks {
     const node = this.#nodes.get(name);
     if (node === undefined) return;
     const door = Door.open((inner) => {
+      // A connection that has been reset already does not say whose it was.
+      if (inner.remotePort === undefined) return void inner.destroy();
       if (this.#isOwn(inner)) return node.ownLink.take(inner);
       this.opened += 1;
       inner.once("close", () => (this.closed += 1));
@@ -97,16 +100,15 @@ export class ProgramLinks {
   /** A socket that is still connecting does not know its remote port. */
   #isOwn(inner: Socket): boolean {
     return [...this.#ownSockets].some(
-      ({ localPort, remotePort = inner.localPort }) =>
+      ([{ remotePort = inner.localPort }, localPort]) =>
         localPort === inner.remotePort && remotePort === inner.localPort,
     );
   }
 
   readonly #onDial = (message: unknown): void => {
     const { socket } = message as { readonly socket: Socket };
-    this.#ownSockets.add(socket);
-    // A socket remembers its port once it has been asked, and may close before the proxy has accepted it.
-    setImmediate(() => socket.localPort);
+    // Node.js binds the socket in a tick that it has yet to queue.
+    process.nextTick(() => process.nextTick(() => this.#ownSockets.set(socket, socket.localPort)));
     socket.once("close", () => setTimeout(() => this.#ownSockets.delete(socket), ACCEPT_MS).unref());
   };
 }

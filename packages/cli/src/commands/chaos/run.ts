@@ -186,7 +186,7 @@ export class Run {
 
   async #nextWrite(limitMs: number): Promise<void> {
     const watch = this.#client?.watch({ prefix: "" }, { signal: this.#faultsOver.signal });
-    const timer = setTimeout(() => void watch?.close(), limitMs);
+    const timer = setTimeout(() => watch?.close(), limitMs);
     try {
       for await (const { key } of watch ?? []) if (!key.startsWith(PREFIX)) return;
     } catch {
