@@ -13,7 +13,7 @@ const PUT = {
 };
 const GET = {
   url: new URL("../../../node/dist/native/reads/reads.js", import.meta.url).href,
-  original: "store.view(key, revision === 0 ? undefined : revision)",
+  original: "store.view(key, revision === 0 ? undefined : store.unlessSkipped(revision))",
 };
 const FAULTS = [
   ["drops one write", PUT, `${ONCE} ? 1 : ${PUT.original}`, "a write was lost"],

@@ -32,7 +32,11 @@ const SCALED_DOWN = [
 /** Only a snapshot of records gives way to clients, so these members ask for records, as after a failed copy (S22). */
 const TAKING_RECORDS = [
   ...SCALED_DOWN,
-  { file: "packages/node/src/group/snapshot/receiver.ts", original: "0 : TAKES_FILES", replacement: "0 : 0" },
+  {
+    file: "packages/node/src/group/snapshot/receiver.ts",
+    original: ": TAKES_FILES;",
+    replacement: ": TAKES_RECORDS;",
+  },
 ];
 
 /** Returns the time in which a member must have received `bytes`: it has to use half of what the writers leave. */
