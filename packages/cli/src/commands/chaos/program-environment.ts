@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { accessSync, constants, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
@@ -14,7 +14,7 @@ export function programEnvironment(
 ): Record<string, string> {
   const variables = { RAFTKV_ENDPOINTS: endpoints, ETCDCTL_ENDPOINTS: endpoints };
   const folders = env["PATH"]?.split(delimiter) ?? [];
-  const etcdctl = folders.map((folder) => resolve(cwd, folder, "etcdctl")).find((path) => existsSync(path));
+  const etcdctl = folders.map((folder) => resolve(cwd, folder, "etcdctl")).find(isProgram);
   if (etcdctl === undefined) return variables;
   const bin = join(directory, "bin");
   const lines = [
@@ -25,4 +25,13 @@ export function programEnvironment(
   mkdirSync(bin);
   writeFileSync(join(bin, "etcdctl"), lines.join("\n"), { mode: 0o755 });
   return { ...variables, PATH: [bin, ...folders].join(delimiter) };
+}
+
+function isProgram(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
 }
