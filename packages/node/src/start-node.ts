@@ -3,6 +3,7 @@ import { LogWriter } from "raft-ts";
 import { warningsAboutName } from "./settings/given-path.js";
 import { demandMounted, markMounts, warningsAboutMounts } from "./data-dir/mount-marker.js";
 import { withDrill } from "./data-dir/drill.js";
+import { unrecordedDrillPort } from "./recovery/drill-port.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
 import { requireNoUnfinishedRestore, requireRestorable, warningsAboutRestored } from "./data-dir/restored.js";
@@ -42,7 +43,8 @@ export async function startNode(
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(unresolved.dataDir);
   requireWritable(unresolved.dataDir);
-  const options = withDrill(await withOwnAddresses(unresolved));
+  const usual = await withOwnAddresses(unresolved);
+  const options = withDrill(usual, await unrecordedDrillPort(usual));
   // A damaged server *retires*: it gives up its id and moves its files aside (R32). A crash may have cut that short.
   await finishRetiring(options, parts);
   try {

@@ -1,5 +1,7 @@
 // A restore, a rollback and a drill each give a node other data than its clients have seen.
-import { cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
@@ -169,6 +171,18 @@ describe("a drill's address (R40)", () => {
       expect(put.err).to.include("runs a drill");
       expect((await ask(`health ${trust}`)).out).to.include(`serves only at ${address}`);
     });
+  });
+
+  it("is a free one if 0.9.0 has begun the drill, and has recorded none", async () => {
+    const { dataDir, endpoint, offline, run } = await setUp();
+    await run(backedUp);
+    const first = printedIn(await offline("recover --drill --yes"));
+    const path = join(dataDir, "groups", "drill", "node.json");
+    const record = JSON.parse(readFileSync(path, "utf8"));
+    writeFileSync(path, JSON.stringify({ ...record, drillPort: undefined, checksum: undefined }));
+    const rival = closeWithTest(createServer().listen(Number(first.split(":")[1]), "127.0.0.1"));
+    await once(rival, "listening");
+    expect(await run(async (node) => node.endpoint)).not.to.be.oneOf([first, endpoint]);
   });
 
   it("can be chosen, but is never the one that production last had", async () => {

@@ -30,13 +30,13 @@ export function hasUsualAddress({ advertiseClient, dataDir, listenClient }: Node
 }
 
 /** Returns the options with which the node runs. A drill gets none that name the real cluster, its backup or its file. */
-export function withDrill(options: NodeOptions): RunOptions {
+export function withDrill(options: NodeOptions, freePort = firstDrillPort(options.listenClient)): RunOptions {
   if (!hasDrill(options.dataDir)) return options;
   const { backupTo: _location, clusterFile: _file, clusterId: _id, ...rest } = options;
   const drill: NodeOptions = { ...rest, dataDir: drillOf(options.dataDir), start: "resume", auto: false };
   if (!hasUsualAddress(options)) return drill;
   const { advertiseClient, listenClient } = options;
-  const port = readRecord(drill.dataDir).drillPort ?? firstDrillPort(listenClient);
+  const port = readRecord(drill.dataDir).drillPort ?? freePort;
   const moved = { listenClient: { ...listenClient, port }, advertiseClient: { ...advertiseClient, port } };
   return { ...drill, ...moved, usualClient: listenClient };
 }

@@ -1,4 +1,5 @@
-import { firstDrillPort, hasUsualAddress } from "../data-dir/drill.js";
+import { drillOf, firstDrillPort, hasDrill, hasUsualAddress } from "../data-dir/drill.js";
+import { readRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/node-record.js";
 import { tryAddress } from "../net/try-addresses.js";
 import { ownAddresses } from "../peer/own-addresses.js";
@@ -10,7 +11,7 @@ const TRIES = 20;
 
 /** Returns a free port at which production's clients expect no member (R40). */
 export async function chooseDrillPort(
-  { drillPort, options }: Sources,
+  { drillPort, options }: Pick<Sources, "drillPort" | "options">,
   { members }: NodeRecord,
 ): Promise<number> {
   const listed = members.flatMap(({ client, peer }) => [parseHostPort(client ?? ""), parseHostPort(peer)]);
@@ -33,4 +34,11 @@ export async function chooseDrillPort(
     throw refusal("left out, because the settings already name a new client address");
   if (!(await isFree(drillPort))) throw refusal("a free port that no member uses");
   return drillPort;
+}
+
+/** A drill that 0.9.0 has begun has recorded no port, so it takes a free one at each start. */
+export async function unrecordedDrillPort(options: Sources["options"]): Promise<number | undefined> {
+  const { dataDir } = options;
+  if (!hasDrill(dataDir) || readRecord(drillOf(dataDir)).drillPort !== undefined) return undefined;
+  return chooseDrillPort({ options }, readRecord(dataDir));
 }
