@@ -8,6 +8,5 @@ export type { Fault, Nemesis, Scene, StruckFault } from "./nemesis.js";
 export { Network } from "./network.js";
 export type { PeerTls } from "./network.js";
 export { LOOK_EVERY_MS, Pauses, at } from "./pauses.js";
-export { playFaults } from "./play.js";
 export { planFaults, planRound } from "./schedule.js";
 export type { PlannedFault } from "./schedule.js";

@@ -10,13 +10,13 @@ import type { Context } from "../base/context.js";
 import { ENDING_SIGNALS, IGNORES_HANGUP, USER_SIGNALS } from "../base/ending-signals.js";
 import { nohupPath } from "../base/nohup.js";
 import { Guard } from "./guard.js";
-import { BACKGROUND_INPUT, inputOf, processRow, programOf } from "./process-table.js";
-import type { ProcessRow } from "./process-table.js";
+import { BACKGROUND_INPUT, inputOf, processRow, programOf } from "../base/process-table.js";
+import type { ProcessRow } from "../base/process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
-import { HURRY, Work } from "./work.js";
-import type { WorkPlan } from "./work.js";
+import { HURRY, Job } from "./job.js";
+import type { JobPlan } from "./job.js";
 
 /** The exit codes that shells use for a missing command and for a command that cannot be executed. */
 const NOT_FOUND = 127;
@@ -72,10 +72,10 @@ function processesText(rows: readonly ProcessRow[]): string {
 }
 
 /**
- * One run of a user's command, without a shell. The processes of its job are the "work" (see work.ts). They get
+ * One run of a user's command, without a shell. Its processes are the "job" (see job.ts). They get
  * the signals that this process receives, and a guard process stops them if this process dies (see guard-main.ts).
  *
- * The run ends as soon as all of the work has exited. Until then it passes through these phases:
+ * The run ends as soon as all of the job has exited. Until then it passes through these phases:
  * 1. Running.
  * 2. Terminating (`#sentSigterm`), after `terminate` or a forwarded SIGTERM. `#killTimer` counts the grace period.
  * 3. Killing (`#sentSigkill`), once the grace period is over.
@@ -87,9 +87,9 @@ export class Child {
   readonly #args: readonly string[];
   readonly #context: Context;
   readonly #options: ChildOptions;
-  /** The guard and the work are null before the command is spawned, and after the run. */
+  /** The guard and the job are null before the command is spawned, and after the run. */
   #guard: Guard | null = null;
-  #work: Work | null = null;
+  #job: Job | null = null;
   #process: ChildProcess | null = null;
   #service: Service | null = null;
   #guardDeadlineMs: number | null = null;
@@ -118,7 +118,7 @@ export class Child {
   }
 
   /**
-   * Spawns the command before it returns, and resolves once all of the work has exited. The result is the command's
+   * Spawns the command before it returns, and resolves once all of the job has exited. The result is the command's
    * exit code, or 128 plus the number of the signal that killed it.
    */
   async run(): Promise<number> {
@@ -148,7 +148,7 @@ export class Child {
       this.#skipPreparation.abort();
       this.#guard.close();
       this.#guard = null;
-      this.#work = null;
+      this.#job = null;
       this.#service = null;
       probe.close();
       for (const signal of FORWARDED_SIGNALS) process.off(signal, onSignal);
@@ -156,10 +156,10 @@ export class Child {
     }
   }
 
-  /** Sends SIGTERM to the work, and SIGKILL after the grace period. A service that is stopping gets no second one. */
+  /** Sends SIGTERM to the job, and SIGKILL after the grace period. A service that is stopping gets no second one. */
   terminate(): void {
     if (this.#service !== null && this.#sentSigterm) return;
-    (this.#service ?? this.#work)?.signal("SIGTERM");
+    (this.#service ?? this.#job)?.signal("SIGTERM");
     this.#onSigtermSent();
   }
 
@@ -169,30 +169,30 @@ export class Child {
 
   /** Resumes all but the chosen one of the processes that have no children. Returns false if there are no others. */
   resumeAllBut(choose: (pids: readonly number[]) => number): boolean {
-    const rows = this.#work?.list() ?? [];
+    const rows = this.#job?.list() ?? [];
     const leaves = rows.flatMap(({ pid }) => (rows.some(({ parent }) => parent === pid) ? [] : pid));
     if (rows.length < 2) return false;
     const chosen = choose(leaves);
-    for (const { pid } of rows) if (pid !== chosen) this.#work?.send(pid, "SIGCONT");
+    for (const { pid } of rows) if (pid !== chosen) this.#job?.send(pid, "SIGCONT");
     return true;
   }
 
-  /** The guard knows of a pause for as long as it lasts, so the work is resumed even if this process is killed. */
+  /** The guard knows of a pause for as long as it lasts, so the job is resumed even if this process is killed. */
   setPaused(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return;
-    if (!isPaused) this.#work?.signal("SIGCONT");
+    if (!isPaused) this.#job?.signal("SIGCONT");
     this.#isPaused = isPaused;
     this.#instructGuard();
-    if (isPaused) this.#work?.signal("SIGSTOP");
+    if (isPaused) this.#job?.signal("SIGSTOP");
   }
 
   /** Lets neither this service nor one under a nested raftkv drain before its SIGTERM. */
   hurry(): void {
     this.#skipPreparation.abort();
-    this.#work?.hurry();
+    this.#job?.hurry();
   }
 
-  /** Has the guard stop the work at the `machineMs()` time `untilMs`, unless a later call moves that deadline. */
+  /** Has the guard stop the job at the `machineMs()` time `untilMs`, unless a later call moves that deadline. */
   guardUntil(untilMs: number): void {
     this.#guardDeadlineMs = untilMs;
     this.#instructGuard();
@@ -225,9 +225,9 @@ export class Child {
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
     const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
-    const work = new Work(identity, (line) => this.#say(line));
-    this.#work = work;
-    if (plan.isService) this.#service = new Service(work, this.#options.graceMs);
+    const job = new Job(identity, (line) => this.#say(line));
+    this.#job = job;
+    if (plan.isService) this.#service = new Service(job, this.#options.graceMs);
     this.#instructGuard();
     this.#process = child;
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
@@ -239,7 +239,7 @@ export class Child {
     const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
     if (this.#options.isLeavingLeftovers !== true || this.#hasHadSigterm || this.#mayBeEnding)
-      await this.#waitForLeftovers(work);
+      await this.#waitForLeftovers(job);
     // Node.js reports the code 0 for a signal that it has no name for, which is a real-time one.
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
@@ -262,9 +262,9 @@ export class Child {
     const isReload = signal === "SIGHUP" && (IGNORES_HANGUP || this.#service !== null);
     this.#mayBeEnding ||= !isUserSignal && !isReload && signal !== "SIGTERM";
     this.#options.onSignal?.(signal);
-    // The group of a job with a session of its own gets the signal before any scan (see `Work.signal`).
-    const isShared = this.#work?.identity.sharedSession !== null;
-    if (!isUserSignal && !isReload && (isShared || this.#service !== null)) this.#work?.hold();
+    // The group of a job with a session of its own gets the signal before any scan (see `Job.signal`).
+    const isShared = this.#job?.identity.sharedSession !== null;
+    if (!isUserSignal && !isReload && (isShared || this.#service !== null)) this.#job?.hold();
     this.#instructGuard();
     // A second SIGTERM cuts the preparation short, and takes the place of the first.
     const preparation = signal === "SIGTERM" && !this.#hasHadSigterm ? this.#prepareStop() : null;
@@ -277,14 +277,14 @@ export class Child {
       await preparation;
       if (this.#sentSigterm && this.#service !== null) return;
     }
-    const work = this.#work;
-    if (work === null) return;
+    const job = this.#job;
+    if (job === null) return;
     const group = hasReached && isShared ? (processRow(process.pid)?.group ?? null) : null;
     const hasSignal: HasSignal = (row) => hasReached && (!isShared || row.group === group);
     if (this.#service !== null) this.#service.signal(signal, hasSignal);
     else if (isUserSignal && !hasReached) this.#process?.kill(signal);
-    else if (!isUserSignal && (isShared || !hasReached)) work.signal(signal, group);
-    else if (!isUserSignal) work.hold();
+    else if (!isUserSignal && (isShared || !hasReached)) job.signal(signal, group);
+    else if (!isUserSignal) job.hold();
     if (signal === "SIGTERM") this.#onSigtermSent();
     if (signal === "SIGINT") this.#onInterrupted();
   }
@@ -303,7 +303,7 @@ export class Child {
   }
 
   #onSigtermSent(): void {
-    if (this.#work === null) return;
+    if (this.#job === null) return;
     this.#sentSigterm = true;
     this.#skipPreparation.abort();
     void this.#prepareStop();
@@ -316,49 +316,49 @@ export class Child {
   }
 
   #killAfterGrace(): void {
-    if (this.#work === null) return;
+    if (this.#job === null) return;
     this.#killTimer ??= setTimeout(() => {
       const warning = `warning: ${this.program} has not stopped within --grace; sending`;
       const hasSentSigterm = this.#service?.continueStop(true) === true;
       if (hasSentSigterm) this.#say(`${warning} SIGTERM to its children`);
-      if (hasSentSigterm || this.#work?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
+      if (hasSentSigterm || this.#job?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
       this.#sentSigkill = true;
-      this.#work?.signal("SIGKILL");
-      this.#say(`${warning} SIGKILL to ${processesText(this.#work?.processes ?? [])}`);
+      this.#job?.signal("SIGKILL");
+      this.#say(`${warning} SIGKILL to ${processesText(this.#job?.processes ?? [])}`);
     }, this.#options.graceMs);
   }
 
   /** Waits for the command's leftover processes. They are killed only after a signal or `terminate`. */
-  async #waitForLeftovers(work: Work): Promise<void> {
+  async #waitForLeftovers(job: Job): Promise<void> {
     let nextNoticeMs = performance.now() + FIRST_NOTICE_MS;
     let reportedPids: string | null = null;
-    while (!work.isOver()) {
+    while (!job.isOver()) {
       if (this.#mayBeEnding && this.#service === null) this.#killAfterGrace();
       // SIGKILL is repeated to catch processes that were forked while the others were being killed.
-      if (this.#sentSigkill) work.signal("SIGKILL");
-      const isDue = performance.now() >= nextNoticeMs && !work.marks.isAsking;
-      if (isDue && reportedPids !== work.pids.join()) {
+      if (this.#sentSigkill) job.signal("SIGKILL");
+      const isDue = performance.now() >= nextNoticeMs && !job.marks.isAsking;
+      if (isDue && reportedPids !== job.pids.join()) {
         // The last scan may date from the signal.
-        work.list();
-        if (work.isOver() || work.marks.isAsking) continue;
+        job.list();
+        if (job.isOver() || job.marks.isAsking) continue;
         const wasSignalled = this.#sentSigterm || this.#mayBeEnding;
         const hint = reportedPids === null && !wasSignalled ? (this.#options.leftoversHint ?? "") : "";
-        const list = processesText(work.processes) + hint;
+        const list = processesText(job.processes) + hint;
         this.#say(`${this.program} has ended; waiting for the processes that it started: ${list}`);
-        reportedPids = work.pids.join();
+        reportedPids = job.pids.join();
         nextNoticeMs = performance.now() + NEXT_NOTICE_MS;
       }
       await sleep(POLL_MS);
     }
   }
 
-  #instructGuard(work: WorkPlan | undefined = this.#work?.identity): void {
-    if (work === undefined) return;
+  #instructGuard(job: JobPlan | undefined = this.#job?.identity): void {
+    if (job === undefined) return;
     const { graceMs } = this.#options;
-    const held = this.#work?.held ?? [];
+    const held = this.#job?.held ?? [];
     const untilMs = this.#guardDeadlineMs;
     this.#guard?.send({
-      work,
+      work: job,
       held,
       untilMs,
       graceMs,

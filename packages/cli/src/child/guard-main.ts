@@ -1,7 +1,7 @@
-// The guard process stops the "work", the command that raftkv runs, if raftkv can no longer look after it. raftkv sends
+// The guard process stops the "job", the command that raftkv runs, if raftkv can no longer look after it. raftkv sends
 // "orders" to the guard's standard input, and while it holds a lock, each of them has a new deadline. The guard acts
 // when that input closes (raftkv has died) or the last deadline passes (raftkv has stalled). Normally raftkv kills the
-// guard when the work is done.
+// guard when the job is done.
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -9,10 +9,10 @@ import { ENDING_SIGNALS, USER_SIGNALS } from "../base/ending-signals.js";
 import { GUARD_VARIABLE, MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
 import { Marks } from "./marks.js";
-import { processRow, processTable } from "./process-table.js";
+import { processRow, processTable } from "../base/process-table.js";
 import { Service } from "./service.js";
-import { GUARD_NAME, HURRY, Work } from "./work.js";
-import type { WorkIdentity, WorkPlan } from "./work.js";
+import { GUARD_NAME, HURRY, Job } from "./job.js";
+import type { JobIdentity, JobPlan } from "./job.js";
 
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
@@ -25,7 +25,7 @@ process.title =
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };
 
 // Termination signals are ignored. A service manager may signal all processes of a service and then kill raftkv, and
-// the guard must still be there to stop the work.
+// the guard must still be there to stop the job.
 for (const signal of [...ENDING_SIGNALS, ...USER_SIGNALS]) process.on(signal, () => undefined);
 /** A raftkv further out, whose own grace period is over, ends this one too. */
 const outer = { isKilling: false };
@@ -50,7 +50,7 @@ async function pause(ms: number): Promise<void> {
 async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
-    // Once raftkv has sent SIGTERM, it is stopping the work itself, so the guard ignores the deadline.
+    // Once raftkv has sent SIGTERM, it is stopping the job itself, so the guard ignores the deadline.
     if (order !== null && !order.sentSigterm && machineMs() >= (order.untilMs ?? Infinity)) break;
     await pause(POLL_MS);
   }
@@ -58,7 +58,7 @@ async function waitUntilAbandoned(): Promise<GuardOrder | null> {
 }
 
 /** Finds the command if raftkv has died or stalled before it could send the pid. It is the oldest process that has the mark. */
-async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
+async function findByMark(plan: JobPlan): Promise<JobIdentity | null> {
   const since = Number(processRow(process.pid)?.started);
   const candidates = processTable()
     .filter((row) => row.session === (plan.sharedSession ?? row.pid) && Number(row.started) >= since)
@@ -70,25 +70,25 @@ async function findByMark(plan: WorkPlan): Promise<WorkIdentity | null> {
 }
 
 async function killAfterGrace(
-  work: Work,
+  job: Job,
   service: Service | null,
   untilMs: number,
   graceMs: number,
 ): Promise<void> {
   let graceEndMs = machineMs() + graceMs;
-  while (!work.isOver()) {
+  while (!job.isOver()) {
     const isLate = machineMs() >= graceEndMs;
-    if (service?.continueStop(isLate) === true || (isLate && work.grantsSecondGrace()))
+    if (service?.continueStop(isLate) === true || (isLate && job.grantsSecondGrace()))
       graceEndMs = machineMs() + graceMs;
-    // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
+    // If raftkv is gone, the grace period is cut short, so that the job stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
-    if (outer.isKilling || machineMs() >= killAtMs) work.signal("SIGKILL");
+    if (outer.isKilling || machineMs() >= killAtMs) job.signal("SIGKILL");
     await pause(POLL_MS);
   }
 }
 
 async function guard(): Promise<void> {
-  let work: Work | null = null;
+  let job: Job | null = null;
   let wasStopped = false;
   for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
     // A raftkv that dies during the search may have started the command after the search began.
@@ -100,32 +100,32 @@ async function guard(): Promise<void> {
       await pause(POLL_STOPPED_MS);
       continue;
     }
-    work ??= new Work(identity, say);
-    work.held = order.held;
-    if (work.isOver()) return;
+    job ??= new Job(identity, say);
+    job.held = order.held;
+    if (job.isOver()) return;
     // On a terminal only orphans may be left, and their marks are still being read.
-    if (work.pids.length === 0 && !work.isHidden) {
+    if (job.pids.length === 0 && !job.isHidden) {
       await pause(POLL_MS);
       continue;
     }
-    // Ctrl-Z pauses both raftkv and the work. Paused work is harmless, so the guard waits. When the work resumes, the
-    // guard waits once more, to give raftkv time to notice the lost lock and stop the work itself.
-    const isStopped = work.isStopped();
+    // Ctrl-Z pauses both raftkv and the job. A paused job is harmless, so the guard waits. When the job resumes, the
+    // guard waits once more, to give raftkv time to notice the lost lock and stop the job itself.
+    const isStopped = job.isStopped();
     const mayWait = isStopped || wasStopped;
     wasStopped = isStopped;
     if (!holder.isGone && mayWait) {
       await pause(POLL_STOPPED_MS);
       continue;
     }
-    const service = identity.isService === true ? new Service(work, order.graceMs) : null;
-    if (!order.sentSigterm) (service ?? work).signal("SIGTERM");
+    const service = identity.isService === true ? new Service(job, order.graceMs) : null;
+    if (!order.sentSigterm) (service ?? job).signal("SIGTERM");
     else service?.signal("SIGTERM", ({ pid }) => pid === identity.pid);
-    if (order.isPaused === true) work.signal("SIGCONT");
-    if (order.untilMs !== null) work.hurry();
+    if (order.isPaused === true) job.signal("SIGCONT");
+    if (order.untilMs !== null) job.hurry();
     const what = holder.isGone ? "has exited" : "is stalled";
     if (order.untilMs === null) say("raftkv has exited: stopping its command");
     else say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
-    return killAfterGrace(work, service, order.untilMs ?? Infinity, order.graceMs);
+    return killAfterGrace(job, service, order.untilMs ?? Infinity, order.graceMs);
   }
 }
 

@@ -1,18 +1,19 @@
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { processRow } from "./process-table.js";
-import type { ProcessId } from "./process-table.js";
-import type { WorkIdentity, WorkPlan } from "./work.js";
+import { processRow } from "../base/process-table.js";
+import type { ProcessId } from "../base/process-table.js";
+import type { JobIdentity, JobPlan } from "./job.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
 export interface GuardOrder {
   /**
    * The command to guard. The first order is sent before the command starts, so that the guard can search for it.
-   * That order carries a `WorkPlan`, which has no pid.
+   * That order carries a `JobPlan`, which has no pid.
    */
-  readonly work: WorkPlan | WorkIdentity;
-  /** See `Work.held`. */
+  // The name is fixed, because a raftkv that was upgraded while it waited starts the newer guard.
+  readonly work: JobPlan | JobIdentity;
+  /** See `Job.held`. */
   readonly held: readonly ProcessId[];
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. Only a lock sets one. */
   readonly untilMs: number | null;

@@ -1,8 +1,8 @@
 // A process that has lost its parent is recognized by a mark, which is a variable in its environment. Reading the
 // environment of a process blocks while that process hangs, as on a dead network mount. So `grep` reads it for us.
 import { spawn } from "node:child_process";
-import { idOf } from "./process-table.js";
-import type { ProcessRow } from "./process-table.js";
+import { idOf } from "../base/process-table.js";
+import type { ProcessRow } from "../base/process-table.js";
 
 /**
  * Prints the files that match `$0`, and then an empty line. One `grep` reads them all. If that takes a second, each

@@ -1,6 +1,6 @@
-import { catchesSigterm, idOf, isForeground, isShell, stackPointerOf } from "./process-table.js";
-import type { ProcessRow } from "./process-table.js";
-import type { Work } from "./work.js";
+import { catchesSigterm, idOf, isForeground, isShell, stackPointerOf } from "../base/process-table.js";
+import type { ProcessRow } from "../base/process-table.js";
+import type { Job } from "./job.js";
 
 /** Tells whether a process has a signal already, because the sender did not address raftkv alone. */
 export type HasSignal = (row: ProcessRow) => boolean;
@@ -10,7 +10,7 @@ export type HasSignal = (row: ProcessRow) => boolean;
  * to its main process. Once that has exited, the processes that it has left without a parent take its place.
  */
 export class Service {
-  readonly #work: Work;
+  readonly #job: Job;
   readonly #graceMs: number;
   /** The processes that have had SIGTERM. A second one makes many programs drop their requests. */
   readonly #terminated = new Set<string>();
@@ -25,30 +25,30 @@ export class Service {
   #foreground: ReadonlyMap<string, string> = new Map();
   #halfTimeMs = Infinity;
 
-  constructor(work: Work, graceMs: number) {
+  constructor(job: Job, graceMs: number) {
     this.#graceMs = graceMs;
-    this.#work = work;
+    this.#job = job;
   }
 
   /** Passes a signal on. SIGTERM also begins the stop, which `continueStop` carries on. */
   signal(signal: NodeJS.Signals, hasSignal: HasSignal = () => false): void {
-    const rows = signal === "SIGTERM" ? this.#work.hold() : this.#work.list();
+    const rows = signal === "SIGTERM" ? this.#job.hold() : this.#job.list();
     if (signal === "SIGTERM") {
       this.#beginStop(rows);
       for (const row of rows) if (hasSignal(row) || this.#isHead(row, rows)) this.#terminated.add(idOf(row));
     }
     // A hidden main process cannot be told from the others.
-    if (this.#work.isHidden) return this.#work.signal(signal);
+    if (this.#job.isHidden) return this.#job.signal(signal);
     const targets = new Set(rows.filter((row) => this.#isHead(row, rows)));
     // A shell that gets SIGINT waits for its command, which it expects to have had the same Ctrl-C.
     for (const { pid } of signal === "SIGINT" ? targets : [])
       if (isShell(pid)) for (const row of rows) if (row.parent === pid) targets.add(row);
-    for (const row of targets) if (!hasSignal(row)) this.#work.send(row.pid, signal);
+    for (const row of targets) if (!hasSignal(row)) this.#job.send(row.pid, signal);
   }
 
   /** Begins the stop of orphans that have just had another signal, and gives that one time to work. */
   stopLater(): void {
-    this.#beginStop(this.#work.list());
+    this.#beginStop(this.#job.list());
     this.#spared = this.#catching;
   }
 
@@ -67,8 +67,8 @@ export class Service {
     let wasHeldUp = false;
     const isHalfOver = performance.now() >= this.#halfTimeMs;
     // A raftkv that has lost its lock grants no second grace period.
-    const isLate = isGraceOver || (isHalfOver && this.#work.isHurried);
-    const rows = this.#work.list();
+    const isLate = isGraceOver || (isHalfOver && this.#job.isHurried);
+    const rows = this.#job.list();
     const isHeldUp = (row: ProcessRow): boolean =>
       (isLate || (isHalfOver && this.#foreground.get(idOf(row)) === stackPointerOf(row.parent))) &&
       this.#present?.has(idOf(row)) === true &&
@@ -80,7 +80,7 @@ export class Service {
       this.#terminated.add(idOf(row));
       // A process that has given up its handler is stopping already, and would die of another signal.
       if (this.#catching.has(idOf(row)) && !catchesSigterm(row.pid)) continue;
-      this.#work.send(row.pid, "SIGTERM");
+      this.#job.send(row.pid, "SIGTERM");
       wasHeldUp ||= (isLate || !this.#isHead(row, rows)) && this.#present.has(idOf(row));
     }
     return wasHeldUp;
@@ -94,11 +94,11 @@ export class Service {
       rows.filter(isForeground).map((row) => [idOf(row), stackPointerOf(row.parent)]),
     );
     this.#halfTimeMs = performance.now() + this.#graceMs / 2;
-    this.#mainIsShell = rows.some(({ pid }) => pid === this.#work.identity.pid && isShell(pid));
+    this.#mainIsShell = rows.some(({ pid }) => pid === this.#job.identity.pid && isShell(pid));
   }
 
   #isHead(row: ProcessRow, rows: readonly ProcessRow[]): boolean {
-    const main = this.#work.identity.pid;
+    const main = this.#job.identity.pid;
     return row.pid === main || !rows.some(({ pid }) => pid === main || pid === row.parent);
   }
 }

@@ -2,17 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-
-/** Checks whether a process with this pid exists, regardless of its owner. */
-export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    // EPERM means that the process exists but belongs to another user.
-    return (error as NodeJS.ErrnoException).code === "EPERM";
-  }
-}
+import { exists, rowFromProc } from "../base/process-table.js";
 
 /** Returns the command line of a process, or null if the process does not exist or is a zombie. */
 export function commandLineOf(pid: number): string | null {
@@ -31,22 +21,6 @@ function fromPs(pid: number, field: string, env = process.env): string | null {
     return text === "" ? null : text;
   } catch {
     return null;
-  }
-}
-
-/**
- * Checks whether all threads of an exiting process have finished. The kernel clears the command line first and closes
- * the sockets last, so a process without a command line may still hold a port.
- */
-function hasEnded(pid: number): boolean {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The process name, in parentheses, may contain any character, so the fields are counted from the last parenthesis.
-    // `fields[0]` is the state, and `fields[17]` is the thread count.
-    const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-    return (fields[0] === "Z" || fields[0] === "X") && Number(fields[17]) <= 1;
-  } catch {
-    return true;
   }
 }
 
@@ -76,9 +50,10 @@ export function identityOf(pid: number | null, directory: string): string | unde
 
 /** Pids are reused, so a node counts only if its command line names `dataDir`, or if it has the recorded identity. */
 export function nodeProcessState(pid: number, dataDir: string, identity?: string): NodeProcessState {
-  if (!isAlive(pid)) return "gone";
+  if (!exists(pid)) return "gone";
   const commandLine = commandLineOf(pid);
-  if (commandLine === null) return hasEnded(pid) ? "gone" : "ending";
+  // The kernel clears the command line first and closes the sockets last.
+  if (commandLine === null) return (rowFromProc(pid)?.state ?? "ended") === "ended" ? "gone" : "ending";
   if (` ${commandLine} `.includes(` node start --data-dir ${dataDir} `)) return "running";
   if (identity === undefined || !commandLine.includes(" node start --data-dir ")) return "gone";
   return identity === identityOf(pid, dirname(dataDir)) ? "running" : "gone";

@@ -15,7 +15,8 @@ import {
 import { withClusterLock } from "../../dist/cluster-dir/lock.js";
 import { findFreePorts, listenFault, portHolder, requireFreePorts } from "../../dist/cluster/ports.js";
 import { isWiped } from "../../dist/cluster/spawn.js";
-import { isAlive, nodeProcessState } from "../../dist/cluster-dir/process.js";
+import { exists as isAlive } from "../../dist/base/process-table.js";
+import { nodeProcessState } from "../../dist/cluster-dir/process.js";
 import { nextSteps } from "../../dist/commands/cluster/start.js";
 import { CliError } from "../../dist/base/errors.js";
 import { raftkv } from "../support/captured.js";

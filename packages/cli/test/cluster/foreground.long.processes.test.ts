@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { isAlive } from "../../dist/cluster-dir/process.js";
+import { exists as isAlive } from "../../dist/base/process-table.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";

@@ -12,7 +12,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, closeWithTest, standIn } from "@raftkv/kit";
 import { patchedEnv } from "@raftkv/kit/harness/patches";
 import { PATIENTLY } from "../support/captured.js";
-import { processRow, tableFromPs } from "../../dist/child/process-table.js";
+import { processRow, tableFromPs } from "../../dist/base/process-table.js";
 import { runHolding } from "../../dist/lock/run-holding.js";
 import { Guard } from "../../dist/child/guard.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";

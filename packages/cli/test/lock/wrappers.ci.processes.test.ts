@@ -11,7 +11,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { processRow, processTable } from "../../dist/child/process-table.js";
+import { processRow, processTable } from "../../dist/base/process-table.js";
 import { probeReady } from "../../dist/connect/probe.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";

@@ -6,7 +6,7 @@ import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { PATIENTLY } from "../support/captured.js";
-import { processRow } from "../../dist/child/process-table.js";
+import { processRow } from "../../dist/base/process-table.js";
 import { Program, RAFTKV } from "./running.js";
 
 const CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"];

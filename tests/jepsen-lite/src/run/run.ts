@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { playFaults, LOOK_EVERY_MS, Pauses, at } from "@raftkv/cli/internal/chaos";
+import { LOOK_EVERY_MS, Pauses, at } from "@raftkv/cli/internal/chaos";
 import type { StruckFault } from "@raftkv/cli/internal/chaos";
 import { Random, until } from "@raftkv/kit";
 import type { ReportFault } from "../report/run-report.js";
@@ -25,6 +25,7 @@ import { CHURN, syncMode } from "./options.js";
 import type { RunArguments } from "./options.js";
 import { GRACE_MS } from "./verdict/refusals.js";
 import type { Trouble } from "./verdict/refusals.js";
+import { playFaults } from "./faults/play.js";
 import { planRun } from "./faults/schedule.js";
 import { Standstills } from "./verdict/standstills.js";
 import type { Standstill } from "./verdict/standstills.js";

@@ -1,6 +1,7 @@
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { chunksOf } from "../../input/json-lines.js";
+import { hasPrefix } from "../../input/key-arguments.js";
 
 const LF = 10;
 const CR = 13;
@@ -58,7 +59,7 @@ async function* withoutMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
     }
     head = Buffer.concat([head, chunk]);
     // Wait for more input only while `head` could still become a byte-order mark, so a short first line is not delayed.
-    if (MARKS.some(({ bytes }) => bytes.length > head.length && startsWith(bytes, head))) continue;
+    if (MARKS.some(({ bytes }) => bytes.length > head.length && hasPrefix(bytes, head))) continue;
     convert = converterFor(head);
     yield convert(head, false);
   }
@@ -68,7 +69,7 @@ async function* withoutMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
 type Convert = (chunk: Buffer, isLast: boolean) => Buffer;
 
 function converterFor(head: Buffer): Convert {
-  const mark = MARKS.find(({ bytes }) => startsWith(head, bytes));
+  const mark = MARKS.find(({ bytes }) => hasPrefix(head, bytes));
   if (mark === undefined) return (chunk) => chunk;
   if (mark.encoding === "utf-8")
     return (chunk) => (chunk === head ? chunk.subarray(mark.bytes.length) : chunk);
@@ -85,8 +86,4 @@ function converterFor(head: Buffer): Convert {
       );
     }
   };
-}
-
-function startsWith(bytes: Buffer, start: Buffer): boolean {
-  return bytes.subarray(0, start.length).equals(start);
 }

@@ -2,7 +2,7 @@ import { assert } from "chai";
 import { once } from "node:events";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { playFaults } from "@raftkv/cli/internal/chaos";
+import { playFaults } from "./play.js";
 import { Random } from "@raftkv/kit";
 import type { Testbed } from "../testbed/testbed.js";
 import { untilOver } from "../nemeses/nemesis.js";

@@ -1,5 +1,5 @@
 // The rule: the job is the command's session, and what a living `su`, `runuser` or `sudo` runs for it. Any other
-// process that starts a session is a daemon, which is neither signalled nor waited for. The code calls the job "work".
+// process that starts a session is a daemon, which is neither signalled nor waited for.
 //
 // - On a terminal the command shares its caller's session. Its part of that session is its descendants, and the orphans
 //   that have its mark (see marks.ts).
@@ -11,20 +11,28 @@
 // The processes are looked up only for a signal, and after the command has exited. Of a process outside the job, this
 // file reads only its row in the process table, because its other files block whenever it hangs (C24).
 import { Marks } from "./marks.js";
-import { exists, hasSession, idOf, processRow, processTable, stateNow, rowsOfPid } from "./process-table.js";
-import type { ProcessId, ProcessRow } from "./process-table.js";
+import {
+  exists,
+  hasSession,
+  idOf,
+  processRow,
+  processTable,
+  stateNow,
+  rowsOfPid,
+} from "../base/process-table.js";
+import type { ProcessId, ProcessRow } from "../base/process-table.js";
 
 const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
 /** A guard's process name is this, the session of its raftkv, and an "s" for a service. Linux keeps 15 characters. */
 export const GUARD_NAME = "guard:";
 /**
- * Passes between nested raftkv commands. It tells a guard to kill its work, and a raftkv to stop its service without
+ * Passes between nested raftkv commands. It tells a guard to kill its job, and a raftkv to stop its service without
  * draining. A process that does not listen for this signal ignores it.
  */
 export const HURRY = "SIGURG";
 
 /** Describes how to find the command's processes before its pid is known. It is sent to the guard as JSON. */
-export interface WorkPlan {
+export interface JobPlan {
   /** A unique `NAME=value` pair in the environment of the command and its descendants. */
   readonly mark: string;
   /** The caller's session id if the command stays in that session, or null if it gets its own session and group. */
@@ -35,10 +43,10 @@ export interface WorkPlan {
   readonly isService?: boolean;
 }
 
-export type WorkIdentity = WorkPlan & ProcessId;
+export type JobIdentity = JobPlan & ProcessId;
 
-export class Work {
-  readonly identity: WorkIdentity;
+export class Job {
+  readonly identity: JobIdentity;
   /** The leaders of the sessions that a stop has held. */
   held: readonly ProcessId[] = [];
   /** Whether the kernel knows the command or its group, and the process table does not show it. */
@@ -56,7 +64,7 @@ export class Work {
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
-  constructor(identity: WorkIdentity, say: (line: string) => void) {
+  constructor(identity: JobIdentity, say: (line: string) => void) {
     this.identity = identity;
     this.#say = say;
     this.marks = new Marks(identity.mark);
@@ -77,21 +85,21 @@ export class Work {
     return this.#found.filter(isAlive);
   }
 
-  /** Begins a stop: the present sessions stay in the work, whatever becomes of `su`. */
+  /** Begins a stop: the present sessions stay in the job, whatever becomes of `su`. */
   hold(): readonly ProcessRow[] {
     const rows = this.list();
     this.held = [...this.held, ...this.#found.filter((row) => isLeader(row) && !this.#keeps(row.session))];
     return rows;
   }
 
-  /** Tells the raftkv commands within the work that a lock is lost, so that their services have no time to drain. */
+  /** Tells the raftkv commands within the job that a lock is lost, so that their services have no time to drain. */
   hurry(): void {
     this.isHurried = true;
     for (const { pid } of this.list())
       if (this.#innerGuards.some(({ parent }) => parent === pid)) this.send(pid, HURRY);
   }
 
-  /** Grants a service within the work one more grace period, since its last SIGTERM may be due only now (service.ts). */
+  /** Grants a service within the job one more grace period, since its last SIGTERM may be due only now (service.ts). */
   grantsSecondGrace(): boolean {
     if (this.isHurried || this.#hasHadSecondGrace) return false;
     this.#hasHadSecondGrace = true;
@@ -117,7 +125,7 @@ export class Work {
   signal(signal: NodeJS.Signals, skipGroup: number | null = null): void {
     if (this.#isOver) return;
     const { pid } = this.identity;
-    // Reading /proc can hang, so the group is signalled first. In a shared session only the scan can tell the work.
+    // Reading /proc can hang, so the group is signalled first. In a shared session only the scan can tell the job.
     // `su` would not outlive SIGKILL until the scan, so the group is only paused until then.
     const hasGroup = this.#hasOwnSession && hasSession(this.identity, rowsOfPid(this.identity));
     if (hasGroup) this.send(-pid, signal === "SIGKILL" ? "SIGSTOP" : signal);
@@ -132,7 +140,7 @@ export class Work {
     if (signal === "SIGKILL") return this.#innerGuards.forEach((guard) => this.send(guard.pid, HURRY));
     this.marks.whenFound((orphans) => {
       this.hold();
-      sendTo(withTheirWork(orphans, this.#found).filter((row) => !isGuard(row)));
+      sendTo(withTheirJobs(orphans, this.#found).filter((row) => !isGuard(row)));
     });
   }
 
@@ -166,9 +174,9 @@ export class Work {
     const shared = table.filter(({ session }) => session === sharedSession);
     const kept = table.filter(({ session }) => this.#keeps(session));
     const command = table.filter((row) => idOf(row) === idOf(this.identity));
-    this.#found = withTheirWork([...command, ...shared.filter(isKnown), ...kept], table);
+    this.#found = withTheirJobs([...command, ...shared.filter(isKnown), ...kept], table);
 
-    // A guard belongs to the work through its raftkv, or else through the session in which that raftkv was.
+    // A guard belongs to the job through its raftkv, or else through the session in which that raftkv was.
     const pids = new Set(this.#found.map((row) => row.pid));
     const sessions = new Set(this.#found.map(({ session }) => session)).add(sharedSession ?? pid);
     const isOurs = (session: number): boolean => session !== sharedSession && sessions.has(session);
@@ -191,7 +199,7 @@ export class Work {
 }
 
 /** Applies the rule: adds children in the same session, the children of `su`, and the sessions that these lead. */
-function withTheirWork(rows: readonly ProcessRow[], table: readonly ProcessRow[]): ProcessRow[] {
+function withTheirJobs(rows: readonly ProcessRow[], table: readonly ProcessRow[]): ProcessRow[] {
   const found = new Map(rows.map((row) => [row.pid, row]));
   // Iterating over a Map also visits the entries that are added during the loop.
   for (const { name, pid, session } of found.values())

@@ -1,16 +1,16 @@
-// These tests drive `Work` and `Service` directly, on real processes, and so need neither a cluster nor a timer.
+// These tests drive `Job` and `Service` directly, on real processes, and so need neither a cluster nor a timer.
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { closeWithTest, skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
-import { processRow, programOf } from "../../dist/child/process-table.js";
+import { processRow, programOf } from "../../dist/base/process-table.js";
 import { Service } from "../../dist/child/service.js";
-import { Work } from "../../dist/child/work.js";
+import { Job } from "../../dist/child/job.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("the work of a command (C24)", () => {
+describe("the job of a command (C24)", () => {
   const below = temporaryDirectory();
   // A tag may hold characters that mean something to `grep`.
   const mark = `RAFTKV_LOCK_RUN=${randomUUID()},[a]`;
@@ -25,22 +25,22 @@ describe("the work of a command (C24)", () => {
     closeWithTest(run);
     return run;
   }
-  function workOf(pid: number, sharedSession: number | null = null): Work {
-    const work = new Work({ mark, sharedSession, pid, started: processRow(pid)?.started ?? null }, (line) =>
+  function jobOf(pid: number, sharedSession: number | null = null): Job {
+    const job = new Job({ mark, sharedSession, pid, started: processRow(pid)?.started ?? null }, (line) =>
       expect.fail(line),
     );
-    closeWithTest({ close: () => work.signal("SIGKILL") });
-    return work;
+    closeWithTest({ close: () => job.signal("SIGKILL") });
+    return job;
   }
   async function guardOf(session: number, kind = "s"): Promise<void> {
     const run = start(`printf guard:${session}${kind} >/proc/$$/comm; echo named; read line`);
     await run.printed(/named/);
   }
 
-  function stopping(pid: number): Work {
-    const work = workOf(pid);
-    work.hold();
-    return work;
+  function stopping(pid: number): Job {
+    const job = jobOf(pid);
+    job.hold();
+    return job;
   }
 
   it("kills what a `su` runs that no scan has seen, though `su` dies at once", async () => {
@@ -49,7 +49,7 @@ describe("the work of a command (C24)", () => {
       "printf su >/proc/$$/comm; setsid sh -c 'echo child=$$; exec sleep 300' & echo main=$$; wait";
     const run = start(script);
     const [child, main] = [await run.pid("child"), await run.pid("main")];
-    const work = workOf(main);
+    const job = jobOf(main);
     // The wait takes the place of a slow scan, or of a second processor.
     const kill = process.kill.bind(process);
     process.kill = (target, signal) => {
@@ -58,7 +58,7 @@ describe("the work of a command (C24)", () => {
       return true;
     };
     try {
-      work.signal("SIGKILL");
+      job.signal("SIGKILL");
     } finally {
       process.kill = kill;
     }
@@ -71,15 +71,12 @@ describe("the work of a command (C24)", () => {
     const run = start(
       `echo shell=$$; ${mark} sh -c '${command}' & (sleep 300 & echo stranger=$!); read line`,
     );
-    const [work, stranger] = [
-      workOf(await run.pid("main"), await run.pid("shell")),
-      await run.pid("stranger"),
-    ];
+    const [job, stranger] = [jobOf(await run.pid("main"), await run.pid("shell")), await run.pid("stranger")];
     const orphans = [...run.output.matchAll(/orphan=(\d+)/g)].map(([, pid]) => Number(pid));
     let spawns = 0;
     const count = (): void => void (spawns += 1);
     subscribe("child_process", count);
-    work.signal("SIGTERM");
+    job.signal("SIGTERM");
     unsubscribe("child_process", count);
     await run.until("the orphans end", () => !orphans.some(isRunning));
     expect([orphans.length, spawns, isRunning(stranger)]).to.deep.equal([100, 1, true]);
@@ -99,9 +96,9 @@ describe("the work of a command (C24)", () => {
     await guardOf(main, "");
     expect(stopping(main).grantsSecondGrace()).to.equal(false);
     await guardOf(main);
-    const [work, lost] = [stopping(main), stopping(main)];
+    const [job, lost] = [stopping(main), stopping(main)];
     lost.hurry();
-    expect([work, work, lost].map((one) => one.grantsSecondGrace())).to.deep.equal([true, false, false]);
+    expect([job, job, lost].map((one) => one.grantsSecondGrace())).to.deep.equal([true, false, false]);
   });
 
   for (const shell of ["sh", "bash"])
@@ -118,11 +115,11 @@ describe("the work of a command (C24)", () => {
         const waits = (): boolean =>
           programOf(x) === "sleep" && /\) S /.test(readFileSync(`/proc/${main}/stat`, "utf8"));
         await run.until("the shell waits", waits);
-        const work = workOf(main);
+        const job = jobOf(main);
         // Half of this grace period is over at once.
-        const service = new Service(work, 0);
+        const service = new Service(job, 0);
         service.signal("SIGTERM");
-        if (isLost) work.hurry();
+        if (isLost) job.hurry();
         await run.until("the shell waits again", waits);
         const sent = [service.continueStop(), service.continueStop(true)];
         expect(sent).to.deep.equal([expected === "half", expected === "all"]);
