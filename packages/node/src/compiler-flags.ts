@@ -1,5 +1,4 @@
-// Aggressive JIT compilation costs CPU time and pays off only under heavy load. A node therefore starts with cheap V8
-// settings, and switches permanently when it first sees a heavy load.
+// These flags make V8 optimize earlier. bench/README.md has what each of them gains.
 import { setFlagsFromString } from "node:v8";
 import { Periodic } from "./pace/periodic.js";
 
@@ -12,20 +11,14 @@ export interface CompilerFlags {
   readonly heavy: readonly string[];
 }
 
-/** A put runs through about a hundred small functions, so it benefits from higher inlining limits. */
-const INLINING = ["--max-inlined-bytecode-size-cumulative=4000", "--max-inlined-bytecode-size=1000"];
-
 /** V8 prints an error for an unknown flag, so each Node.js version gets only the flags that it supports. */
 export function compilerFlags(nodeVersion: string): CompilerFlags {
   const major = Number.parseInt(nodeVersion, 10);
-  // Node.js 20 has only the slow optimizing compiler. These flags start it earlier and turn off loop peeling.
-  if (major === 20)
-    return { light: [], heavy: [...INLINING, "--interrupt-budget=16000", "--no-turbo-loop-peeling"] };
+  // Node.js 20 has only the slow optimizing compiler, which pays off only under a heavy load.
+  if (major === 20) return { light: [], heavy: ["--interrupt-budget=16000"] };
   // Node.js 24 and 26 also have the Maglev compiler, which is cheap enough to use early, even under light load.
   const early = ["--invocation-count-for-maglev=50", "--minimum-invocations-after-ic-update=50"];
-  // On Node.js 26, more inlining costs time to compile and gains nothing afterwards.
-  if (major === 26) return { light: early, heavy: [] };
-  return { light: major === 24 ? early : [], heavy: INLINING };
+  return { light: major === 24 || major === 26 ? early : [], heavy: [] };
 }
 
 /** Applies the light flags now, and the heavy ones when `requestsServed` grows quickly. */
