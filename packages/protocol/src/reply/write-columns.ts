@@ -10,17 +10,12 @@ import { ENTRY_FIELDS } from "../op.js";
 import { COLUMNS } from "./key-value-columns.js";
 import type { KeyValueColumns } from "./key-value-columns.js";
 
-/** Entries are encoded in groups of this many. The values of a group are prefetched together. */
+/** Entries are encoded in groups of this many. A group that lies in one buffer takes the faster `writeRun`. */
 const GROUP_ENTRIES = 32;
-const CACHE_LINE_BYTES = 64;
-/** Only the start of a value is prefetched. The CPU prefetches the rest by itself during the copy. */
-const PREFETCHED_BYTES_MAX = 512;
 /** Byte strings up to this length are copied in a loop, which is faster than a native call. */
 const LOOP_BYTES_MAX = 40;
 /** `writeRun` is used only for entries up to this average size. For larger ones, a native copy is faster. */
 const RUN_ENTRY_BYTES_MAX = 512;
-/** `prefetch` stores its result here, because V8 would remove loads whose results are unused. */
-const PREFETCHED = new Int32Array(1);
 /** Buffer's `copy` method is cached, because the global `Buffer` is a getter that V8 would call on every access. */
 const { copy } = Buffer.prototype;
 
@@ -35,7 +30,6 @@ export function writeColumns(columns: KeyValueColumns, target: Buffer, from: num
     const end = Math.min(first + GROUP_ENTRIES, columns.length);
     const source = commonSource(columns, first, end);
     if (source === null) {
-      prefetch(columns, first, end);
       for (let entry = first; entry < end; entry += 1) at = writeEntry(columns, entry, target, view, at);
     } else at = writeRun(columns.numbers, first, end, viewOf(source), view, at);
   }
@@ -106,19 +100,6 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
   for (; next + 4 <= to; next += 4, at += 4) view.setInt32(at, source.getInt32(next, true), true);
   while (next < to) view.setUint8(at++, source.getUint8(next++));
   return at;
-}
-
-/** Reads each cache line of the values before the copy, so the cache misses overlap. This halves the copying time. */
-function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
-  let loadedBits = 0;
-  for (let entry = first; entry < end; entry += 1) {
-    const source = sources[2 * entry + 1] as Buffer;
-    const from = offsetAt(numbers, entry * COLUMNS + 2);
-    const to = Math.min(offsetAt(numbers, entry * COLUMNS + 3), from + PREFETCHED_BYTES_MAX);
-    for (let at = from; at < to; at += CACHE_LINE_BYTES) loadedBits |= source[at] as number;
-    if (to > from) loadedBits |= source[to - 1] as number;
-  }
-  PREFETCHED[0] = loadedBits;
 }
 
 function writeEntry(

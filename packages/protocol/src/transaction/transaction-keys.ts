@@ -1,5 +1,6 @@
 import { RequestFault } from "../request/request-fault.js";
 import type { Txn, TxnOp } from "../model.js";
+import { byteString } from "../wire/values.js";
 
 /** A put or a delete. Keys are Latin-1 strings, so they compare in byte order. */
 interface Write {
@@ -68,10 +69,12 @@ function writesOfOp(op: TxnOp): Write[] {
       return [];
     case "increment":
     case "put":
-      return [{ isPut: true, start: toText(op.key), end: null, operation: 0 }];
+      return [{ isPut: true, start: byteString(op.key), end: null, operation: 0 }];
     case "delete": {
       const { start, end } = op.range;
-      return [{ isPut: false, start: toText(start), end: end === null ? null : toText(end), operation: 0 }];
+      return [
+        { isPut: false, start: byteString(start), end: end === null ? null : byteString(end), operation: 0 },
+      ];
     }
     case "txn":
       // Only one of the two branches runs, so they cannot conflict. The caller gives all these writes the same
@@ -118,8 +121,4 @@ function endsAbove(deletion: Write | null, key: string): boolean {
 
 function reachesFurther(deletion: Write, other: Write | null): boolean {
   return other === null || (other.end !== null && endsAbove(deletion, other.end));
-}
-
-function toText(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }

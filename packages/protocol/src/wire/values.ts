@@ -68,3 +68,8 @@ export function list(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
   throw new ProtocolError(`${name} are ${describe(value)}: an array is expected`);
 }
+
+/** The result has one character for each byte, so it can be a `Map`'s key, and sorts as the bytes do. */
+export function byteString(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+}

@@ -1,4 +1,5 @@
 import { queueMicrotask } from "../timers.js";
+import { partitionPoint } from "../search.js";
 
 /** Called with null once the position is durable, or with an error if it never will be. */
 export type DurabilityCallback = (error: Error | null) => void;
@@ -80,14 +81,7 @@ export class DurabilityNotifier {
   }
 
   #firstAbove(seq: number): number {
-    let low = 0;
-    let high = this.#waiters.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#waiters[middle]?.seq ?? Infinity) <= seq) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#waiters.length, (at) => (this.#waiters[at]?.seq ?? Infinity) <= seq);
   }
 }
 

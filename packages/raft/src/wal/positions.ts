@@ -1,4 +1,5 @@
 import type { LogIndex } from "../core/types.js";
+import { partitionPoint } from "../search.js";
 
 /** The initial distance between marks (see `Positions`). A read skips at most about this much to reach an entry. */
 const STRIDE_BYTES_MIN = 64 * 1024;
@@ -37,14 +38,7 @@ export class Positions {
 
   /** Returns the entry index of the first mark within `bytesMax` of the end of the log, or null. */
   firstWithin(bytesMax: number, bytesToEnd: (mark: RecordLocation) => number): LogIndex | null {
-    let low = 0;
-    let high = this.#marks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const mark = this.#marks[middle];
-      if (mark !== undefined && bytesToEnd(mark) <= bytesMax) high = middle;
-      else low = middle + 1;
-    }
+    const low = partitionPoint(this.#marks.length, (at) => bytesToEnd(this.#marks[at] as Mark) > bytesMax);
     return this.#marks[low]?.index ?? null;
   }
 
@@ -77,13 +71,7 @@ export class Positions {
 
   /** Returns the marks needed to read the entries [from, to). The first mark is at or below `from`. */
   covering(from: LogIndex, to: LogIndex): Mark[] {
-    let low = 0;
-    let high = this.#marks.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.#marks[middle]?.index ?? Infinity) <= from) low = middle;
-      else high = middle - 1;
-    }
+    const low = partitionPoint(this.#marks.length - 1, (at) => (this.#marks[at + 1] as Mark).index <= from);
     let end = low;
     while ((this.#marks[end]?.index ?? Infinity) < to) end += 1;
     return this.#marks.slice(low, end);

@@ -8,6 +8,7 @@ import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
 import type { SmallState } from "./small-state.js";
+import { isCount } from "../tables/manifest.js";
 
 /**
  * The version of the storage format. Format 1 kept everything in one LevelDB, and format 2 moved the latest versions to
@@ -239,8 +240,4 @@ function isJsonFields(value: unknown): value is JsonFields {
     Array.isArray(fields["state"]) &&
     fields["state"].every((pair) => Array.isArray(pair) && typeof pair[0] === "string" && isCount(pair[1]))
   );
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }

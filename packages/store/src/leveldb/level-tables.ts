@@ -1,5 +1,6 @@
 // Learns from LevelDB's manifest which tables it has. Asking LevelDB for the list would block the event loop, for
 // seconds if the keys are long.
+import { partitionPoint } from "raft-ts/internal/search";
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { nextTurn } from "raft-ts/timers";
@@ -112,13 +113,8 @@ export function runsOf(manifest: LevelManifest): Runs {
 
 /** Returns the tables of a run whose ranges meet the span. */
 export function overlapping(run: readonly LevelTable[], { largest, smallest }: KeySpan): LevelTable[] {
-  let low = 0;
-  let high = run.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compare((run[middle] as LevelTable).largest, smallest) < 0) low = middle + 1;
-    else high = middle;
-  }
+  const low = partitionPoint(run.length, (at) => compare((run[at] as LevelTable).largest, smallest) < 0);
+  let high = low;
   while (high < run.length && compare((run[high] as LevelTable).smallest, largest) <= 0) high += 1;
   return run.slice(low, high);
 }

@@ -2,7 +2,6 @@ import { ChangeRef, LENGTHS_BYTES } from "../record/change-ref.js";
 import type { NextVersion, Predecessor } from "../record/predecessor.js";
 import { decodeRecord } from "../record/record.js";
 import { CHANGE_PREFIX_BYTES, writeChangePrefix } from "../record/record-keys.js";
-import { PREFETCHED } from "../bytes/prefetch.js";
 import type { Slab } from "../bytes/slab-pool.js";
 import { copyBytes } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
@@ -79,14 +78,6 @@ export class ChangeMemory {
     const slab = Math.floor(address / ADDRESSES_PER_SLAB);
     // Without `| 0`, V8 would hold all offsets as doubles, which would halve the speed of key comparisons.
     ref.read((this.#slabs[slab] as Slab).bytes, (address - slab * ADDRESSES_PER_SLAB) | 0);
-  }
-
-  /** Prefetches the start of a change, which usually includes its key and header, into the CPU cache. */
-  prefetch(address: number): void {
-    const slab = Math.floor(address / ADDRESSES_PER_SLAB);
-    const { bytes } = this.#slabs[slab] as Slab;
-    const at = (address - slab * ADDRESSES_PER_SLAB) | 0;
-    PREFETCHED[0] = (bytes[at] as number) | (bytes[Math.min(at + 60, bytes.length - 1)] as number);
   }
 
   /** Marks this memory as lent to a reader. Lent memory is never reused, so it stays valid after `drop`. */

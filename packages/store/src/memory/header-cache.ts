@@ -12,7 +12,6 @@ import type { Entry } from "./header-entry.js";
 import type { MutableValueRef, ValueRef } from "./key-value-list.js";
 import { DELETED, decodeRecord, markValueElsewhere, modRevisionOf } from "../record/record.js";
 import { markUnstamped } from "../record/stamp.js";
-import { PREFETCHED } from "../bytes/prefetch.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
@@ -184,22 +183,6 @@ export class HeaderCache {
       ring.copy(other.#ring, other.#offsetOf(to), at, at + entryBytes);
       other.#claimCell(this.#hashIn(cell), to);
       other.#adjustTotals(other.#offsetOf(to), 1);
-    }
-  }
-
-  prefetchBucket(hash: number): void {
-    if (this.#buckets === 0) return;
-    const first = this.#firstCell(hash);
-    PREFETCHED[0] = (this.#cells[first] as number) | (this.#cells[first + BUCKET_WORDS / 2] as number);
-  }
-
-  prefetchEntry(hash: number): void {
-    const first = this.#firstCell(hash);
-    for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
-      if (this.#hashIn(cell) !== hash) continue;
-      const at = this.#offsetOf(this.#positionIn(cell));
-      PREFETCHED[0] = (this.#ring[at] ?? 0) | (this.#ring[at + 2 * PREFIX_BYTES] ?? 0);
-      return;
     }
   }
 

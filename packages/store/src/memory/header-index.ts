@@ -73,16 +73,7 @@ export class HeaderIndex {
 
   /** Looks up the key in source[from, to). The members below describe that key until the next `set`. */
   find(source: Uint8Array, from: number, to: number): boolean {
-    return this.findHashed(source, from, to, this.hashOf(source, from, to));
-  }
-
-  /** Prefetches the memory that `findHashed` will read for the first `count` hashes. */
-  prefetch(hashes: Int32Array, count: number): void {
-    for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchBucket(hashes[i] as number);
-    for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchEntry(hashes[i] as number);
-  }
-
-  findHashed(source: Uint8Array, from: number, to: number, hash: number): boolean {
+    const hash = this.#hashOf(source, from, to);
     const part = this.#partOf(hash);
     this.#hash = hash;
     this.#currentPart = part;
@@ -199,7 +190,7 @@ export class HeaderIndex {
   }
 
   /** Computes a seeded FNV-1a hash, and then mixes its bits. */
-  hashOf(source: Uint8Array, from: number, to: number): number {
+  #hashOf(source: Uint8Array, from: number, to: number): number {
     let hash = this.#seed;
     for (let i = from; i < to; i++) hash = Math.imul(hash ^ (source[i] ?? 0), 0x01000193);
     hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);

@@ -1,5 +1,4 @@
 import type { KeyRef } from "./sort-by-key.js";
-import { PREFETCHED } from "../bytes/prefetch.js";
 import { copyBytes } from "../tables/entries.js";
 
 const SLAB_BYTES = 64 * 1024;
@@ -62,13 +61,6 @@ export class KeyList {
     this.#slabIndex = -1;
     this.#usedBytes = SLAB_BYTES + 1;
     this.#count = 0;
-  }
-
-  /** Loads the key into the CPU's cache. The byte is stored only so that V8 does not optimize the read away. */
-  prefetch(number: number): void {
-    const bounds = this.#bounds;
-    const bytes = this.#slabs[bounds[3 * number] as number] as Buffer;
-    PREFETCHED[0] = bytes[bounds[3 * number + 1] as number] ?? 0;
   }
 
   locate(number: number, ref: MutableKeyRef): void {

@@ -33,12 +33,7 @@ const COPIES_BYTES = 16 * 1024;
  */
 const COPIED_BYTES_MAX = 1_024;
 
-export interface KeyMetadata {
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly lease: number;
-}
+export type KeyMetadata = Pick<KeyValue, "createRevision" | "modRevision" | "version" | "lease">;
 
 /** A value, as a byte range of `source`. */
 export interface ValueRef {

@@ -12,8 +12,6 @@ import type { Memtable } from "./memtable.js";
 
 const OMITTED = Buffer.alloc(VARINT_BYTES_MAX);
 const FIRST_KEY = Buffer.alloc(0);
-/** Reading changes in key order jumps around in memory, so they are prefetched in groups of this size. */
-const AHEAD = 32;
 
 /** Produces the table entries for a memtable's latest versions, in key order. */
 export class LatestEntries implements EntrySource {
@@ -26,10 +24,6 @@ export class LatestEntries implements EntrySource {
   readonly #ascending: SlotCursor;
   readonly #inlineValueBytesMax: number;
   readonly #change = new ChangeRef();
-  /** The addresses of the next changes are #ahead[#aheadFrom, #aheadTo). */
-  readonly #ahead = new Float64Array(AHEAD);
-  #aheadFrom = 0;
-  #aheadTo = 0;
 
   constructor({ changes, slots }: Memtable, inlineValueBytesMax: number) {
     this.countMax = slots.size;
@@ -40,26 +34,11 @@ export class LatestEntries implements EntrySource {
   }
 
   next(): boolean {
-    if (this.#aheadFrom === this.#aheadTo && !this.#readAhead()) return false;
-    this.#changes.locate(this.#ahead[this.#aheadFrom++] as number, this.#change);
+    const slot = this.#ascending.next();
+    if (slot < 0) return false;
+    this.#changes.locate(this.#slots.address(slot), this.#change);
     this.#write(this.#change);
     return true;
-  }
-
-  /** Prefetches the next changes. The work is split into short loops, so that the CPU can overlap the cache misses. */
-  #readAhead(): boolean {
-    const ahead = this.#ahead;
-    let count = 0;
-    while (count < AHEAD) {
-      const slot = this.#ascending.next();
-      if (slot < 0) break;
-      ahead[count++] = slot;
-    }
-    for (let i = 0; i < count; i++) ahead[i] = this.#slots.address((ahead[i] as number) | 0);
-    for (let i = 0; i < count; i++) this.#changes.prefetch(ahead[i] as number);
-    this.#aheadFrom = 0;
-    this.#aheadTo = count;
-    return count > 0;
   }
 
   /**

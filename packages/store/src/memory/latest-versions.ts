@@ -267,19 +267,10 @@ export class LatestVersions {
     return this.#header;
   }
 
-  hashOf(source: Buffer, from: number, to: number): number {
-    return this.#index.hashOf(source, from, to);
-  }
-
-  /** Prefetches the index entries that `findValue` will read for the first `count` hashes. */
-  prefetch(hashes: Int32Array, count: number): void {
-    this.#index.prefetch(hashes, count);
-  }
-
   /** Returns the key's value at `modRevision` if it is cached. The result is valid until the next lookup. */
-  findValue(source: Buffer, from: number, to: number, modRevision: number, hash: number): ValueRef | null {
+  findValue(source: Buffer, from: number, to: number, modRevision: number): ValueRef | null {
     const index = this.#index;
-    if (!index.findHashed(source, from, to, hash) || index.modRevision !== modRevision) return null;
+    if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;
     return index.value(this.#slabs);
   }
 

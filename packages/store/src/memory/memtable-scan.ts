@@ -7,9 +7,6 @@ import type { SortedSlots } from "./sorted-slots.js";
 
 export type Order = "ascending" | "descending";
 
-/** Versions are scattered in memory, so a scan prefetches this many at a time to overlap the cache misses. */
-const CHUNK = 16;
-
 export interface Keys {
   readonly start: Buffer;
   readonly end: Buffer | null;
@@ -77,10 +74,6 @@ class SingleScan {
   readonly #changes: ChangeMemory;
   readonly #slots: SortedSlots;
   readonly #cursor: SlotCursor;
-  /** The next slot numbers, which `#fetch` replaces with the addresses of their changes. */
-  readonly #chunk: number[] = [];
-  #length = 0;
-  #at = 0;
 
   constructor({ changes, slots }: MemtableContents, { end, start }: Keys, order: Order) {
     this.#changes = changes;
@@ -89,25 +82,9 @@ class SingleScan {
   }
 
   next(): boolean {
-    if (this.#at === this.#length) this.#fetch();
-    if (this.#length === 0) return false;
-    this.#changes.locate(this.#chunk[this.#at] as number, this.ref);
-    this.#at += 1;
+    const slot = this.#cursor.next();
+    if (slot < 0) return false;
+    this.#changes.locate(this.#slots.address(slot), this.ref);
     return true;
-  }
-
-  /** Prefetches the next changes. The work is split into short loops, so that the CPU can overlap the cache misses. */
-  #fetch(): void {
-    const chunk = this.#chunk;
-    let length = 0;
-    for (; length < CHUNK; length++) {
-      const slot = this.#cursor.next();
-      if (slot < 0) break;
-      chunk[length] = slot;
-    }
-    for (let i = 0; i < length; i++) chunk[i] = this.#slots.address(chunk[i] as number);
-    for (let i = 0; i < length; i++) this.#changes.prefetch(chunk[i] as number);
-    this.#length = length;
-    this.#at = 0;
   }
 }

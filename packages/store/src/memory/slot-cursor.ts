@@ -2,9 +2,6 @@ import { MutableKeyRef } from "./key-list.js";
 import type { KeyList } from "./key-list.js";
 import { compareKeys } from "../tables/key-order.js";
 
-/** Keys are prefetched into the CPU cache in groups of this size. */
-const AHEAD = 16;
-
 /** The part [from, to) of a run. A run is an array of slots (indexes into a `KeyList`), sorted by their keys. */
 export interface RunPart {
   readonly run: Uint32Array;
@@ -85,8 +82,6 @@ class RunCursor {
     if (this.#slotsLeft === 0) return false;
     const run = this.#run;
     const at = this.#at;
-    if (this.#slotsLeft % AHEAD === 0)
-      for (let i = 0; i < AHEAD; i++) this.#keys.prefetch(run[at + i * this.#step] as number);
     this.slot = (run[at] as number) | 0;
     this.#keys.locate(this.slot, this.keyRef);
     this.#at = at + this.#step;

@@ -56,7 +56,7 @@ export class InlinedValues implements EntryFiller {
    */
   #valueOf(source: Buffer, from: number, to: number, revision: number): ValueRef | null {
     const { database, latest } = this.#source;
-    const cached = latest.findValue(source, from, to, revision, latest.hashOf(source, from, to));
+    const cached = latest.findValue(source, from, to, revision);
     if (cached !== null) return cached;
     const key = source.subarray(from, to);
     const change = findChange(database, key.toString("latin1"), key, revision);

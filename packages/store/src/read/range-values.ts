@@ -4,11 +4,8 @@ import { isTimeLeft } from "./scan-turns.js";
 import type { KeyValueList, ValueRef } from "../memory/key-value-list.js";
 import type { LatestScan } from "../memory/latest-scan.js";
 
-/** Values are looked up in groups of this size, so that the CPU can overlap their cache misses. */
+/** Values are looked up in groups of this size, and a scan looks at the clock once for each group. */
 export const VALUES_AT_ONCE = 32;
-
-/** The key hashes of the group that `prepare` last prefetched. All instances share this array. */
-const HASHES = new Int32Array(VALUES_AT_ONCE);
 
 /** Fetches the values that are too large to be stored in the tables, from the value cache or from LevelDB. */
 export class RangeValues {
@@ -16,7 +13,6 @@ export class RangeValues {
   readonly #entries: KeyValueList;
   /** The memtables' flushed revision when the scan began. */
   readonly #flushedRevision: number;
-  #groupStart = 0;
   /** Whether a value of this group has been read from the history. */
   #hasRead = false;
   /** The number of fetched values that are small enough for a later merge to copy into the tables. */
@@ -28,20 +24,7 @@ export class RangeValues {
     this.#flushedRevision = source.memtables.flushedRevision;
   }
 
-  /**
-   * Prefetches the entries from `from` to the end of the list, which must be at most VALUES_AT_ONCE. The caller must
-   * `fill` them before any await, because another scan would overwrite `HASHES`.
-   */
-  prepare(from: number): void {
-    const entries = this.#entries;
-    const { latest } = this.#source;
-    const count = entries.length - from;
-    for (let i = 0; i < count; i++) {
-      const at = from + i;
-      HASHES[i] = latest.hashOf(entries.keySource(at), entries.keyFrom(at), entries.keyTo(at));
-    }
-    latest.prefetch(HASHES, count);
-    this.#groupStart = from;
+  beginGroup(): void {
     this.#hasRead = false;
   }
 
@@ -49,15 +32,8 @@ export class RangeValues {
   fill(at: number): boolean {
     const entries = this.#entries;
     const { latest } = this.#source;
-    const hash = HASHES[at - this.#groupStart] as number;
     const revision = entries.modRevision(at);
-    const cached = latest.findValue(
-      entries.keySource(at),
-      entries.keyFrom(at),
-      entries.keyTo(at),
-      revision,
-      hash,
-    );
+    const cached = latest.findValue(entries.keySource(at), entries.keyFrom(at), entries.keyTo(at), revision);
     if (cached === null && this.#hasRead && !isTimeLeft()) return false;
     this.#hasRead ||= cached === null;
     const value = cached ?? this.#read(entries.key(at), revision);

@@ -117,7 +117,6 @@ class RangeReader {
   /** The number of entries whose values have been fetched, and the total size of those entries. */
   #completeCount = 0;
   #bytes = 0;
-  #lacksValues = false;
 
   constructor(
     source: RangeSource,
@@ -169,15 +168,14 @@ class RangeReader {
     if (isSkipped || this.isFull) return false;
     entries.add(at, metadata);
     const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, pastVersion);
-    if (value === null) this.#lacksValues = true;
-    else entries.setValue(entries.length - 1, value);
+    if (value !== null) entries.setValue(entries.length - 1, value);
     return true;
   }
 
   /** Fetches the missing values, and drops the entries beyond `maxBytes`. Returns false if it needs another turn. */
   complete(): boolean {
     const { entries } = this;
-    if (this.#lacksValues) this.values.prepare(this.#completeCount);
+    this.values.beginGroup();
     for (; this.#completeCount < entries.length; this.#completeCount += 1) {
       const at = this.#completeCount;
       if (!entries.hasValue(at) && !this.values.fill(at)) return false;
@@ -187,7 +185,6 @@ class RangeReader {
       this.isFull = true;
       break;
     }
-    this.#lacksValues = false;
     return true;
   }
 }

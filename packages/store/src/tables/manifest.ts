@@ -91,6 +91,6 @@ function isManifest(value: unknown): value is Manifest {
   return numbers.size === tables.length;
 }
 
-function isCount(value: unknown): value is number {
+export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -444,8 +444,8 @@ export const MUTANTS: readonly Mutant[] = [
     "a range reads the latest value of a key that has changed since",
     "memory/latest-versions.ts",
     [
-      "if (!index.findHashed(source, from, to, hash) || index.modRevision !== modRevision) return null;",
-      "if (!index.findHashed(source, from, to, hash)) return null;",
+      "if (!index.find(source, from, to) || index.modRevision !== modRevision) return null;",
+      "if (!index.find(source, from, to)) return null;",
     ],
   ),
   mutant("S9", "a record with unknown flags is read", "record/record.ts", [

@@ -1,3 +1,4 @@
+import { partitionPoint } from "raft-ts/internal/search";
 import { DELETED, modRevisionOf } from "../../record/record.js";
 import type { EntryOffsets } from "../entries.js";
 
@@ -77,14 +78,7 @@ export class Gaps {
 
   /** Returns the index of the first gap that ends at or after `key`. */
   #firstReaching(key: string): number {
-    let low = 0;
-    let high = this.#gaps.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#gaps[middle] as Gap).to < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#gaps.length, (at) => (this.#gaps[at] as Gap).to < key);
   }
 }
 
