@@ -1,7 +1,7 @@
 import { NameBook } from "@raftkv/protocol/internal/names";
 import { Logins } from "./requests/logins.js";
 import { Dispatcher } from "./requests/dispatcher.js";
-import type { Requester } from "./transport/connection-listeners.js";
+import type { Requester } from "./transport/connection.js";
 import type { Dial } from "./transport/connection-pool.js";
 import { Connection } from "./transport/connection.js";
 import type { LeaderFinderOwner } from "./transport/leader-finder-owner.js";

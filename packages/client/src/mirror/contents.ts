@@ -1,3 +1,4 @@
+import { byteString } from "@raftkv/protocol/internal";
 import { RaftKvError } from "@raftkv/protocol";
 import { isChunkKey } from "../model/records.js";
 import { decodeJson } from "../model/schema.js";
@@ -49,7 +50,7 @@ export class Contents<Value> {
 
   /** Deletes every key that `writes` does not have, and applies `writes`. */
   replace(writes: readonly Write[]): Applied<Value> {
-    const newNames = new Set(writes.map(({ key }) => latin1(key)));
+    const newNames = new Set(writes.map(({ key }) => byteString(key)));
     const removedNames = [...this.#stored.keys()].filter((name) => !newNames.has(name));
     return this.apply([
       ...removedNames.map((name) => ({ key: Buffer.from(name, "latin1"), bytes: null })),
@@ -64,8 +65,8 @@ export class Contents<Value> {
       .map(({ key, bytes }) => ({
         key,
         bytes,
-        name: latin1(key),
-        stored: bytes === null ? undefined : latin1(bytes),
+        name: byteString(key),
+        stored: bytes === null ? undefined : byteString(bytes),
       }))
       .filter(({ name, stored }) => stored !== this.#stored.get(name));
     let totalBytes = this.#bytes;
@@ -112,10 +113,6 @@ export class Contents<Value> {
 
 function sizeOf(name: string, stored: string | undefined): number {
   return stored === undefined ? 0 : name.length + stored.length;
-}
-
-function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
 function textOf(bytes: Uint8Array, subject: string): string {

@@ -1,6 +1,7 @@
 // The procedure that `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period) share. The
 // cluster gives each selected key a verdict: "restore" if the change can be taken back, "done" if the key is already in
 // the wanted state, or else the reason to skip the key.
+import { byteString } from "@raftkv/protocol/internal";
 import type {
   CheckedChange,
   Limits,
@@ -58,7 +59,7 @@ export function stopsRevert({ reason }: { readonly reason: SkipReason }): boolea
 }
 
 export function isOfBench({ key, reason }: UndoRun["skipped"][number]): boolean {
-  return reason === "lease" && BENCH_KEY.test(nameOf(key));
+  return reason === "lease" && BENCH_KEY.test(byteString(key));
 }
 
 /** Only a query of `revert` names no single revision and allows `runs`, which are several changes of one key. */
@@ -157,7 +158,7 @@ class Tally {
     const isRepeated = this.#previousKey !== null && asBuffer(key).equals(this.#previousKey);
     this.#previousKey = key;
     if (isRepeated) return void this.#keysWithRemains.push(key);
-    const isOfQueue = QUEUE_KEY.test(nameOf(key));
+    const isOfQueue = QUEUE_KEY.test(byteString(key));
     // A revert does not count the keys of a job that was added and finished within the period as unchanged keys.
     if (verdict === "done" && isOfQueue && isRevert(query)) return;
     this.checked += 1;
@@ -191,8 +192,8 @@ class Tally {
   }
 
   result(keys: readonly Uint8Array[], unsent: readonly CheckedChange[]): UndoRun {
-    const skippedNames = new Set(this.skipped.map(({ key }) => nameOf(key)));
-    const partlyReverted = this.#keysWithRemains.filter((key) => !skippedNames.has(nameOf(key)));
+    const skippedNames = new Set(this.skipped.map(({ key }) => byteString(key)));
+    const partlyReverted = this.#keysWithRemains.filter((key) => !skippedNames.has(byteString(key)));
     return {
       ...(partlyReverted.length > 0 && { partlyReverted }),
       restored: keys.length,
@@ -203,10 +204,6 @@ class Tally {
       rest: this.#cancelledChanges.concat(unsent),
     };
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return asBuffer(key).toString("latin1");
 }
 
 async function* pages(source: UndoSource, firstQuery: UndoQuery): AsyncGenerator<UndoPage, void, void> {

@@ -1,9 +1,14 @@
 import { REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
 import type { ErrorReply, Reply, WireRequest } from "@raftkv/protocol";
 import type { Call } from "../calls/call.js";
-import type { Chain } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
-import type { Session } from "./session.js";
+import type { Session, SessionWrite } from "./session.js";
+
+/** A batch needs only this much of its `Chain`. */
+interface BatchOrder {
+  readonly failure: RaftKvError | null;
+  ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[];
+}
 import { Timed } from "./timeouts.js";
 
 /**
@@ -31,10 +36,10 @@ export class PendingRequest extends Timed {
   /** The session that deduplicates the request, or null if it has none yet. */
   session: Session | null = null;
   /** The links in the session's list of unsettled writes. `Session` maintains them. */
-  earlier: PendingRequest | null = null;
-  later: PendingRequest | null = null;
+  earlier: SessionWrite | null = null;
+  later: SessionWrite | null = null;
   /** The sequence of ordered batches (of an appender or stream writer) that the request belongs to, or null. */
-  chain: Chain | null = null;
+  chain: BatchOrder | null = null;
   /** The preceding batch. It is cleared when this batch settles. */
   after: PendingRequest | null = null;
   /** The batch that is waiting for this one to settle. */

@@ -7,7 +7,8 @@ import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder, Route } from "../transport/leader-finder.js";
 import { notUpgraded } from "./outcome.js";
 import type { PendingRequest } from "./pending-request.js";
-import type { Session, SessionKeeper } from "./session.js";
+import type { SessionKeeper } from "./session-keeper.js";
+import type { Session } from "./session.js";
 import { isRenewal } from "./renewal-hedge.js";
 import { SendPriority } from "./send-priority.js";
 

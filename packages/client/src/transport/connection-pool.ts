@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import type { DialTarget, TopologyListener } from "./connection-listeners.js";
+import type { DialTarget, TopologyListener } from "./connection.js";
 import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
 import { splitAddress } from "../options/endpoint-list.js";

@@ -17,26 +17,62 @@ import {
   watchCancelRequest,
   withHead,
 } from "@raftkv/protocol";
-import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
+import type {
+  LeaderHint,
+  MemberAddress,
+  NodeFrame,
+  Refusal,
+  Reply,
+  WatchEvents,
+  Welcome,
+  WireRequest,
+} from "@raftkv/protocol";
 import type { NameBook } from "@raftkv/protocol/internal/names";
 import { keepSocketsGoing, performance } from "@raftkv/protocol/timers";
 import type { RawData } from "ws";
-import type {
-  DialTarget,
-  FrameSession,
-  Outgoing,
-  Requester,
-  TopologyListener,
-} from "./connection-listeners.js";
 import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
 import { FrameBuilder } from "./frame-builder.js";
+import type { FrameSession, Outgoing } from "./frame-builder.js";
 import type { Settings } from "../options/options.js";
 import { SilenceDetector } from "./silence-detector.js";
 import { WebSocket, closeSocket, openSocket } from "./web-socket.js";
 import { HANDSHAKE_TURNS, giveUpAfter } from "../base/give-up.js";
 
+export interface DialTarget {
+  readonly address: string;
+  /** The cluster that the node must belong to, or null for any. */
+  readonly clusterId: string | null;
+  readonly isRelayed: boolean;
+}
+
+/** Receives a node's replies and watch events. */
+export interface Requester {
+  replied(connection: Connection, replies: readonly Reply[]): void;
+  watched(connection: Connection, events: WatchEvents): void;
+  watchEnded(watchId: number, refusal: Refusal): void;
+  /** Null if the client has no user. The connection opens once this resolves, even if the login failed. */
+  readonly logIn: ((connection: Connection) => Promise<unknown>) | null;
+  /** Returns the ticket to send in the hello, or null. If the node accepts the ticket, `logIn` is skipped. */
+  ticket(): string | null;
+  /** Called when a congested connection can take requests again. */
+  roomAgain(): void;
+}
+
+/** Receives news about which nodes are reachable and which one is the leader. */
+export interface TopologyListener {
+  /** Called once when the handshake completes, before `leaderChanged` and `membersChanged`. */
+  opened(connection: Connection, welcome: Welcome): void;
+  leaderChanged(connection: Connection, leader: LeaderHint | null): void;
+  membersChanged(connection: Connection, members: readonly MemberAddress[]): void;
+  /** Called when the last in-flight request is answered, so that a spare connection can be dropped. */
+  idle(connection: Connection): void;
+  /** Called at most once when the connection fails, even if it never opened. It is not called after `close`. */
+  down(connection: Connection, error: RaftKvError): void;
+}
+
 /**
- * A connection to one node. It handles the handshake, framing and liveness checks.
+ * A connection to one node. It handles the handshake, framing and liveness checks. It never calls its two listeners
+ * synchronously, except that `fail` calls `down`.
  *
  * Its phases are:
  * - connecting, while `welcome` is null;

@@ -1,5 +1,22 @@
-import type { Limits, WireRequest } from "@raftkv/protocol";
-import type { FrameSession, Outgoing } from "./connection-listeners.js";
+import type { Limits, SessionPlace, WireRequest } from "@raftkv/protocol";
+
+export interface FrameSession {
+  readonly header: SessionPlace;
+}
+
+/** What a connection needs to know of a request. */
+export interface Outgoing {
+  readonly id: number;
+  readonly call: {
+    readonly op: number;
+    readonly isWrite: boolean;
+    readonly isOutsideSessions?: boolean;
+  };
+  readonly session: FrameSession | null;
+  readonly isRepeatable: boolean;
+  connection: object | null;
+  toWire(now: number): WireRequest;
+}
 
 /**
  * Collects the requests that will share a connection's next frame. A frame has one session header for all its requests,

@@ -144,7 +144,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F3",
     says: "a late refusal in an expired session ends the one that took its place",
-    file: "requests/session.ts",
+    file: "requests/session-keeper.ts",
     original: "if (this.#current !== session) return;",
     replacement: "if (this.#current === null || session.id < 0) return;",
     tests: ["recipes/several-waiters"],

@@ -51,10 +51,11 @@ export const TIMING_MUTANTS: readonly Mutant[] = [
     "a registration counts as present after a stall beyond its TTL",
     ["(this.#lease?.remainingMs ?? 0) > 0", "this.#lease?.signal.aborted === false"],
   ),
-  mutantsIn("requests/session.ts", "stalls")("C1", "a session's TTL counts from the reply that opened it", [
-    "new Session(session, ttlMs, startedAt)",
-    "new Session(session, ttlMs, performance.now())",
-  ]),
+  mutantsIn("requests/session-keeper.ts", "stalls")(
+    "C1",
+    "a session's TTL counts from the reply that opened it",
+    ["new Session(session, ttlMs, startedAt)", "new Session(session, ttlMs, performance.now())"],
+  ),
   mutantsIn("model/lease.ts", "stalls")("C23", "a release trusts a renewal that was never answered", [
     "!wasSafe || ",
     "",

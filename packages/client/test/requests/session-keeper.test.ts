@@ -2,7 +2,7 @@
 import { closeWithTest, stoppedClock } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
-import { SessionKeeper } from "../../dist/requests/session.js";
+import { SessionKeeper } from "../../dist/requests/session-keeper.js";
 import { requestWith } from "../support/plain-parts.js";
 
 const TTL_MS = 8_000;

@@ -14,7 +14,7 @@ import type { Call } from "../../dist/calls/call.js";
 import { toSettings } from "../../dist/options/options.js";
 import type { Settings } from "../../dist/options/options.js";
 import { PendingRequest, isRefusal } from "../../dist/requests/pending-request.js";
-import type { Requester, TopologyListener } from "../../dist/transport/connection-listeners.js";
+import type { Requester, TopologyListener } from "../../dist/transport/connection.js";
 import type { WatchQuery } from "../../dist/watch/watch-feed.js";
 
 /** This listener of a connection ignores all that it is told. */

@@ -4,7 +4,7 @@
 import { closeWithTest, stopClock, stoppedClock } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
-import type { DialTarget } from "../../dist/transport/connection-listeners.js";
+import type { DialTarget } from "../../dist/transport/connection.js";
 import { ConnectionPool } from "../../dist/transport/connection-pool.js";
 import { settle } from "../support/settle.js";
 import { settingsWith, DEAF } from "../support/plain-parts.js";

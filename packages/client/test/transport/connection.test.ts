@@ -24,7 +24,7 @@ import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
 import { Connection } from "../../dist/transport/connection.js";
 import { requestWith, settingsWith, DEAF } from "../support/plain-parts.js";
-import type { FrameSession, Outgoing } from "../../dist/transport/connection-listeners.js";
+import type { FrameSession, Outgoing } from "../../dist/transport/frame-builder.js";
 
 // `Connection` is a client's WebSocket to one node. It sends a hello, is open after the node's welcome, and packs
 // requests into frames.

@@ -1,9 +1,10 @@
 import { performance, setTimeout } from "@raftkv/protocol/timers";
+import type { StreamCount } from "../http2/streams.js";
 import { REQUEST_TOO_LARGE, ownError } from "../wire/errors.js";
 import type { Method } from "../wire/method.js";
-import type { Call, RequestListener } from "./call.js";
+import type { Call, Connection, RequestListener } from "./call.js";
 import { KeptRequest } from "./kept-request.js";
-import type { ServedConnection } from "./served-connection.js";
+import type { ServerLimits } from "./limits.js";
 import type { ServedRoute } from "./served-route.js";
 import { DEADLINE_EXCEEDED, STATUS, StatusError } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
@@ -23,9 +24,26 @@ export const CALL_WORK_BYTES = 8 * 1024;
  */
 const LINGERING_BYTES_MIN = 4 * 1024;
 
+export interface Shared {
+  readonly limits: ServerLimits;
+  readonly streams: StreamCount;
+  /** The memory that all gRPC calls retain for undispatched requests and long headers. */
+  bufferedBytes: number;
+  onBug(error: unknown): void;
+}
+
+export interface CallHost extends Connection {
+  readonly shared: Shared;
+  readonly nowMs: number;
+  admits(call: ServedCall): boolean;
+  pumpSoon(call: ServedCall): void;
+  ended(call: ServedCall): void;
+  worked(bytes: number): void;
+}
+
 /** The base class of gRPC and gateway calls. It dispatches requests to the handler and ends the call exactly once. */
 export abstract class ServedCall implements Call<unknown> {
-  abstract readonly connection: ServedConnection;
+  abstract readonly connection: CallHost;
   abstract readonly isGateway: boolean;
   abstract readonly unsentBytes: number;
   readonly method: Method;

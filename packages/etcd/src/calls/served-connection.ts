@@ -3,11 +3,8 @@ import type { ProtocolConnection, ProtocolHost, KeptAccount } from "@raftkv/node
 import { LinkProgress } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { Roster } from "../http2/roster.js";
-import type { StreamCount } from "../http2/streams.js";
 import { Election, KV, Lease, Lock } from "../wire/index.js";
-import type { Connection } from "./call.js";
-import type { ServerLimits } from "./limits.js";
-import type { ServedCall } from "./served-call.js";
+import type { CallHost, ServedCall, Shared } from "./served-call.js";
 import { hasSmallReply } from "./small-replies.js";
 import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
@@ -25,14 +22,6 @@ const CROWDED_BACKLOG_BYTES = 64 * 1024;
 
 export const CANCELED: Status = { code: STATUS.canceled, message: "context canceled" };
 
-export interface Shared {
-  readonly limits: ServerLimits;
-  readonly streams: StreamCount;
-  /** The memory that all gRPC calls retain for undispatched requests and long headers. */
-  bufferedBytes: number;
-  onBug(error: unknown): void;
-}
-
 /**
  * The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order.
  *
@@ -42,7 +31,7 @@ export interface Shared {
  * into `#deferred`. Once dispatching may go on, `wake` "pumps" the calls in order, which lets each dispatch its
  * buffered requests. A lease's renewal joins neither queue, because its stream has its own backpressure.
  */
-export abstract class ServedConnection implements Connection, ProtocolConnection {
+export abstract class ServedConnection implements CallHost, ProtocolConnection {
   abstract readonly unsentBytes: number;
   abstract readonly partialBytes: number;
   readonly socket: Socket;

@@ -6,12 +6,13 @@ import type { Stream, StreamListener } from "../http2/stream.js";
 import { decode } from "../wire/decode.js";
 import { encodeBorrowed, isBorrowed } from "../wire/encode.js";
 import { WireError } from "../wire/schema.js";
-import type { GrpcConnection } from "./grpc-connection.js";
-import type { LongReceiver } from "./long-messages.js";
+import type { Streams } from "../http2/streams.js";
+import type { LongMessages, LongReceiver } from "./long-messages.js";
 import { RESPONSE_HEADERS, trailersOf } from "./response-headers.js";
 import { TIGHT_WINDOW_BYTES } from "../calls/limits.js";
 import { ServedCall } from "../calls/served-call.js";
 import { CANCELED } from "../calls/served-connection.js";
+import type { ServedConnection } from "../calls/served-connection.js";
 import type { ServedRoute } from "../calls/served-route.js";
 import { STATUS, StatusError, messageTooLarge } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
@@ -29,6 +30,14 @@ const SECOND_REQUEST: Status = {
   message: "grpc: more than one request came for a method that takes one",
 };
 
+interface GrpcCallHost extends ServedConnection {
+  readonly streams: Streams;
+  readonly longMessages: LongMessages;
+  readonly isTight: boolean;
+  buffered(addedBytes: number): void;
+  longMessageArrived(): void;
+}
+
 /**
  * A gRPC call on one HTTP/2 stream. A duplex call receives any number of messages, and every other call exactly one.
  *
@@ -40,7 +49,7 @@ const SECOND_REQUEST: Status = {
  * window is "long". It gets its window only once the connection's `longMessages` admits it, at once or with `onRoom`.
  */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
-  readonly connection: GrpcConnection;
+  readonly connection: GrpcCallHost;
   readonly isGateway = false;
   readonly #stream: Stream;
   readonly #head: RequestHead;
@@ -55,7 +64,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
   #hasResponded = false;
 
   constructor(
-    connection: GrpcConnection,
+    connection: GrpcCallHost,
     stream: Stream,
     head: RequestHead,
     served: ServedRoute,

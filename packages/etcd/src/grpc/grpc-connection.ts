@@ -19,7 +19,7 @@ import { WideWindow } from "./wide-window.js";
 import { TIGHT_WINDOW_BYTES } from "../calls/limits.js";
 import { CALL_WORK_BYTES } from "../calls/served-call.js";
 import { CANCELED, ServedConnection } from "../calls/served-connection.js";
-import type { Shared } from "../calls/served-connection.js";
+import type { Shared } from "../calls/served-call.js";
 import type { ServedRoute } from "../calls/served-route.js";
 import { SERVER_STOPPED, STATUS } from "../wire/status.js";
 import type { Status } from "../wire/status.js";

@@ -8,7 +8,8 @@ import type { Route } from "../calls/call.js";
 import type { EarlyConnections } from "./early-connections.js";
 import { GrpcConnection } from "./grpc-connection.js";
 import { serverLimits } from "../calls/limits.js";
-import type { ServedConnection, Shared } from "../calls/served-connection.js";
+import type { Shared } from "../calls/served-call.js";
+import type { ServedConnection } from "../calls/served-connection.js";
 import { ServedRoute } from "../calls/served-route.js";
 import { STATUS } from "../wire/status.js";
 

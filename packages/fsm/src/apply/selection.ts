@@ -3,7 +3,7 @@ import type { GetExtra, KeyRange, SortTarget, TxnGet } from "@raftkv/protocol/mo
 import type { HeldRevision, KeyValue, RangeQuery, RangeResult } from "@raftkv/store";
 import { compareBytes } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
-import { entryBytes } from "../command/result-codec.js";
+import { entriesBytes } from "../command/result-codec.js";
 import { NO_VALUE } from "./txn-view.js";
 
 export type Found = Omit<RangeResult, "revision">;
@@ -82,14 +82,14 @@ async function readSorted(
     const matchingEntries = page.entries.filter((entry) => matches(get, entry));
     candidates.push(...matchingEntries);
     count += matchingEntries.length;
-    bytes += bytesOf(matchingEntries);
+    bytes += entriesBytes(matchingEntries);
     skips.left -= page.entries.length;
     range = restOf(range, page);
     // Sort and truncate after the last page, and before that only at twice a limit, which keeps sorts rare.
     if (range === null || candidates.length > 2 * limit || bytes > 2 * bytesMax) {
       sortEntries(candidates, get, sortBy);
       candidates.length = Math.min(candidates.length, limit);
-      bytes = bytesOf(candidates);
+      bytes = entriesBytes(candidates);
       if (bytes > bytesMax) return { entries: [], more: true, count: null };
     }
     if (skips.left < 0) break;
@@ -103,10 +103,6 @@ function restOf({ end }: KeyRange, page: Found): KeyRange | null {
   const last = page.entries.at(-1);
   if (!page.more || last === undefined) return null;
   return { start: rangeOfKey(last.key).end ?? last.key, end };
-}
-
-function bytesOf(entries: readonly KeyValue[]): number {
-  return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 }
 
 function hasRevisionFilter(get: TxnGet): boolean {

@@ -84,7 +84,7 @@ export function entryBytes(entry: KeyValue): number {
   return entry.key.length + entry.value.length + ENTRY_BYTES;
 }
 
-function entriesBytes(entries: readonly KeyValue[]): number {
+export function entriesBytes(entries: readonly KeyValue[]): number {
   return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 }
 

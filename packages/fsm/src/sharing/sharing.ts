@@ -1,21 +1,29 @@
 import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
 import { MEMBER_USER } from "../auth/users.js";
+import type { Users } from "../auth/users.js";
 import { readName, writeName } from "../auth/users-change.js";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import { nameOf } from "../bytes/bytes.js";
 import { QUOTAS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
-import type { ClientRef } from "../past/authors.js";
-import type { MachineState } from "../state/machine-state.js";
+import type { Authors, ClientRef } from "../past/authors.js";
+import type { Settings } from "../state/settings.js";
 import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { encodePiece } from "../state/small-state.js";
 import { clientHolder, userHolder } from "./holdings.js";
 import type { Holder, HoldingsView } from "./holdings.js";
+import type { Owners } from "./owners.js";
 import { PrefixQuotas } from "./prefix-quotas.js";
 import { changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
 
 export type HeldKind = "leases" | "streams" | "sessions";
+
+interface SharedState extends Record<HeldKind, { readonly size: number; readonly owners: Owners }> {
+  readonly authors: Authors;
+  readonly settings: Settings;
+  readonly users: Users;
+}
 
 export interface Held {
   /** It includes those that have no owner. */
@@ -32,11 +40,11 @@ export class Sharing {
   readonly prefixes = new PrefixQuotas(() => this.#state.settings.logFormat);
   /** The envelope of the entry that is being applied. */
   sender: { readonly user: number; readonly client: ClientRef } = { user: 0, client: 0 };
-  readonly #state: MachineState;
+  readonly #state: SharedState;
   /** By the user's stored name. A quota ends with its user. */
   readonly #userQuotas = new Map<string, QuotaFigures>();
 
-  constructor(state: MachineState) {
+  constructor(state: SharedState) {
     this.#state = state;
   }
 

@@ -1,3 +1,4 @@
+import { byteString } from "@raftkv/protocol/internal";
 import { decode, isOneKey } from "@raftkv/fsm";
 import type { Command, Op } from "@raftkv/fsm";
 import { parseChunkKey } from "@raftkv/protocol";
@@ -141,7 +142,7 @@ class PossibleChanges {
     const containsKey = ({ end, start }: KeyRange): boolean =>
       Buffer.compare(start, key) <= 0 && (end === null || Buffer.compare(key, end) < 0);
     if (this.#changesChunks && parseChunkKey(key) !== null) return true;
-    return this.#keys.has(keyAsText(key)) || this.#ranges.some(containsKey);
+    return this.#keys.has(byteString(key)) || this.#ranges.some(containsKey);
   }
 
   get endsLeases(): boolean {
@@ -157,10 +158,10 @@ class PossibleChanges {
     switch (command.kind) {
       case "put":
       case "increment":
-        this.#keys.add(keyAsText(command.key));
+        this.#keys.add(byteString(command.key));
         return;
       case "expire":
-        for (const key of command.keys) this.#keys.add(keyAsText(key));
+        for (const key of command.keys) this.#keys.add(byteString(key));
         return;
       case "delete":
         this.#addRange(command.range);
@@ -190,11 +191,7 @@ class PossibleChanges {
   /** The range is copied, because the log reuses the memory of its entries. */
   #addRange(range: KeyRange): void {
     const { end, start } = range;
-    if (isOneKey(range)) this.#keys.add(keyAsText(start));
+    if (isOneKey(range)) this.#keys.add(byteString(start));
     else this.#ranges.push({ start: Buffer.from(start), end: end === null ? null : Buffer.from(end) });
   }
-}
-
-function keyAsText(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }

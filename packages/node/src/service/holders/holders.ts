@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
 import type { StateMachine, UsersView } from "@raftkv/fsm";
 import { Holdings, clientHolder, userHolder } from "@raftkv/fsm/internal";
-import type { Holder } from "@raftkv/fsm/internal";
 import { quotaMessage } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
@@ -13,6 +12,7 @@ import { KeptBytes } from "../../pace/kept-bytes.js";
 import type { KeptAccount } from "../../pace/kept-bytes.js";
 import { UserRate } from "../scheduling/user-rate.js";
 import { Seat } from "./seat.js";
+import type { SeatHost, Tenant } from "./seat.js";
 
 /** A program of root's that has this many connections is no command that comes to help. */
 const COMMAND_CONNECTIONS_MAX = 8;
@@ -21,12 +21,6 @@ const COMMAND_NAME = " raftkv-cli ";
 const REFUSAL_GAP_MS = 100;
 const REFUSAL_WAIT_MS_MAX = 2_000;
 
-/** Who a connection or a watch counts for. `user` is 0 for a client that has not logged in. */
-export interface Tenant {
-  readonly holder: Holder;
-  readonly user: number;
-}
-
 export interface HoldersOptions {
   readonly address: ClientAddress;
   readonly machine: () => StateMachine | null;
@@ -34,7 +28,7 @@ export interface HoldersOptions {
 }
 
 /** Counts this node's connections and watches by holder (F18, F21), and applies the users' quotas and rates (F22). */
-export class Holders {
+export class Holders implements SeatHost {
   readonly address: ClientAddress;
   readonly connections = new Holdings();
   readonly watches = new Holdings();

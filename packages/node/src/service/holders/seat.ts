@@ -1,15 +1,32 @@
 import type { Socket } from "node:net";
+import type { Holder, Holdings } from "@raftkv/fsm/internal";
 import { setTimeout } from "@raftkv/protocol/timers";
 import type { Login } from "../../auth/login.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 import type { KeptAccount } from "../../pace/kept-bytes.js";
-import type { Holders, Tenant } from "./holders.js";
+import type { ClientAddress } from "../../net/client-address.js";
 
 /** A deleted user's connection stays this long, so that its last answers and denials arrive. */
 const FAREWELL_MS = 500;
 
 export const NODE_FULL = unavailable("the node has reached its limit of clients (--max-connections)");
+
+/** Who a connection or a watch counts for. `user` is 0 for a client that has not logged in. */
+export interface Tenant {
+  readonly holder: Holder;
+  readonly user: number;
+}
+
+export interface SeatHost {
+  readonly address: ClientAddress;
+  readonly connections: Holdings;
+  readonly watches: Holdings;
+  tenantOf(login: Login, label: string): Tenant;
+  whyNoMore(tenant: Tenant, kind: "connections"): RequestRefusal | null;
+  lacksLogin(tenant: Tenant): boolean;
+  verdictOn(tenant: Tenant, label: string): "place" | "guest" | "leave";
+}
 
 /** Counts one connection for its holder, and decides whether the connection may stay (C7). */
 export class Seat {
@@ -17,7 +34,7 @@ export class Seat {
   tenant: Tenant | null = null;
   label = "";
   readonly kept: KeptAccount;
-  readonly #holders: Holders;
+  readonly #holders: SeatHost;
   readonly #socket: Socket;
   /** The login of the last claim that succeeded. */
   #login: Login | null = null;
@@ -26,7 +43,7 @@ export class Seat {
   #isShared = false;
   #isOpen = true;
 
-  constructor(holders: Holders, socket: Socket, kept: KeptAccount) {
+  constructor(holders: SeatHost, socket: Socket, kept: KeptAccount) {
     this.#holders = holders;
     this.#socket = socket;
     this.kept = kept;

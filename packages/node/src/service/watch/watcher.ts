@@ -1,3 +1,4 @@
+import { byteString } from "@raftkv/protocol/internal";
 import { isSingleKey } from "@raftkv/protocol";
 import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
@@ -185,11 +186,7 @@ export function keptBytesOf(range: KeyRange): number {
 }
 
 function keysOf(range: KeyRange): WatchedKeys {
-  const start = latin1(range.start);
+  const start = byteString(range.start);
   if (isSingleKey(range)) return { kind: "key", name: start };
-  return { kind: "range", start, end: range.end === null ? null : latin1(range.end) };
-}
-
-function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
+  return { kind: "range", start, end: range.end === null ? null : byteString(range.end) };
 }

@@ -29,7 +29,7 @@ export const CLIENT_MARKS: readonly Mark[] = [
   },
   {
     name: "a client asks whether its session still exists",
-    file: "client/src/requests/session.ts",
+    file: "client/src/requests/session-keeper.ts",
     before: "this.#opening = this.#transport.start(",
     when: "sessionToConfirm !== null",
   },
