@@ -67,6 +67,22 @@ function isCompiled(root, path) {
   return path.endsWith(".js") || (source !== path && existsSync(join(root, source)));
 }
 
+/** Tests may use any package, so the manifests' devDependencies cannot keep a source from importing one. */
+function importProblems(path, lines) {
+  const folder = /^packages\/([^/]+)\/src\//.exec(path)?.[1];
+  if (folder === undefined) return [];
+  const allowed = [folder, ...MAY_IMPORT[folder]].map(packageName);
+  return lines.flatMap((line, index) => {
+    const specifier = /(?:\bfrom |\bimport[ (])"([^"]+)"/.exec(line)?.[1] ?? "";
+    const name = /^(?:raft-ts|@raftkv\/[^/]+)/.exec(specifier)?.[0];
+    const isForbidden = specifier.startsWith(".")
+      ? !join(path, "..", specifier).startsWith(`packages/${folder}/`)
+      : name !== undefined && !allowed.includes(name);
+    const rule = `may import only ${allowed.join(", ")}, and only by name`;
+    return isForbidden ? [`${path}:${index + 1} imports ${specifier}, but ${rule}`] : [];
+  });
+}
+
 function fileProblems(root) {
   const problems = [];
   const folders = [...OTHER_SOURCES];
@@ -78,6 +94,7 @@ function fileProblems(root) {
       const lines = readFileSync(file, "utf8").split("\n");
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
       problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));
+      problems.push(...importProblems(path, lines));
       // These two files quote the forbidden words.
       if (path !== "scripts/style.mjs" && path !== "scripts/style.test.mjs")
         problems.push(...commentProblems(path, lines));
@@ -96,7 +113,6 @@ function boundaryProblems(root) {
     }
     const names = allowed.map(packageName);
     const manifest = readJson(join(root, "packages", folder, "package.json"));
-    // devDependencies are unrestricted, since tests may use any package. The linter keeps sources from importing them.
     for (const field of ["dependencies", "peerDependencies", "optionalDependencies"]) {
       for (const name of Object.keys(manifest[field] ?? {})) {
         if (OURS.test(name) && !names.includes(name)) {
