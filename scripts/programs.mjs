@@ -38,6 +38,7 @@ export const PROGRAMS = {
     memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", check("memory/main")],
     large: [25, "ten million keys in 512 MiB: fill, restart, replace under writes, save and restore", check("large/main")],
     age: [45, "files, memory and costs stay level over 30,000 checkpoints and a million uses", check("age/main")],
+    soak: [60, "nothing is lost and nothing grows in an hour of mixed load, kills and lost disks", check("age/soak-main")],
     steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", check("memory/steady-main")],
     users: [6, "revocation takes effect, no secret leaks, and logins cost little", check("users/main")],
     teams: [8, "one team's leaks and floods fail no other team, and with quotas hardly slow it", check("teams/main")],

@@ -57,8 +57,9 @@ export async function age(run: Ageing): Promise<Sample[]> {
   }
 }
 
-function backupFlags(dir: string): string[] {
-  const [location, keyFile] = [join(dir, "backup"), join(dir, "backup.key")];
+export function backupFlags(dir: string, keep = "30s"): string[] {
+  const location = join(dir, "backup");
+  const keyFile = join(dir, "backup.key");
   mkdirSync(location, { recursive: true });
   writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
   return [
@@ -69,7 +70,7 @@ function backupFlags(dir: string): string[] {
     "--backup-every-ms",
     "500",
     "--backup-keep-ms",
-    "30s",
+    keep,
   ];
 }
 

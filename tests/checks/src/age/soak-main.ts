@@ -1,0 +1,127 @@
+import { ok } from "node:assert";
+import { execFile } from "node:child_process";
+import { existsSync, rmSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { promisify } from "node:util";
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { PATIENCE_MS, atExit, log, option, runProgram, skipped, temporaryDirectory } from "@raftkv/kit";
+import { AS_DEPLOYED, RAFTKV, planCluster } from "@raftkv/kit/cluster";
+import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { passes } from "../large/replace.js";
+import { backupFlags } from "./ageing.js";
+import { Ledger, PUTS_PER_ROUND } from "./ledger.js";
+import { LOADS } from "./loads.js";
+import { sizesOf } from "./measures.js";
+
+const ROUND_MS = 500;
+const QUARTERS = 4;
+const GROWTH_MAX = 1.1;
+/** Each quarter has the same faults. They spare n1, because a restart would hide a leak. */
+const FAULTS = [
+  { victim: "n2", leader: "n1", losesDisk: false },
+  { victim: "n3", leader: "n1", losesDisk: true },
+  { victim: "n3", leader: "n3", losesDisk: false },
+  { victim: "n2", leader: "n2", losesDisk: true },
+] as const;
+
+class Soak {
+  /** The peak of each measure in each quarter. */
+  readonly peaks = new Map<string, number[]>();
+  readonly #pids = new Map<string, number>();
+  readonly #nodes: NodeProcesses;
+
+  constructor(nodes: NodeProcesses) {
+    this.#nodes = nodes;
+    for (const name of nodes.names) this.#pids.set(name, nodes.spawn(name));
+  }
+
+  async strike(client: Client, { leader, losesDisk, victim }: (typeof FAULTS)[number]): Promise<void> {
+    const nodes = this.#nodes;
+    await client.members.transferLeadership({ to: leader });
+    this.#pids.delete(victim);
+    await nodes.kill(victim);
+    if (losesDisk) await rm(nodes.dataDir(victim), { recursive: true });
+    const pid = nodes.spawn(victim);
+    await passes(nodes, victim, "/voting");
+    this.#pids.set(victim, pid);
+  }
+
+  sample(quarter: number): void {
+    const note = (measure: string, value = NaN): void => {
+      const peaks = this.peaks.get(measure) ?? [];
+      peaks[quarter] = Math.max(peaks[quarter] ?? 0, value);
+      this.peaks.set(measure, peaks);
+    };
+    for (const [name, pid] of this.#pids) {
+      const sizes = sizesOf(pid, this.#nodes.dataDir(name));
+      for (const measure of ["memory", "descriptors", "files", "bytes"] as const)
+        note(`${name === "n1" ? name : "the others"}: ${measure}`, sizes[measure]);
+    }
+  }
+}
+
+async function check({ minutes }: { readonly minutes: number }): Promise<boolean | number> {
+  if (!existsSync("/proc/self/status")) return skipped("a process's memory is read from Linux's /proc");
+  const dir = temporaryDirectory({ disk: true });
+  atExit(() => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }));
+  const flags = ["--history-keep-ms=1m", "--replace-after-ms=5s", ...backupFlags(dir, "2m")];
+  const nodes = await planCluster({ ...AS_DEPLOYED, auto: true, flags });
+  const soak = new Soak(nodes);
+  await nodes.settled();
+  const client = await nodes.connect({ timeoutMs: PATIENCE_MS });
+  const another = (): Promise<Client> => connect({ endpoints: nodes.endpoints, timeoutMs: PATIENCE_MS });
+  const loads = await Promise.all(
+    Object.values(LOADS).map((load) => load({ client, connect: another, uses: 8 })),
+  );
+  const roundsPerFault = Math.ceil((minutes * 60_000) / ROUND_MS / QUARTERS / FAULTS.length);
+  // No key is overwritten before it has been audited.
+  const ledger = new Ledger(client, roundsPerFault * PUTS_PER_ROUND);
+  const watching = ledger.watch();
+  await client.put("held", "", { lease: await client.lease({ ttlSeconds: 30 }) });
+
+  const beganMs = performance.now();
+  let round = 0;
+  const load = async (quarter: number): Promise<void> => {
+    do {
+      round += 1;
+      await Promise.all([ledger.round(), ...loads.map((each) => each(round))]);
+      soak.sample(quarter);
+      await pause(Math.max(0, beganMs + round * ROUND_MS - performance.now()));
+    } while (round % roundsPerFault !== 0);
+  };
+  for (let quarter = 0; quarter < QUARTERS; quarter += 1)
+    for (const fault of FAULTS) {
+      await Promise.all([load(quarter), soak.strike(client, fault)]);
+      await nodes.settled();
+      await ledger.audit(nodes.endpoints);
+      const peaks = [...soak.peaks.values()].map((values) => values[quarter]?.toFixed(0));
+      log(`quarter ${quarter + 1}: none of ${ledger.puts} puts is lost; peaks ${peaks.join(" ")}`);
+    }
+  ok(await client.get("held"), "a lease that was renewed has expired");
+  await client.close();
+  await watching;
+  await nodes.killAll();
+  const verify = [RAFTKV, "backup", "verify", join(dir, "backup"), "--max-age", "1m"];
+  const env = { ...process.env, RAFTKV_BACKUP_KEY_FILE: join(dir, "backup.key") };
+  log((await promisify(execFile)(process.execPath, verify, { env })).stdout);
+  return [...soak.peaks].map(([measure, peaks]) => isLevel(measure, peaks)).every(Boolean);
+}
+
+function isLevel(measure: string, peaks: readonly number[]): boolean {
+  const growth = (peaks[3] ?? NaN) / (peaks[1] ?? NaN);
+  const curve = peaks.map((peak) => peak.toFixed(0).padStart(6)).join("");
+  log(`${measure.padEnd(24)}${curve}, x${growth.toFixed(2)}: ${growth <= GROWTH_MAX ? "level" : "GROWS"}`);
+  return growth <= GROWTH_MAX;
+}
+
+process.exitCode = await runProgram({
+  name: "check soak",
+  about: `Sends three nodes the loads of "check age" and watched puts, at a steady rate, with compaction and a backup. Sixteen times, a
+follower or the leader is killed or loses its disk. No request may fail and no put be lost. The last quarter's peaks of memory (MiB),
+descriptors, files and bytes (MiB) may be a tenth above the second's. They take ten minutes to settle, so a short run fails.`,
+  options: { minutes: option.integer("the length of the run", 60, 1, 10_000) },
+  run: check,
+});
