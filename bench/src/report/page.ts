@@ -1,4 +1,4 @@
-// The generated sections of docs/performance.md. They leave out the figures that the README shows.
+// The generated sections of docs/performance.md. They leave out the rows and columns that the README shows.
 import { readFileSync } from "node:fs";
 import { UsageError } from "@raftkv/kit";
 import { distanceTable } from "./distance-table.js";
@@ -12,7 +12,7 @@ import { TITLES, lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
-import { CAUGHT_UP_COLUMN, HEADLINE_SCENE, returningTable } from "./returning-table.js";
+import { returningTable } from "./returning-table.js";
 import type { ReturningResults } from "./returning-table.js";
 import { ratioTo, rowsOf } from "./summary.js";
 import type { Cell, Row } from "./summary.js";
@@ -51,7 +51,7 @@ export const SECTIONS: Readonly<Record<string, (results: PageResults) => string 
   machine: ({ sizes }) => sizes && machineSection(sizes),
   sustained: ({ sustained }) =>
     sustained && markdownTable(without(RATE_COLUMN, sustainedTable(sustained))).trimEnd(),
-  returning: ({ returning }) => returning && returningSection(returning),
+  returning: ({ returning }) => returning && markdownTable(returningTable(returning.runs)).trimEnd(),
   sizes: ({ sizes }) => sizes && heavySection(sizes),
   heavy: ({ heavy }) => heavy && heavySection(heavy),
   sync: ({ sync }) => sync && partSection(sync),
@@ -118,16 +118,6 @@ export function heavySection(results: Results): string {
   });
   const { rounds, seconds } = results.settings;
   return `${table}\nMedians of ${rounds} rounds of ${seconds} s.`;
-}
-
-function returningSection({ runs }: ReturningResults): string {
-  const { head, rows } = returningTable(runs);
-  const shown = rows.map((row, at) =>
-    runs[at]?.scene === HEADLINE_SCENE
-      ? row.with(head.indexOf(CAUGHT_UP_COLUMN), "[README](../README.md#speed)")
-      : row,
-  );
-  return markdownTable({ head, rows: shown }).trimEnd();
 }
 
 function failoverSection(results: FailoverResults): string {

@@ -16,7 +16,6 @@ export interface ReturningResults extends Origin {
 
 /** The README shows this scene, because its fixed rate makes the members of both stores miss the same writes. */
 export const HEADLINE_SCENE = "small";
-export const CAUGHT_UP_COLUMN = "caught up after, s";
 
 export function returningTable(runs: readonly Run[]): Table {
   return {
@@ -24,7 +23,7 @@ export function returningTable(runs: readonly Run[]): Table {
     head: [
       "load",
       "store",
-      CAUGHT_UP_COLUMN,
+      "caught up after, s",
       "pause at the second kill, ms",
       "p99, ms",
       "puts a second",
