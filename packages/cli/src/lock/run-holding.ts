@@ -23,7 +23,7 @@ interface RunOutcome {
 }
 
 /**
- * Runs the command and waits for its job (see work.ts). If the lock is lost, all the processes get SIGTERM, and
+ * Runs the command and waits for its job (see job.ts). If the lock is lost, all the processes get SIGTERM, and
  * SIGKILL after the grace period. If this process stalls, the guard stops them before the lock would expire.
  */
 export async function runHolding(

@@ -3,13 +3,13 @@ import type { ErrorReply, Reply, WireRequest } from "@raftkv/protocol";
 import type { Call } from "../calls/call.js";
 import type { Connection } from "../transport/connection.js";
 import type { Session, SessionWrite } from "./session.js";
+import { Timed } from "./timeouts.js";
 
 /** A batch needs only this much of its `Chain`. */
 interface BatchOrder {
   readonly failure: RaftKvError | null;
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[];
 }
-import { Timed } from "./timeouts.js";
 
 /**
  * A node that runs out of time replies OVERLOADED, which proves that the request was not applied. If the caller timed

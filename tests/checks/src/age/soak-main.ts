@@ -1,4 +1,4 @@
-import { ok } from "node:assert";
+import { fail, ok } from "node:assert";
 import { execFile } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -49,12 +49,13 @@ class Soak {
     this.#pids.set(victim, pid);
   }
 
-  sample(quarter: number): void {
+  sample(quarter: number, backup: string): void {
     const note = (measure: string, value = NaN): void => {
       const peaks = this.peaks.get(measure) ?? [];
       peaks[quarter] = Math.max(peaks[quarter] ?? 0, value);
       this.peaks.set(measure, peaks);
     };
+    note("the backup: bytes", sizesOf(process.pid, backup).bytes);
     for (const [name, pid] of this.#pids) {
       const sizes = sizesOf(pid, this.#nodes.dataDir(name));
       for (const measure of ["memory", "descriptors", "files", "bytes"] as const)
@@ -87,8 +88,11 @@ async function check({ minutes }: { readonly minutes: number }): Promise<boolean
   const load = async (quarter: number): Promise<void> => {
     do {
       round += 1;
+      // A lost job would keep its round waiting for ever.
+      const overdue = setTimeout(() => fail(`round ${round} has not ended`), 2 * PATIENCE_MS);
       await Promise.all([ledger.round(), ...loads.map((each) => each(round))]);
-      soak.sample(quarter);
+      clearTimeout(overdue);
+      soak.sample(quarter, join(dir, "backup"));
       await pause(Math.max(0, beganMs + round * ROUND_MS - performance.now()));
     } while (round % roundsPerFault !== 0);
   };
@@ -101,13 +105,16 @@ async function check({ minutes }: { readonly minutes: number }): Promise<boolean
       log(`quarter ${quarter + 1}: none of ${ledger.puts} puts is lost; peaks ${peaks.join(" ")}`);
     }
   ok(await client.get("held"), "a lease that was renewed has expired");
+  const tookMinutes = (performance.now() - beganMs) / 60_000;
+  log(`the load took ${tookMinutes.toFixed(1)} minutes`);
   await client.close();
   await watching;
   await nodes.killAll();
   const verify = [RAFTKV, "backup", "verify", join(dir, "backup"), "--max-age", "1m"];
   const env = { ...process.env, RAFTKV_BACKUP_KEY_FILE: join(dir, "backup.key") };
   log((await promisify(execFile)(process.execPath, verify, { env })).stdout);
-  return [...soak.peaks].map(([measure, peaks]) => isLevel(measure, peaks)).every(Boolean);
+  const verdicts = [...soak.peaks].map(([measure, peaks]) => isLevel(measure, peaks));
+  return verdicts.every(Boolean) && tookMinutes <= GROWTH_MAX * minutes;
 }
 
 function isLevel(measure: string, peaks: readonly number[]): boolean {
@@ -120,7 +127,7 @@ function isLevel(measure: string, peaks: readonly number[]): boolean {
 process.exitCode = await runProgram({
   name: "check soak",
   about: `Sends three nodes the loads of "check age" and watched puts, at a steady rate, with compaction and a backup. Sixteen times, a
-follower or the leader is killed or loses its disk. No request may fail and no put be lost. The last quarter's peaks of memory (MiB),
+follower or the leader is killed or loses its disk. The rate must hold, and no put be lost. The last quarter's peaks of memory (MiB),
 descriptors, files and bytes (MiB) may be a tenth above the second's. They take ten minutes to settle, so a short run fails.`,
   options: { minutes: option.integer("the length of the run", 60, 1, 10_000) },
   run: check,
