@@ -1,5 +1,5 @@
 import type { Client } from "@raftkv/client";
-import { byTier, closeWithTest, seed, seeds, until } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, closeWithTest, seed, seeds, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { drawBacklog, runBacklog } from "./backlogs.js";
 import type { Backlog } from "./backlogs.js";
@@ -27,7 +27,8 @@ const KNOWN: Backlog[] = [
 async function clientOf({ node, worker }: { node: Build; worker: Build }): Promise<Client> {
   const running = await (await node.load("@raftkv/node")).startNode();
   closeWithTest(running);
-  const client = await (await worker.load("@raftkv/client")).connect({ endpoints: [running.endpoint] });
+  const { connect } = await worker.load("@raftkv/client");
+  const client = await connect({ endpoints: [running.endpoint], timeoutMs: PATIENCE_MS });
   closeWithTest(client);
   await until("the node knows quotas", () =>
     client.quotas.set({ prefix: "none/" }, { keys: 1 }).then(() => true),
@@ -62,8 +63,8 @@ for (const release of [RELEASES[7], RELEASES[8]])
           if (!(await runBacklog(upgraded, backlog)).hasDrained) stuck.push(JSON.stringify(backlog));
         }
       };
-      // A backlog mostly waits for its node, so several run at once.
-      await Promise.all(Array.from({ length: 8 }, takeBacklogs));
+      // The nodes and workers share one thread, so more backlogs at once would only lengthen each wait.
+      await Promise.all(Array.from({ length: 3 }, takeBacklogs));
       const summary = `seed ${seed()}: ${drained} of ${KNOWN.length + count} drain on ${release.version}`;
       if (byTier(false, true)) process.stderr.write(`${summary}\n`);
       expect(stuck, summary).to.deep.equal([]);

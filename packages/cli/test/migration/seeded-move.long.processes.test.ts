@@ -112,6 +112,10 @@ async function grantedTtlOf(etcd: Side, key: string): Promise<number> {
 /** Changes the cluster, exports it back while etcd restarts, and compares the two sides. */
 async function expectWayBack(move: Move, client: Client, random: Random): Promise<void> {
   const { etcd, run, server } = move;
+  // A lease that had ended in etcd is copied with a few seconds, and would expire on one side before the other.
+  await until("the short leases have expired", async () =>
+    (await client.leases()).every(({ ttlMs }) => ttlMs === 900_000),
+  );
   await client.delete("p/withdrawn");
   await client.put("p/native", "", { lease: await client.lease({ ttlSeconds: 700 }) });
   await client.put("session", "v", { ttlSeconds: 5_000 });
