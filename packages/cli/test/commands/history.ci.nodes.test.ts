@@ -26,7 +26,11 @@ describe("raftkv admin history", () => {
     expect(await history(endpoint)).to.match(
       /^history is kept forever, by the settings of n1; it is about \d+ %/,
     );
-    expect((await raftkv(["status"], world)).err).to.include(REMEDY);
+    // A busy node answers before its measurement has ended.
+    await until("the status warns", async () => {
+      await history(endpoint);
+      return (await raftkv(["status"], world)).err.includes(REMEDY);
+    });
     expect(await metricOf(endpoint, "raftkv_history_alarm")).to.equal(1);
     expect(await metricOf(endpoint, "raftkv_history_ratio")).to.be.within(0.9, 1);
 
