@@ -55,7 +55,7 @@ async function play(settings: Values<typeof OPTIONS>, limits: Limits): Promise<s
   const nodes = await planCluster({ ...AS_DEPLOYED, auto: true, flags: [...FLAGS, ...limits.flags] });
   const start = (name: string): void => limits.start(name, () => nodes.spawn(name));
   nodes.names.forEach(start);
-  await nodes.settled();
+  const { term } = await nodes.settled();
   const client = await nodes.connect({ timeoutMs: CLIENT_TIMEOUT_MS });
   // The audit of a snapshot has the most to remember once the history is compacted.
   await step("fill", async () => client.compact(await data.fill(client)));
@@ -70,7 +70,7 @@ async function play(settings: Values<typeof OPTIONS>, limits: Limits): Promise<s
 
   const load = await PutLoad.connect(nodes.endpoints);
   const dataBytes = settings.keys * settings.valueBytes;
-  const { faults, name } = await step("replace", () =>
+  const { faults, forcedTerms, name } = await step("replace", () =>
     replace({ nodes, client, load, start, dataBytes, putsPerSecond: settings.putsPerSecond }),
   );
   await load.close();
@@ -83,6 +83,9 @@ async function play(settings: Values<typeof OPTIONS>, limits: Limits): Promise<s
 
   const file = join(nodes.dir, "backup.snap");
   await step("save from it", () => command("snapshot", "save", file, "--endpoints", nodes.endpoint(name)));
+  const elections = (await nodes.leader()).term - term - forcedTerms;
+  log(`there were ${elections} elections beside the ${forcedTerms} that the check has forced`);
+  if (elections > 0) faults.push("the store's size has caused an election");
   await client.close();
   await nodes.killAll();
   for (const gone of nodes.names) rmSync(nodes.dataDir(gone), { recursive: true });

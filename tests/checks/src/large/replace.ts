@@ -30,7 +30,9 @@ export async function passes(nodes: NodeProcesses, name: string, probe: string):
  * Wipes a follower under writes. During its transfer the leadership moves, and the new leader is killed. The sender is
  * then the only voter, so no write can succeed until the killed node is back. That time is reported on its own.
  */
-export async function replace(replacement: Replacement): Promise<{ name: string; faults: string[] }> {
+export async function replace(
+  replacement: Replacement,
+): Promise<{ name: string; faults: string[]; forcedTerms: number }> {
   const { client, dataBytes, load, nodes, putsPerSecond, start } = replacement;
   const sender = (await nodes.leader()).name;
   const [name = "", other = ""] = nodes.names.filter((one) => one !== sender);
@@ -50,11 +52,13 @@ export async function replace(replacement: Replacement): Promise<{ name: string;
   start(name);
   await until("a quarter has arrived", async () => (await received()) > dataBytes / 4, PATIENCE);
   const before = told("before the leader is killed", load.stretch());
+  const { term } = await nodes.status(sender);
   await client.members.transferLeadership({ to: other });
   await nodes.kill(other);
   start(other);
   await passes(nodes, other, "/ready");
   await pause(BACKLOG_MS);
+  const forcedTerms = (await nodes.status(sender)).term - term;
   told("without a majority", load.stretch());
   await passes(nodes, name, "/voting");
   const after = told("until the new member votes", load.stretch());
@@ -68,7 +72,7 @@ export async function replace(replacement: Replacement): Promise<{ name: string;
   const slower = Math.max(before.p99Ms, after.p99Ms) / usual.p99Ms;
   log(`  the p99 was ${slower.toFixed(1)} times the usual one, and ${SLOWER_MAX} are allowed`);
   if (slower > SLOWER_MAX) faults.push("the writes were too slow during the replacement");
-  return { name, faults };
+  return { name, faults, forcedTerms };
 }
 
 function told(when: string, stretch: Stretch): Stretch {
