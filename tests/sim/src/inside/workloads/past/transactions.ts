@@ -16,6 +16,7 @@ interface Attempt {
 export class Transactions {
   readonly #scene: Scene;
   readonly #byValue = new Map<string, Attempt>();
+  readonly #stops: (() => void)[] = [];
   #tasks = 0;
 
   constructor(scene: Scene) {
@@ -30,7 +31,9 @@ export class Transactions {
       concurrency: 4,
       onError: () => {},
     });
-    load.atClose(() => void worker.close().catch(() => {}));
+    const stop = (): void => void worker.close().catch(() => {});
+    this.#stops.push(stop);
+    load.atClose(stop);
     const send = (task: number) =>
       examiner.ask<unknown>("write", () =>
         random.chance(0.5) ? queue.add(task) : client.stm((tx) => this.#run(actor, task, tx)),
@@ -52,6 +55,8 @@ export class Transactions {
 
   /** @throws {Error} a task has taken effect twice, or on a read that an undo, an expiry or a write had outdated. */
   check(): void {
+    // The workload `lease` waits next for all short leases to end, and a worker would keep renewing its own.
+    for (const stop of this.#stops) stop();
     const { stamps, steps } = this.#scene.ledger;
     const [tasks, earlier] = [new Set<number>(), new Set<string>()];
     for (const { step } of stamps.byRevision.values()) {
