@@ -20,10 +20,20 @@ export interface Replacement {
   readonly putsPerSecond: number;
 }
 
-export async function passes(nodes: NodeProcesses, name: string, probe: string): Promise<void> {
-  const look = async () => nodes.hasEnded(name) || (await httpGet(nodes.endpoint(name), probe)).ok;
-  await until(`${name} passes ${probe}`, look, PATIENCE);
-  if (nodes.hasEnded(name)) throw new Error(`${name} has ended: ${JSON.stringify(await nodes.ended(name))}`);
+/** A node that the kernel has killed must end the wait, which would otherwise last an hour. */
+async function whileAllRun(nodes: NodeProcesses, what: string, look: () => Promise<boolean>): Promise<void> {
+  const firstEnded = (): string | undefined => nodes.names.find((name) => nodes.hasEnded(name));
+  await until(what, async () => firstEnded() !== undefined || look(), PATIENCE);
+  const name = firstEnded();
+  if (name !== undefined) throw new Error(`${name} has ended: ${JSON.stringify(await nodes.ended(name))}`);
+}
+
+export function passes(nodes: NodeProcesses, name: string, probe: string): Promise<void> {
+  return whileAllRun(
+    nodes,
+    `${name} passes ${probe}`,
+    async () => (await httpGet(nodes.endpoint(name), probe)).ok,
+  );
 }
 
 /**
@@ -50,7 +60,7 @@ export async function replace(
   await pause(BACKLOG_MS);
   load.stretch();
   start(name);
-  await until("a quarter has arrived", async () => (await received()) > dataBytes / 4, PATIENCE);
+  await whileAllRun(nodes, "a quarter has arrived", async () => (await received()) > dataBytes / 4);
   const before = told("before the leader is killed", load.stretch());
   const { term } = await nodes.status(sender);
   await client.members.transferLeadership({ to: other });
