@@ -50,8 +50,8 @@ interface Batch {
 interface DiskQueue {
   waiting: number;
   last: Promise<void>;
-  /** The end of the last append in the queue, and the entries that have been read ahead for the next ones. */
-  endIndex: LogIndex;
+  /** The last append in the queue, and the entries that have been read ahead for the next ones. */
+  newest: AppendRequest;
   ahead: readonly Frame[];
 }
 
@@ -198,10 +198,17 @@ export class Outgoing {
 
   #queueForDisk(message: AppendRequest): void {
     const peer = message.to;
-    const endIndex = message.entries.to;
-    const queue = this.#diskQueues.get(peer) ?? { waiting: 0, last: Promise.resolve(), endIndex, ahead: [] };
+    const newest = this.#diskQueues.get(peer)?.newest;
+    // The core repeats a probe at each heartbeat. On a slower disk the copies would pile up before later entries (R12).
+    if (newest?.term === message.term && newest.prevLogIndex === message.prevLogIndex) return;
+    const queue = this.#diskQueues.get(peer) ?? {
+      waiting: 0,
+      last: Promise.resolve(),
+      newest: message,
+      ahead: [],
+    };
     this.#diskQueues.set(peer, queue);
-    queue.endIndex = endIndex;
+    queue.newest = message;
     queue.waiting += 1;
     this.#diskQueuedCount += 1;
     queue.last = queue.last
@@ -222,7 +229,7 @@ export class Outgoing {
     let read = queue.ahead[0]?.index === from ? queue.ahead : [];
     // If a read fails, the log may have been truncated, so nothing that was read ahead is kept.
     queue.ahead = [];
-    const aheadTo = logIndex(Math.max(endIndex, Math.min(queue.endIndex, from + READ_ENTRIES_MAX)));
+    const aheadTo = logIndex(Math.max(endIndex, Math.min(queue.newest.entries.to, from + READ_ENTRIES_MAX)));
     while (from + read.length < endIndex) {
       const range = { from: logIndex(from + read.length), to: aheadTo };
       const maxBytes = Math.min(queue.waiting * FRAME_BYTES_TARGET, READ_BYTES_MAX);

@@ -202,6 +202,14 @@ describe("Outgoing", () => {
     await until("the entry leaves", () => sent.length === 2);
   });
 
+  it("reads a probe once, however often it is repeated while it waits for the disk (R12)", async () => {
+    const { sent, send } = outgoingOver({ cached: () => null, read: async (_, { from }) => [entry(from)] });
+    for (let heartbeat = 0; heartbeat < 5; heartbeat += 1) send([append("b", [1]), append("c", [1])]);
+    send([append("b", [2])]);
+    await until("the later entry leaves", () => entriesOf(sent).includes("b: 2"));
+    expect(entriesOf(sent).sort()).to.deep.equal(["b: 1", "b: 2", "c: 1"]);
+  });
+
   it("reads uncached entries from disk, and drops the append if their term has changed", async () => {
     const onDisk = [entry(1, { inTerm: 2 }), entry(2, { inTerm: 2 })];
     const log: Partial<LogWriter> = {
