@@ -1,8 +1,11 @@
 // V8's collector is tuned here for a process that is only a node.
+import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { setTimeout } from "@raftkv/protocol/timers";
 import { Periodic } from "./pace/periodic.js";
+import { MIB } from "./settings/knobs/knob.js";
 import { isMemoryTight } from "./settings/memory-limit.js";
 
 /**
@@ -24,7 +27,10 @@ const COLLECT_MS = 3 * 60_000;
 /** A busier node reaches V8's own threshold soon enough. */
 const UTILIZATION_MAX = 0.25;
 /** A forced collection stops the thread, and for a heap of this size it stays far below an election timeout. */
-const HEAP_BYTES_MAX = 96 * 1024 * 1024;
+const HEAP_BYTES_MAX = 96 * MIB;
+/** V8 lets this many bytes of dead buffers pile up under any limit, and sending a snapshot makes them in a second. */
+const DEAD_BYTES = { ofV8: 64 * MIB, nearLimit: 16 * MIB };
+const LOOK_MS = { far: 1_000, near: 50 };
 
 /**
  * Makes full collections rare under load, and regular without it. A quiet node would take hours to reach V8's
@@ -36,17 +42,40 @@ export function tuneCollector(memoryBytes: number, collectMs = COLLECT_MS): Peri
   if (process.versions.v8.startsWith("13.")) setFlagsFromString(YOUNG_BUFFERS_FLAG);
   if (process.versions.v8.startsWith("14.6.") && !isMemoryTight(memoryBytes))
     setFlagsFromString(BUFFERS_AS_HEAP_FLAG);
-  let collect: (() => void) | null = null;
+  if (isMemoryTight(0)) collectNear(process.constrainedMemory());
   let before = performance.eventLoopUtilization();
   return new Periodic(() => {
     const isQuiet = performance.eventLoopUtilization(before).utilization <= UTILIZATION_MAX;
     before = performance.eventLoopUtilization();
-    if (isQuiet && getHeapStatistics().used_heap_size <= HEAP_BYTES_MAX) (collect ??= exposeCollector())();
+    if (isQuiet) collect();
   }, collectMs);
 }
 
-function exposeCollector(): () => void {
+/** Collects dead buffers early while the cgroup has no room for as many as V8 would keep. */
+function collectNear(limitBytes: number, lowestBytes = 0): void {
+  const roomBytes = limitBytes - heldBytes();
+  const bytes = getHeapStatistics().external_memory;
+  const isDue = roomBytes < DEAD_BYTES.ofV8 && bytes - lowestBytes >= DEAD_BYTES.nearLimit;
+  if (isDue) collect();
+  // V8 frees buffers some time after a collection, so the lowest figure since then stands for the live ones.
+  const next = (): void => collectNear(limitBytes, isDue ? bytes : Math.min(lowestBytes, bytes));
+  setTimeout(next, roomBytes < 1.5 * DEAD_BYTES.ofV8 ? LOOK_MS.near : LOOK_MS.far).unref();
+}
+
+/** Returns the resident memory without mapped files, which the kernel can reclaim. It is 0 if Linux does not tell. */
+function heldBytes(): number {
+  try {
+    return 1024 * Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
+
+let gc: (() => void) | undefined;
+
+function collect(): void {
+  if (getHeapStatistics().used_heap_size > HEAP_BYTES_MAX) return;
   // The flag affects only contexts that are created after it was set.
-  setFlagsFromString("--expose-gc");
-  return runInNewContext("gc") as () => void;
+  if (gc === undefined) setFlagsFromString("--expose-gc");
+  (gc ??= runInNewContext("gc") as () => void)();
 }
