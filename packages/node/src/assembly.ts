@@ -141,6 +141,7 @@ export function assemble(
     idleIntervalMs: idleSpaceCheckMs(options),
     inflightBytes: () => Math.max(frontend.admission.budget.inflightBytes, log.stats().queuedBytes),
     unappliedBytes: () => serving()?.group.unappliedBytes ?? 0,
+    isHealing: () => serving()?.group.healing?.isUnderWay === true,
     hasNextSegment: () => log.lastSegment.hasNext,
     logger,
     onFull: () => frontend.admission.spaceLost(),

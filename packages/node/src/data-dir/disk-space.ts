@@ -22,6 +22,8 @@ export interface DiskSpaceOptions {
   readonly inflightBytes: () => number;
   /** Returns the bytes of the entries that are in the log, but not yet in the store. */
   readonly unappliedBytes: () => number;
+  /** Returns whether those entries wait for a snapshot. It may use their room, since it frees that of the old store. */
+  readonly isHealing?: () => boolean;
   /** Returns whether the log has already allocated the segment that the thresholds set aside for it. */
   readonly hasNextSegment: () => boolean;
   readonly logger: Logger;
@@ -202,7 +204,9 @@ export class DiskSpace {
     // The thresholds are 0 until a check has succeeded.
     if (this.#thresholds.writes === 0) return Infinity;
     if (this.admits && this.#otherHeadroomBytes !== null) return this.#otherHeadroomBytes - this.#spentBytes;
-    return this.#lacksInodes ? -Infinity : this.#freeBytes - this.#spentBytes - this.neededBytes;
+    // A healing member with room to spare would count as stranded, and its transfer would begin anew (W15).
+    const takenBytes = this.#spentBytes + (this.#options.isHealing?.() === true ? this.#pendingBytes : 0);
+    return this.#lacksInodes ? -Infinity : this.#freeBytes - takenBytes - this.neededBytes;
   }
 
   /** Says what is free, and what new writes need together with those that are under way. */
@@ -288,17 +292,21 @@ export class DiskSpace {
     const { inflightBytes, unappliedBytes } = this.#options;
     this.#pendingBytes = Math.max(COPIES * inflightBytes(), unappliedBytes());
     const wasAdmitting = this.admits;
-    this.#updateAllows(this.#freeBytes - this.#pendingBytes, { ffree, files });
+    this.#updateAllows({ ffree, files });
     this.#updateInodes({ ffree, files });
     if (this.admits !== wasAdmitting) this.#reportAdmission();
   }
 
   /** Decides which uses are allowed, and how far the free space may fall before that is decided again. */
-  #updateAllows(availableBytes: number, { ffree, files }: InodeCounts): void {
+  #updateAllows({ ffree, files }: InodeCounts): void {
+    const { inflightBytes, isHealing } = this.#options;
     const inodeThresholds = watermarks(files, INODES);
     this.#recheckBelowBytes = -Infinity;
     for (const use of USES) {
       const bytes = this.#bytesRequiredFor(use);
+      const isBeforeEntries = use === "snapshot" && isHealing?.() === true;
+      const availableBytes =
+        this.#freeBytes - (isBeforeEntries ? COPIES * inflightBytes() : this.#pendingBytes);
       if (use === "upkeep") this.#bytesForEntries = availableBytes - bytes;
       const wasAllowed = this.#allows[use];
       const hasInodes = files === 0 || ffree >= withHysteresis(inodeThresholds[use], wasAllowed);

@@ -58,6 +58,7 @@ describe("DiskSpace (W12)", () => {
   let fulls = 0;
   let hasNextSegment = false;
   let inflightBytes = 0;
+  let unapplied = { bytes: 0, isHealing: false };
 
   /**
    * Starts monitoring a fake disk. With these settings, client writes (`admits`) need 65 MiB free, entries from the
@@ -71,6 +72,7 @@ describe("DiskSpace (W12)", () => {
     fulls = 0;
     hasNextSegment = false;
     inflightBytes = 0;
+    unapplied = { bytes: 0, isHealing: false };
     space = new DiskSpace({
       directory: "/data",
       segmentBytes: 1 * MIB,
@@ -78,7 +80,8 @@ describe("DiskSpace (W12)", () => {
       checkIntervalMs,
       idleIntervalMs,
       inflightBytes: () => inflightBytes,
-      unappliedBytes: () => 0,
+      unappliedBytes: () => unapplied.bytes,
+      isHealing: () => unapplied.isHealing,
       hasNextSegment: () => hasNextSegment,
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
       onFull: () => (fulls += 1),
@@ -94,6 +97,18 @@ describe("DiskSpace (W12)", () => {
   };
 
   afterEach(() => space?.close());
+
+  it("keeps the room of unapplied entries from everything but a healing snapshot", async () => {
+    const disk = new SmallDisk(10_000 * MIB);
+    disk.freeBytes = 100 * MIB;
+    await watch(disk);
+    for (const isHealing of [false, true]) {
+      unapplied = { bytes: 90 * MIB, isHealing };
+      await nextCheck(disk);
+      expect(space).to.include({ takesEntries: false, takesSnapshot: isHealing });
+    }
+    expect(space?.headroomBytes, "so it does not count as stranded").to.be.below(0);
+  });
 
   it("derives its thresholds from a segment plus the reserve, which is at most half of the disk", () => {
     const options = { reserveBytes: 64 * MIB, segmentBytes: 16 * MIB };

@@ -179,6 +179,25 @@ describe("Group", () => {
     expect(group.status.lastIndex).to.equal(9_001);
   });
 
+  it("counts the entries above a healing snapshot as unapplied, once that is committed (W12)", async () => {
+    const member = await LoneMember.open({ onFailed() {} });
+    const { group } = member;
+    append(member, [put("a"), put("b"), put("c")], 0);
+    const entryBytes = group.unappliedBytes / 3;
+    group.healing?.takes(DAMAGE);
+    const ask = () => group.data?.snapshots.ask(OLD_LEADER, group.appliedIndex, 0);
+    ask();
+    const base = { ...group.status.base, index: 2, term: 1 };
+    group.data?.snapshots.message(OLD_LEADER, { kind: "begin", term: 0, transfer: 7, base } as never);
+    expect(group.unappliedBytes).to.equal(0);
+    append(member, [put("d")], 2, 3);
+    expect(group.unappliedBytes)
+      .to.equal(2 * entryBytes)
+      .and.be.above(0);
+    ask();
+    expect(group.unappliedBytes, "a dropped snapshot reserves nothing").to.equal(0);
+  });
+
   it("drops an append on a full disk, and remembers its commit index until one fits (W12)", async () => {
     const space = {
       admits: true,

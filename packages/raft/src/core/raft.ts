@@ -208,8 +208,13 @@ export class Raft<P extends Proposal = Proposal> {
 
   /** @internal The size of the entries that the state machine has yet to store. */
   get unappliedBytes(): number {
+    return this.unappliedBytesAbove(0);
+  }
+
+  /** @internal */
+  unappliedBytesAbove(index: number): number {
     const { appliedIndex, log } = this.#state;
-    const from = Math.max(appliedIndex, log.base.index) + 1;
+    const from = Math.max(index, appliedIndex, log.base.index) + 1;
     return from > log.lastIndex ? 0 : log.bytesIn(from as LogIndex, (log.lastIndex + 1) as LogIndex);
   }
 

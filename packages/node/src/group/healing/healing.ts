@@ -42,7 +42,14 @@ export interface HealingOptions {
   readonly applier: Pick<Applies, "appliedIndex" | "suspend" | "resume">;
   readonly snapshots: Pick<
     GroupSnapshots,
-    "awaitsLeader" | "healingBase" | "isWriting" | "ask" | "install" | "retry" | "storeDamaged"
+    | "awaitsLeader"
+    | "healingBase"
+    | "incomingIndex"
+    | "isWriting"
+    | "ask"
+    | "install"
+    | "retry"
+    | "storeDamaged"
   >;
   readonly idleMs: number;
   /** The most times that the store may be replaced while the process runs. Further damage is fatal. */
@@ -59,7 +66,8 @@ export interface HealingOptions {
 
 type State =
   | { readonly name: "intact" }
-  | { readonly name: "fetching" | "installing"; readonly damage: StoreCorruptError };
+  | { readonly name: "fetching"; readonly damage: StoreCorruptError }
+  | { readonly name: "installing"; readonly damage: StoreCorruptError; readonly index: LogIndex };
 /** A full disk leaves `damaged.json` owed, and `tick` then tries again to write it. */
 type Note = { readonly name: "settled" } | { readonly name: "owed"; readonly retryAtMs: number };
 
@@ -97,6 +105,11 @@ export class Healing {
 
   get isUnderWay(): boolean {
     return this.#state.name !== "intact";
+  }
+
+  /** The index of the snapshot that is arriving or being installed, or null. */
+  get snapshotIndex(): LogIndex | null {
+    return this.#state.name === "installing" ? this.#state.index : this.#options.snapshots.incomingIndex;
   }
 
   /** The number of stores replaced since the node started. */
@@ -259,7 +272,8 @@ export class Healing {
 
   async #install(base: LogBase): Promise<void> {
     const { isStopped, onInstalled, snapshots } = this.#options;
-    if (this.#state.name === "fetching") this.#state = { ...this.#state, name: "installing" };
+    if (this.#state.name === "fetching")
+      this.#state = { ...this.#state, name: "installing", index: base.index };
     const isInstalled = await snapshots.install(base, async () => {
       await this.#suspended;
       return !isStopped();

@@ -33,6 +33,7 @@ describe("Healing (S12, R26)", () => {
     const events: string[] = [];
     const warnings: string[] = [];
     const snapshots = {
+      incomingIndex: null,
       healingBase: null as LogBase | null,
       awaitsLeader: false,
       isWriting: false,
