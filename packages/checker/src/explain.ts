@@ -119,14 +119,8 @@ function shortestWrongSuffix<O extends Operation, State>(
     operations: cutBefore(part.operations, calls[index] as number),
     isFromStart: false,
   });
-  let low = -1;
-  let high = calls.length - 1;
-  while (low < high) {
-    const middle = (low + high + 1) >>> 1;
-    if (search.isWrong(suffixFrom(middle))) low = middle;
-    else high = middle - 1;
-  }
-  return low < 0 ? part : suffixFrom(low);
+  const last = firstIndexWhere(0, calls.length, (at) => !search.isWrong(suffixFrom(at))) - 1;
+  return last < 0 ? part : suffixFrom(last);
 }
 
 /** Drops responses as long as the rest stays non-linearizable, in chunks that halve in size (delta debugging). */

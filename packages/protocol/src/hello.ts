@@ -218,11 +218,11 @@ function appendLimitsFromWire([records, bytes, headers]: readonly unknown[]): Pi
     : {};
 }
 
-function afterMagic(bytes: Buffer, lengthMin: number): readonly unknown[] {
+export function afterMagic(bytes: Buffer, lengthMin: number, magic = MAGIC): readonly unknown[] {
   const fields = unpackArray(bytes);
-  if (fields[0] !== MAGIC || fields.length < lengthMin) {
+  if (fields[0] !== magic || fields.length < lengthMin) {
     throw new ProtocolError(
-      `a first message begins with "${MAGIC}" and has at least ${lengthMin} fields, this is ${describe(fields)}`,
+      `a first message begins with "${magic}" and has at least ${lengthMin} fields, this is ${describe(fields)}`,
     );
   }
   return fields;

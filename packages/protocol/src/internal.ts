@@ -30,4 +30,4 @@ export { NEVER_FITS, quotaMessage, sharingMessage } from "./cluster/quota-messag
 export { HELD_KINDS, byHoldings, holdersTogether } from "./cluster/holders.js";
 export type { HeldKind, HolderRow } from "./cluster/holders.js";
 export { LEASE_DIGITS, namesLease } from "./lock-keys.js";
-export { byteString } from "./wire/values.js";
+export { byteString, isCount } from "./wire/values.js";

@@ -128,3 +128,5 @@ function spanBeyond(stream: Uint8Array, span: Span, order: RangeOptions["order"]
   if (order === "descending") return overlap(span, { start: span.start, end: chunks.start });
   return overlap(span, { start: chunks.end, end: null });
 }
+
+export const nameOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");

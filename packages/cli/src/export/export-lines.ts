@@ -1,5 +1,5 @@
 import { recordsOfKey, streamOfKey } from "@raftkv/client";
-import { chunksOf } from "./chunks.js";
+import { chunksOf, nameOf } from "./chunks.js";
 import type { Span } from "./chunks.js";
 import { endLine, entryLine, headLine } from "./export-format.js";
 import type { ExportSource, SourceKey, SourceStream } from "./export-source.js";
@@ -111,8 +111,4 @@ export class ExportLines {
     this.counts.streams += 1;
     return streamLine(stream.info, first);
   }
-}
-
-function nameOf(name: Uint8Array): string {
-  return Buffer.from(name).toString("latin1");
 }

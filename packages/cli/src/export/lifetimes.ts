@@ -1,7 +1,7 @@
 import type { Client, ExpiringKey, KeyValue } from "@raftkv/client";
 import { expiringKeysAt } from "@raftkv/client/internal";
 import { counted } from "../input/numbers.js";
-import { isIn, unlessTooOld } from "./chunks.js";
+import { isIn, nameOf, unlessTooOld } from "./chunks.js";
 import type { Span } from "./chunks.js";
 
 /** As a revision to read at, 0 means the current one. */
@@ -105,8 +105,4 @@ function warnOfOverdue(listing: Listing, warn: (text: string) => void): void {
   const overdue = [...listing.values()].filter((remainingMs) => remainingMs === OVERDUE_MS).length;
   if (overdue > 0)
     warn(`the TTL of ${counted(overdue, "key")} has run out since: an import lets them expire at once`);
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key).toString("latin1");
 }

@@ -95,6 +95,6 @@ export function keyFromReply(key: Uint8Array, asText: boolean): Bytes {
   return asText ? toText(key) : new Uint8Array(key);
 }
 
-function toText(bytes: Uint8Array): string {
+export function toText(bytes: Uint8Array): string {
   return asBuffer(bytes).toString("utf8");
 }

@@ -1,9 +1,10 @@
 import { CHUNK_KEY_BYTES, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
 import type { StreamRecordBytes } from "@raftkv/protocol";
+import { toText } from "./key-value.js";
 import { invalid } from "../base/invalid.js";
 import { isBytes, toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
-import { asBuffer, textOrBase64 } from "../base/key-value-forms.js";
+import { textOrBase64 } from "../base/key-value-forms.js";
 import { OptionNames } from "../options/option-names.js";
 import { toCount } from "../options/options.js";
 
@@ -43,7 +44,7 @@ export class StreamRecord {
 
   /** Decodes the body as UTF-8. Invalid bytes become U+FFFD. */
   text(): string {
-    return textOf(this.body);
+    return toText(this.body);
   }
 
   toJSON(): StreamRecordJson {
@@ -123,7 +124,7 @@ export function recordsOf(seq: number, value: Uint8Array): StreamRecord[] {
 
 function headersOf(pairs: StreamRecordBytes["headers"]): RecordHeaders {
   if (pairs.length === 0) return NO_HEADERS;
-  return Object.fromEntries(pairs.map(([name, value]) => [textOf(name), textOf(value)]));
+  return Object.fromEntries(pairs.map(([name, value]) => [toText(name), toText(value)]));
 }
 
 /** Returns the stream name if the key has the form of a chunk key, and null otherwise. */
@@ -151,8 +152,4 @@ export function recordsOfKey(kv: { readonly key: Bytes; readonly value: Uint8Arr
     // A key that was written before streams existed may have this form by chance.
     return null;
   }
-}
-
-function textOf(bytes: Uint8Array): string {
-  return asBuffer(bytes).toString("utf8");
 }

@@ -1,5 +1,6 @@
 // The keys and values of a queue. This is a stored format, which docs/reference/queues.md describes.
 import { RaftKvError } from "@raftkv/protocol";
+import { isCount } from "@raftkv/protocol/internal";
 import { asBuffer } from "../base/key-value-forms.js";
 import type { KeyValue } from "../model/key-value.js";
 import { extrasOf, isEmpty } from "./extras.js";
@@ -210,8 +211,4 @@ function fieldsOf(json: string): readonly unknown[] {
   } catch {
     return [];
   }
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -4,7 +4,7 @@ export interface FrameSession {
   readonly header: SessionPlace;
 }
 
-/** What a connection needs to know of a request. */
+/** A connection sees only these fields of a request. */
 export interface Outgoing {
   readonly id: number;
   readonly call: {

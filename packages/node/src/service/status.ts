@@ -1,6 +1,7 @@
 import type { LeaderLeaseSettings } from "@raftkv/protocol";
 import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
+import type { MemberRecord } from "../data-dir/node-record.js";
 import type { Authority } from "../auth/authority.js";
 import type { NodeBackup } from "../backup/node-backup.js";
 import type { BackupPromise } from "../backup/promise/findings.js";
@@ -125,13 +126,7 @@ export interface NodeStatus {
   }[];
 }
 
-export interface StatusMember {
-  readonly name: string;
-  readonly serverId: string | null;
-  readonly peer: string;
-  readonly client: string | null;
-  readonly witness: boolean;
-}
+export type StatusMember = Pick<MemberRecord, "name" | "serverId" | "peer" | "client" | "witness">;
 
 export interface StatusSource {
   readonly options: NodeOptions;

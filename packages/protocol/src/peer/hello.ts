@@ -4,9 +4,9 @@
 //     welcome  [MAGIC, true, version, identity…]
 //     refusal  [MAGIC, false, code, message]
 import { ProtocolError } from "../errors.js";
+import { afterMagic } from "../hello.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { unpackArray } from "../wire/frame-reader.js";
 import { boolean, count, describe, list, text, tuple } from "../wire/values.js";
 import { floorsFromWire, floorsToWire } from "./floor.js";
 import type { LogFloor } from "./floor.js";
@@ -128,7 +128,7 @@ export function encodePeerHello(hello: PeerHello): PackedFrame {
 
 /** @throws {ProtocolError} if the message is malformed (C6). */
 export function decodePeerHello(bytes: Buffer): PeerHello {
-  const fields = afterMagic(bytes, 12);
+  const fields = afterMagic(bytes, 12, MAGIC);
   const lane = ALL_LANES.find((known) => known === fields[4]);
   if (lane === undefined)
     throw new ProtocolError(`the lane is ${describe(fields[4])}: ${ALL_LANES.join(" or ")} is expected`);
@@ -151,7 +151,7 @@ export function encodePeerRefusal(code: PeerRefusalCode, message: string): Packe
 
 /** @throws {ProtocolError} if the message is malformed (C6). */
 export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
-  const fields = afterMagic(bytes, 4);
+  const fields = afterMagic(bytes, 4, MAGIC);
   if (fields[1] === false) {
     return { accepted: false, code: text(fields[2], "the code"), message: text(fields[3], "the message") };
   }
@@ -240,14 +240,4 @@ function memberFromWire(value: unknown): PeerMember {
     client: client === null ? null : text(client, "a member's client address"),
     witness: boolean(witness, "whether a member is a witness"),
   };
-}
-
-function afterMagic(bytes: Buffer, lengthMin: number): readonly unknown[] {
-  const fields = unpackArray(bytes);
-  if (fields[0] !== MAGIC || fields.length < lengthMin) {
-    throw new ProtocolError(
-      `a peer's first message begins with "${MAGIC}" and has at least ${lengthMin} fields, this is ${describe(fields)}`,
-    );
-  }
-  return fields;
 }

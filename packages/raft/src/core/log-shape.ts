@@ -1,3 +1,4 @@
+import { partitionPoint } from "./search.js";
 import { EntrySizes } from "./entry-sizes.js";
 import { invariant } from "./invariant.js";
 import type { RestartEntries } from "./options.js";
@@ -13,7 +14,7 @@ import type {
 } from "./types.js";
 
 /** The first index of a run of entries with the same term. */
-interface RunStart {
+export interface RunStart {
   readonly term: Term;
   readonly from: LogIndex;
 }
@@ -232,14 +233,8 @@ export class LogShape {
 
   /** Returns the position in #runs of the run that contains `index`. */
   #runAt(index: LogIndex): number {
-    let low = 0;
-    let high = this.#runs.length - 1;
-    if ((this.#runs[high]?.from ?? Infinity) <= index) return high;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.#runs[middle]?.from ?? Infinity) <= index) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    const last = this.#runs.length - 1;
+    if ((this.#runs[last]?.from ?? Infinity) <= index) return last;
+    return partitionPoint(last, (at) => (this.#runs[at + 1]?.from ?? Infinity) <= index);
   }
 }

@@ -1,3 +1,5 @@
+import { partitionPoint } from "./search.js";
+
 const STRETCH_BYTES_MIN = 64 * 1024;
 const STRETCHES_MAX = 256 * 1024;
 
@@ -83,15 +85,9 @@ export class SizeSums {
     const last = this.#lastStretchFound;
     if ((this.#firstIndexes[last] ?? Infinity) <= index && index < (this.#firstIndexes[last + 1] ?? Infinity))
       return last;
-    let low = 0;
-    let high = this.#firstIndexes.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.#firstIndexes[middle] ?? Infinity) <= index) low = middle;
-      else high = middle - 1;
-    }
-    this.#lastStretchFound = low;
-    return low;
+    const firsts = this.#firstIndexes;
+    this.#lastStretchFound = partitionPoint(firsts.length - 1, (at) => (firsts[at + 1] ?? Infinity) <= index);
+    return this.#lastStretchFound;
   }
 
   /** Doubles the stretch size and merges neighboring stretches that fit. */

@@ -1,5 +1,5 @@
 import { queueMicrotask } from "../timers.js";
-import { partitionPoint } from "../search.js";
+import { partitionPoint } from "../core/search.js";
 
 /** Called with null once the position is durable, or with an error if it never will be. */
 export type DurabilityCallback = (error: Error | null) => void;

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../core/search.js";
 import type { LogIndex } from "../core/types.js";
 import { checkedFrame, frameSizeAt } from "../frame.js";
 import type { Frame } from "../frame.js";
@@ -205,14 +206,9 @@ export class GroupMemtable {
   }
 
   #runWith(index: number): number {
-    let low = this.#head;
-    let high = this.#runs.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.#runs[middle] as Run).from <= index) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    const second = this.#head + 1;
+    const hasBegun = (at: number): boolean => (this.#runs[second + at] as Run).from <= index;
+    return this.#head + partitionPoint(this.#runs.length - second, hasBegun);
   }
 
   #lastRun(): Run | undefined {

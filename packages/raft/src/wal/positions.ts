@@ -1,5 +1,5 @@
 import type { LogIndex } from "../core/types.js";
-import { partitionPoint } from "../search.js";
+import { partitionPoint } from "../core/search.js";
 
 /** The initial distance between marks (see `Positions`). A read skips at most about this much to reach an entry. */
 const STRIDE_BYTES_MIN = 64 * 1024;

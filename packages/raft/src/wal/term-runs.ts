@@ -1,10 +1,6 @@
+import type { RunStart } from "../core/log-shape.js";
 import { logIndex } from "../core/types.js";
 import type { LogIndex, Term, TermRun } from "../core/types.js";
-
-interface RunStart {
-  readonly term: Term;
-  readonly from: LogIndex;
-}
 
 /** The terms of the entries above the base, run-length encoded. */
 export class TermRuns {

@@ -1,3 +1,5 @@
+import { partitionPoint } from "raft-ts/internal/search";
+
 /** An inclusive range of revisions. */
 export type RevisionSpan = readonly [first: number, last: number];
 
@@ -32,14 +34,7 @@ export class EmptyRevisions {
   /** Returns the first non-empty revision at or above `revision`. */
   skip(revision: number): number {
     const spans = this.#spans;
-    let low = 0;
-    let high = spans.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((spans[middle] as RevisionSpan)[1] < revision) low = middle + 1;
-      else high = middle;
-    }
-    const span = spans[low];
+    const span = spans[partitionPoint(spans.length, (at) => (spans[at] as RevisionSpan)[1] < revision)];
     return span !== undefined && span[0] <= revision ? span[1] + 1 : revision;
   }
 

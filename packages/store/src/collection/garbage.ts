@@ -1,3 +1,4 @@
+import { partitionPoint } from "raft-ts/internal/search";
 import type { HistorySample } from "./history-sample.js";
 import { Probes } from "./probes.js";
 import type { Keyed } from "./probes.js";
@@ -233,14 +234,7 @@ export class Garbage {
 
   /** Returns the index of the block that contains `revision`, or -1 if the revision precedes all blocks. */
   #blockOf(revision: number): number {
-    let low = 0;
-    let high = this.#blocks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#blocks[middle]?.from ?? 0) <= revision) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    return partitionPoint(this.#blocks.length, (at) => (this.#blocks[at]?.from ?? 0) <= revision) - 1;
   }
 }
 

@@ -1,8 +1,8 @@
 import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
-import { compareKeys } from "../tables/key-order.js";
 import type { MemtableContents } from "./immutable-memtable-view.js";
 import type { SlotCursor } from "./slot-cursor.js";
+import { compareKeyRefs } from "./sort-by-key.js";
 import type { SortedSlots } from "./sorted-slots.js";
 
 export type Order = "ascending" | "descending";
@@ -47,7 +47,7 @@ export class MemtableScan {
     for (let i = scans.length - 1; i >= 0; i--) {
       const scan = scans[i] as SingleScan;
       // Advance every scan that is at the current key. `current` goes last, because its key is needed for comparing.
-      if (scan !== current && compare(scan.ref, current.ref) !== 0) continue;
+      if (scan !== current && compareKeyRefs(scan.ref, current.ref) !== 0) continue;
       if (!scan.next()) scans.splice(i, 1);
       if (scan === current) break;
     }
@@ -59,14 +59,10 @@ export class MemtableScan {
     let current = scans.length === 0 ? null : (scans[0] as SingleScan);
     for (let i = 1; current !== null && i < scans.length; i++) {
       const scan = scans[i] as SingleScan;
-      if (this.#sign * compare(scan.ref, current.ref) < 0) current = scan;
+      if (this.#sign * compareKeyRefs(scan.ref, current.ref) < 0) current = scan;
     }
     this.#current = current;
   }
-}
-
-function compare(a: ChangeRef, b: ChangeRef): number {
-  return compareKeys(a.bytes, a.keyFrom, a.headerFrom, b.bytes, b.keyFrom, b.headerFrom);
 }
 
 class SingleScan {

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
+import { partitionPoint } from "raft-ts/internal/search";
 import { addKey, hashSmallState, hashWhole } from "../read/contents-hash.js";
 import { invariant } from "../bytes/errors.js";
 import { decodeRecord } from "../record/record.js";
@@ -212,14 +213,7 @@ class ChangeOffsets {
   }
 
   #firstFrom(revision: number): number {
-    let low = 0;
-    let high = this.#length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#revisions[middle] ?? 0) < revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#length, (at) => (this.#revisions[at] ?? 0) < revision);
   }
 }
 

@@ -12,7 +12,7 @@ const FAREWELL_MS = 500;
 
 export const NODE_FULL = unavailable("the node has reached its limit of clients (--max-connections)");
 
-/** Who a connection or a watch counts for. `user` is 0 for a client that has not logged in. */
+/** A connection or a watch counts towards the limits of this client. `user` is 0 for a client that has not logged in. */
 export interface Tenant {
   readonly holder: Holder;
   readonly user: number;
