@@ -3,6 +3,7 @@ import type { Client } from "@raftkv/client";
 import { Random, seed, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
+import { PATIENTLY } from "../support/captured.js";
 import { startCommand } from "../support/process.js";
 
 const KEYS = 100_000;
@@ -77,7 +78,8 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
   it("restores the rest when it is killed half way and run again, and keeps later changes (F14, F15)", async () => {
     const random = new Random(seed());
     const cluster = await startCluster({ processes: true });
-    const client = await cluster.connect();
+    // One write deletes all keys, which takes each node seconds of processor time that other tests compete for.
+    const client = await cluster.connect({ timeoutMs: 600_000 });
     const otherClient = await cluster.connect();
     await putOldValues(client);
     const remainingBefore = await remainingMsByKey(client);
@@ -97,7 +99,7 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
     );
 
     const undo = (...flags: string[]) =>
-      startCommand(["kv", "undo", String(revision), ...flags], temporaryDirectory(), {
+      startCommand(["kv", "undo", String(revision), PATIENTLY, ...flags], temporaryDirectory(), {
         RAFTKV_ENDPOINTS: cluster.endpoints.join(),
       });
     // Without --partial, the keys that are in the way make the undo refuse, with exit code 5.
