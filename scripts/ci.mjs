@@ -78,8 +78,7 @@ try {
   const { [process.argv[2]]: named } = { ...PARTS, long: "npm run test:long" };
   if (process.argv.length > (named === undefined ? 2 : 3))
     throw new Error(`name one of ${Object.keys(PARTS).join(", ")} and long, or nothing for all but the last`);
-  await installPrograms();
-  await installS3Server();
+  await Promise.all([installPrograms(), installS3Server()]);
   // Nothing else tests the console's page, so in CI a missing browser is a failure.
   if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";
   // A merge is no lottery, whatever the caller's shell has exported.

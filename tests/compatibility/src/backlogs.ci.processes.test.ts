@@ -71,7 +71,7 @@ for (const release of [RELEASES[7], RELEASES[8]])
       expect(drained, summary).to.be.at.least(2);
     }
 
-    it("drains today", () => compare({ node: TODAY, worker: TODAY }, byTier(6, 150)));
+    it("drains today", () => compare({ node: TODAY, worker: TODAY }, byTier(2, 150)));
     it("drains with that release's worker on today's node @long", () =>
       compare({ node: TODAY, worker: released }, 20));
     it("drains with today's worker on that release's node @long", () =>

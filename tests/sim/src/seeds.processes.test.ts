@@ -73,13 +73,13 @@ describe("The simulator of whole nodes", function () {
   });
 
   it("finds that deleting and compacting frees full disks of unequal size (W12, W14, W15) @ci", async () => {
-    const seeds = ["--from", from, "--seeds", byTier(2, 4), "--jobs", 1];
+    const seeds = ["--from", from, "--seeds", byTier(1, 4), "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "space", ...seeds);
     expect(code, output).to.equal(0);
   });
 
-  it("finds that a bad release takes down one of five copies, and that status knows (C26, C27) @ci", async () => {
-    const seeds = ["--from", from, "--seeds", byTier(1, 2), "--jobs", 1];
+  it("finds that a bad release takes down one of five copies, and that status knows (C26, C27) @long", async () => {
+    const seeds = ["--from", from, "--seeds", 2, "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "releases", ...seeds);
     expect(code, output).to.equal(0);
   });

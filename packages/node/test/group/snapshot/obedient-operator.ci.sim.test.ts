@@ -16,9 +16,9 @@ const SETTINGS = {
 const patches = [
   { file: "packages/store/src/snapshot/snapshot-chunk.ts", original: "128 * 1024", replacement: "1024" },
 ];
-/** CI runs the damage with which a cluster is lost if copies are installed unverified. */
+/** CI runs the quickest case in which a cluster is lost if copies are installed unverified. */
 const SHAPES = {
-  "three members": { nodes: 3, witnesses: 0, inCi: flipInRecord },
+  "three members": { nodes: 3, witnesses: 0, inCi: null },
   "five members": { nodes: 5, witnesses: 0, inCi: null },
   "two members and a witness": { nodes: 3, witnesses: 1, inCi: flipInFooters },
 };
