@@ -141,9 +141,10 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     // file, so it must not revert this write.
     await bad.put("shop/k/mended", "new");
     wanted.set("shop/k/mended", "new");
-    const second = revert("shop/", "--by", "bad");
+    // The search for later writes gets 2 ms of each turn, and turns are long beside other tests.
+    const second = revert("shop/", "--by", "bad", "--timeout=10m");
     expect(await second.ended(), second.output().slice(-500)).to.equal(0);
-    expect(second.output()).to.contain("also wrote after the period");
+    expect(second.output(), second.output().slice(-2_000)).to.contain("also wrote after the period");
     const rounds = await traffic.stop();
 
     const found = await readValues(good);

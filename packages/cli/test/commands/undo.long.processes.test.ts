@@ -3,7 +3,6 @@ import type { Client } from "@raftkv/client";
 import { Random, seed, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { PATIENTLY } from "../support/captured.js";
 import { startCommand } from "../support/process.js";
 
 const KEYS = 100_000;
@@ -99,7 +98,7 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
     );
 
     const undo = (...flags: string[]) =>
-      startCommand(["kv", "undo", String(revision), PATIENTLY, ...flags], temporaryDirectory(), {
+      startCommand(["kv", "undo", String(revision), "--timeout=10m", ...flags], temporaryDirectory(), {
         RAFTKV_ENDPOINTS: cluster.endpoints.join(),
       });
     // Without --partial, the keys that are in the way make the undo refuse, with exit code 5.
