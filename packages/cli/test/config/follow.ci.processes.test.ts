@@ -125,7 +125,7 @@ describe("raftkv config watch and run", () => {
     expect(await start("run shop --lock l", ["sh", "-c", "exit 9"]).ended()).to.equal(9);
   });
 
-  it("a setting that crashes the program takes down one of five copies, and the printed undo heals it", async () => {
+  it("a setting that crashes the program takes down one of five copies, and the printed undo heals it (C26, C27)", async () => {
     const { apply, client, must, start, status } = await world(1);
     await apply("POOL=20");
     const names = ["a", "b", "c", "d", "e"];

@@ -164,7 +164,7 @@ describe("a member that returns to a busy cluster (R35, R39)", () => {
       },
     ));
 
-  it("is held to the operator's numbers, even if they equal the defaults, and a finding names them @long", () =>
+  it("is held to the operator's numbers, even if they equal the defaults, and a finding names them", () =>
     underLoad(
       { settings: { snapshotBytesPerSecond: "64KiB", logKeepBytes: "128KiB" } },
       async (cluster, load) => {
