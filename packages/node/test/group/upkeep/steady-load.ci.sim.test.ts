@@ -196,17 +196,18 @@ describe("background work under a steady load (C29)", () => {
                 timeoutMs: 60_000,
               });
           });
-          const rate = async (): Promise<number> => {
+          // The answers come in one wave for each round trip, so a single second may see only half of the rate.
+          const rate = async (seconds: number): Promise<number> => {
             await pause(1_000);
             const before = flood.puts;
-            await pause(1_000);
-            return flood.puts - before;
+            await pause(seconds * 1_000);
+            return (flood.puts - before) / seconds;
           };
-          const free = await rate();
+          const free = await rate(3);
           await until("it is overdue", async () => (await reports(cluster)).includes("key expiry"), SLOWLY);
-          expect(await rate()).to.be.within(1, free / 4);
+          expect(await rate(1)).to.be.within(1, free / 4);
           await until("it has caught up", async () => (await reports(cluster)).length === 0, SLOWLY);
-          expect(await rate()).to.be.above(free / 2);
+          expect(await rate(3)).to.be.above(free / 2);
           flood.isOver = true;
           await Promise.all(callers);
         },
