@@ -7,7 +7,8 @@ import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 
 const MIB = 1024 * 1024;
 const ROUND_MS = 100;
-const SAMPLE_MS = 1_000;
+/** A sample that is taken during a merge counts the merged data twice, so even a short run needs many for each mean. */
+const SAMPLES = 600;
 const PARTS = 10;
 const COUNTERS = 100;
 const VALUE = "x".repeat(1_000);
@@ -90,9 +91,12 @@ async function check(settings: Settings): Promise<boolean | number> {
   });
   const watched = nodes.names.map((name) => ({ name, pid: nodes.spawn(name), samples: [] as Sample[] }));
   await nodes.settled();
-  const sampling = setInterval(() => {
-    for (const { name, pid, samples } of watched) samples.push(sampleOf(nodes.dataDir(name), pid));
-  }, SAMPLE_MS);
+  const sampling = setInterval(
+    () => {
+      for (const { name, pid, samples } of watched) samples.push(sampleOf(nodes.dataDir(name), pid));
+    },
+    (settings.seconds * 1000) / SAMPLES,
+  );
   await load(await nodes.connect(), settings).finally(() => clearInterval(sampling));
   const requests = settings.rate * settings.seconds;
   log(

@@ -9,9 +9,9 @@ const PROGRAM = fileURLToPath(new URL("steady-main.js", import.meta.url));
 describe("npm run check steady", () => {
   it("fails if history is kept forever", function () {
     if (!existsSync("/proc/self/status")) this.skip();
-    const words = [PROGRAM, "--seconds", "10", "--keep", "forever"];
+    const words = [PROGRAM, "--seconds", "30", "--keep", "forever"];
     const { status, stderr, stdout } = spawnSync(process.execPath, words, { encoding: "utf8" });
-    expect(stdout + stderr).to.match(/n1 store .* GROWS/);
+    expect(stdout + stderr, stdout + stderr).to.match(/n1 store .* GROWS/);
     expect(status).to.equal(1);
   });
 });
