@@ -157,13 +157,14 @@ describe("the guide to configuration", () => {
         await ended;
       },
     });
-    await shell(`raftkv auth enable --create-root --timeout 2m
-      raftkv role add invoices
-      raftkv role allow invoices read config/currency
-      raftkv role allow invoices write inbox
+    await shell(`patiently() { raftkv "$@" --timeout 2m; }
+      patiently auth enable --create-root
+      patiently role add invoices
+      patiently role allow invoices read config/currency
+      patiently role allow invoices write inbox
       echo "$BILLING_PASSWORD" > password
-      raftkv user add billing --new-password-file password
-      raftkv user grant billing invoices`);
+      patiently user add billing --new-password-file password
+      patiently user grant billing invoices`);
     const block = TLS_SCRIPT.replaceAll("10.0.0.1:7401", `127.0.0.1:${port}`);
     expect(await shell(block)).to.match(/^\{"revision":\d+\}\nEUR$/);
 
