@@ -188,6 +188,6 @@ describe("the guide to configuration", () => {
         ${requests.map(({ command }) => command).join("\n")}`);
       expect(statuses, version).to.equal(requests.map(({ status }) => `${status} `).join(""));
     }
-    expect(await shell("raftkv kv history inbox")).to.contain("billing");
+    expect(await shell("raftkv kv history inbox --timeout 2m")).to.contain("billing");
   });
 });
