@@ -235,6 +235,7 @@ export class Node implements RunningNode {
       return;
     }
     this.#applied();
+    this.#assembly.space.keepForReplay(openedGroup.group.unappliedBytes);
     this.#assembly.backup.opened(this.#serving);
     this.#ticker = startTicks(openedGroup.group, { ...this.#assembly, backup: this.#assembly.backup.member });
   }

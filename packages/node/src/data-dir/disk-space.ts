@@ -108,7 +108,7 @@ export class DiskSpace {
   readonly #allows = { spare: true, writes: true, deletes: true, upkeep: true, snapshot: true };
   /** The disk is checked at once if the estimate of its free space falls below this. */
   #recheckBelowBytes = -Infinity;
-  /** The free bytes above the `upkeep` threshold at the last check. */
+  /** The free bytes above the `upkeep` threshold at the last check, or Infinity until one has succeeded. */
   #bytesForEntries = Infinity;
   /** The inodes at the last check, or null if the file system does not limit them. */
   #inodes: { readonly free: number; readonly needed: number; readonly areLow: boolean } | null = null;
@@ -226,6 +226,12 @@ export class DiskSpace {
     this.#hasWritten = true;
     if (this.#isIdle) this.#restartTimer(false);
     if (this.#freeBytes - this.#spentBytes < this.#recheckBelowBytes) void this.#check();
+  }
+
+  /** Keeps new entries out of the room for a replay, which no check before the group's opening has seen. */
+  keepForReplay(bytes: number): void {
+    if (this.#bytesForEntries === Infinity) return;
+    this.#bytesForEntries = Math.min(this.#bytesForEntries, this.#freeBytes - bytes);
   }
 
   close(): void {

@@ -107,6 +107,28 @@ describe("a cluster whose disks are full (W12)", () => {
       expect(await cluster.leader(), "nobody had to be elected").to.include({ name, term });
     }));
 
+  for (const { freeMib, takes, title } of [
+    { freeMib: 2, takes: false, title: "gives no new entry the room that a restarted member's replay needs" },
+    { freeMib: 2.2, takes: true, title: "lets that replay use the last reserve" },
+  ])
+    it(title, () => {
+      const disk = new SmallDisk(100 * MIB);
+      const settings = { spaceCheckMs: 10_000, spaceReserveBytes: MIB };
+      return simulate({ settings, partsOf: { n3: { statfs: disk.statfs } } }, async (cluster) => {
+        const client = await cluster.connect();
+        for (let count = 0; count < 4; count += 1) await client.put("old", Buffer.alloc(MIB / 2));
+        await cluster.settled();
+        cluster.kill("n3");
+        const { revision } = await client.put("new", "v");
+        disk.freeBytes = freeMib * MIB;
+        cluster.launch("n3");
+        await pause(REPORT_MS);
+        expect((await cluster.status("n3")).revision === revision).to.equal(takes);
+        disk.freeBytes = FREE_MIB.ample * MIB;
+        await expectEqual(cluster, revision);
+      });
+    });
+
   it("does not count the free space of a member that is down (W14)", () =>
     onSmallDisks(async (cluster, { name }, setFree) => {
       const [full = "", roomy = ""] = cluster.others(name);
