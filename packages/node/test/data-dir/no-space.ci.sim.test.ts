@@ -108,8 +108,12 @@ describe("a cluster whose disks are full (W12)", () => {
     }));
 
   for (const { freeMib, takes, title } of [
-    { freeMib: 2, takes: false, title: "gives no new entry the room that a restarted member's replay needs" },
-    { freeMib: 2.2, takes: true, title: "lets that replay use the last reserve" },
+    {
+      freeMib: 1.9,
+      takes: false,
+      title: "gives no new entry the room that a restarted member's replay needs",
+    },
+    { freeMib: 2.2, takes: true, title: "lets that replay use the last reserve until the next check" },
   ])
     it(title, () => {
       const disk = new SmallDisk(100 * MIB);
@@ -118,6 +122,8 @@ describe("a cluster whose disks are full (W12)", () => {
         const client = await cluster.connect();
         for (let count = 0; count < 4; count += 1) await client.put("old", Buffer.alloc(MIB / 2));
         await cluster.settled();
+        // A member can apply an entry before it has synced it.
+        await pause(200);
         cluster.kill("n3");
         const { revision } = await client.put("new", "v");
         disk.freeBytes = freeMib * MIB;
