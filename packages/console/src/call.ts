@@ -40,9 +40,7 @@ export function defineCall<const Takes extends Fields, Result>(
   return call;
 }
 
-export function byteString(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
-}
+export { byteString } from "@raftkv/protocol/internal";
 
 /** Reads and checks the body of a request. @throws {Refusal} INVALID_ARGUMENT, TOO_LARGE or OVERLOADED. */
 export async function argumentsOf(

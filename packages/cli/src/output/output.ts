@@ -94,3 +94,7 @@ export function bytesFields<Name extends string>(name: Name, bytes: Uint8Array) 
 export async function sayChunk(output: Output, chunk: string | Uint8Array): Promise<void> {
   if (!output.out.write(chunk)) await once(output.out, "drain");
 }
+
+export function printNote(output: Output, line: string): void {
+  output.err.write(`${line}\n`);
+}

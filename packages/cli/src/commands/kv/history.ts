@@ -17,7 +17,7 @@ import type { KeyArguments } from "../../input/key-arguments.js";
 import { parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
-import { bytesFields, sayJson, sayTable } from "../../output/output.js";
+import { bytesFields, printNote, sayJson, sayTable } from "../../output/output.js";
 import { rangeOptions } from "./options.js";
 import { range } from "./range.js";
 import { lineOnKeys } from "./undelete-line.js";
@@ -195,10 +195,6 @@ async function sayPage(
   else if (!isComplete) printNote(context, INCOMPLETE_NOTE);
   if (hasFolded) printNote(context, FOLDED_NOTE);
   for (const line of undoSuggestions(context, argv)) printNote(context, line);
-}
-
-function printNote(context: Context, line: string): void {
-  context.err.write(`${line}\n`);
 }
 
 /** Returns the undo commands to suggest. They name the listed keys, because a revision may also hold others' writes. */

@@ -12,7 +12,7 @@ import { keyRangeOf } from "../../input/key-arguments.js";
 import { isTimeAgo } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
-import { sayTable } from "../../output/output.js";
+import { printNote, sayTable } from "../../output/output.js";
 import { rangeOptions } from "./options.js";
 import { RevertNote } from "./revert-note.js";
 import type { Begun, Span } from "./revert-note.js";
@@ -59,10 +59,6 @@ function flagsOf({ fromRevision, since, toRevision, until }: Span, by: string | 
   return Object.entries(valuesByFlag).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, `${value}`],
   );
-}
-
-function printNote(context: Context, line: string): void {
-  context.err.write(`${line}\n`);
 }
 
 /**
