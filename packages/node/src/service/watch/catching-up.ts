@@ -169,21 +169,22 @@ export class CatchingUp {
     // The watchers share this cache of encoded events, which is valid for one event-loop turn.
     let events: ChangeEvents | null = null;
     for (const [watcher, matching] of changesByWatcher) {
-      let at = 0;
-      while (at < Math.min(matching.length, eventsMax) && this.#watchers.has(watcher)) {
+      // A list that was cut short keeps a change beyond `end`, or its watcher would be moved past the whole chunk.
+      const end = Math.min(matching.length, eventsMax);
+      for (let at = 0; at < end && this.#watchers.has(watcher);) {
         // Start a new event-loop turn before the first event, and whenever this turn's events are used up.
-        if (events === null || eventsLeftInTurn <= 0) {
+        if (events === null || eventsLeftInTurn <= 0 || events.isSpent) {
           await nextTurn();
           const store = this.#options.store();
           if (store === null) return;
-          eventsLeftInTurn = EVENTS_PER_TURN * Math.ceil(this.#stepFactor / 4);
-          events = new ChangeEvents(store);
+          const turnFactor = Math.ceil(this.#stepFactor / 4);
+          eventsLeftInTurn = EVENTS_PER_TURN * turnFactor;
+          events = new ChangeEvents(store, turnFactor);
           continue;
         }
-        const to = Math.min(matching.length, at + EVENTS_PER_TURN);
-        this.#deliver(watcher, { changes: matching, from: at, to, next }, events);
+        const to = Math.min(end, at + EVENTS_PER_TURN);
         eventsLeftInTurn -= to - at;
-        at = to;
+        at = this.#deliver(watcher, { changes: matching, from: at, to, next }, events);
       }
     }
   }
@@ -243,24 +244,21 @@ export class CatchingUp {
     return changesByWatcher;
   }
 
-  /** Sends `changes[from, to)` to the watcher. `next` is the first revision after the chunk. */
+  /** Sends `changes[from, to)`, and returns the index of the first unsent one. `next` is the revision after the chunk. */
   #deliver(
     watcher: Watcher,
     { changes, from, next, to }: { changes: readonly Change[]; from: number; to: number; next: number },
     events: ChangeEvents,
-  ): void {
+  ): number {
     const sentTo = watcher.isFull ? from : watcher.deliver(changes, events, from, to);
     this.#options.onDelivered(sentTo - from);
     const firstUnsent = changes[sentTo];
-    if (firstUnsent === undefined) {
-      this.#advance(watcher, next);
-      return;
-    }
-    watcher.seenBefore(firstUnsent.revision, firstUnsent.sub);
-    const isClientFull = sentTo !== to;
-    if (!isClientFull) return;
+    if (firstUnsent === undefined) this.#advance(watcher, next);
+    else watcher.seenBefore(firstUnsent.revision, firstUnsent.sub);
+    if (sentTo === to || !watcher.isFull) return sentTo;
     this.remove(watcher);
     this.#options.onFull(watcher);
+    return sentTo;
   }
 
   /** Moves a watcher past the chunk. It goes to the end of the round, or is handed back if it has caught up. */

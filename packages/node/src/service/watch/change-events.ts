@@ -4,6 +4,8 @@ import type { Change, HeldHistory, KeyValue } from "@raftkv/store";
 import type { WatchEvent } from "../service.js";
 
 const CACHE_BYTES_MAX = 1024 * 1024;
+/** Previous values are read synchronously, and a sink that only measures a revision is never full (C5, C7). */
+const PREVIOUS_BYTES_PER_TURN = 4 * 1024 * 1024;
 /** The approximate size of a key's numeric fields in an event. */
 const COUNTERS_BYTES = 32;
 
@@ -15,9 +17,16 @@ export class ChangeEvents {
   /** The caches of `decoded`, without and with the previous value. They are created at its first call. */
   #decoded: readonly [Map<Change, WatchEvent>, Map<Change, WatchEvent>] | null = null;
   #cacheBytes = 0;
+  #previousBytesLeft: number;
 
-  constructor(store: Pick<HeldHistory, "get">) {
+  constructor(store: Pick<HeldHistory, "get">, turnFactor = 1) {
     this.#store = store;
+    this.#previousBytesLeft = turnFactor * PREVIOUS_BYTES_PER_TURN;
+  }
+
+  /** Is true once this turn has read its share of previous values. */
+  get isSpent(): boolean {
+    return this.#previousBytesLeft <= 0;
   }
 
   /** Returns the event in the native encoding. The previous value is omitted if it has been compacted. */
@@ -58,7 +67,9 @@ export class ChangeEvents {
   #previousValue({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;
     try {
-      return this.#store.get(key, { revision: revision - 1 });
+      const previous = this.#store.get(key, { revision: revision - 1 });
+      this.#previousBytesLeft -= previous?.value.length ?? 0;
+      return previous;
     } catch (error) {
       if (error instanceof CompactedError) return null;
       throw error;

@@ -127,7 +127,7 @@ export class Watcher {
 
   /**
    * Sends `changes[from, to)` in order, and returns the index of the first unsent change. A result below `to` means
-   * that the sink is full, and delivery must resume there, possibly in the middle of a transaction.
+   * that the sink is full or the turn is spent. Delivery must resume there, possibly in the middle of a transaction.
    */
   deliver(changes: readonly Change[], changeEvents: ChangeEvents, from = 0, to = changes.length): number {
     const pieceBytes = Math.min(PIECE_BYTES, Math.max(UNSENT_BYTES_MIN, this.#unsentBytesMax()));
@@ -140,7 +140,7 @@ export class Watcher {
       const size = this.#form.bytesOf(event);
       if (piece.length > 0 && bytes + size > pieceBytes) {
         this.#send(piece, revision, change.revision === revision);
-        if (this.isFull) return at;
+        if (this.isFull || changeEvents.isSpent) return at;
         piece = [];
         bytes = 0;
       }
