@@ -140,16 +140,22 @@ describe("raftkv chaos", function () {
       /^INCOMPLETE: the program never connected/m,
     ));
 
-  it("keeps its variable from an etcdctl that has --endpoints, which would refuse both", async () => {
-    const bin = temporaryDirectory();
-    writeFileSync(join(bin, "etcdctl"), '#!/bin/sh\necho "$1 ${ETCDCTL_ENDPOINTS:-unset}"\n', {
-      mode: 0o755,
+  for (const [title, env, byPath] of [
+    ["and from one that a script of 0.9.0 calls by its path", {}, "unset"],
+    ["but replaces the caller's variable", { ETCDCTL_ENDPOINTS: "real.invalid:2379" }, "127"],
+  ] as const)
+    it(`keeps its variable from an etcdctl that has --endpoints, ${title}`, async () => {
+      const bin = temporaryDirectory();
+      writeFileSync(join(bin, "etcdctl"), '#!/bin/sh\necho "$1 ${ETCDCTL_ENDPOINTS:-unset}"\n', {
+        mode: 0o755,
+      });
+      const run = chaos(script(`etcdctl get; etcdctl put --endpoints x; ${bin}/etcdctl del`), {
+        ETCDCTL_ENDPOINTS: "",
+        ...env,
+        PATH: `${bin}:${process.env["PATH"]}`,
+      });
+      await run.ends(3, new RegExp(`^get 127[^]*^put unset$[^]*^del ${byPath}`, "m"));
     });
-    const run = chaos(script("etcdctl get; etcdctl put --endpoints x"), {
-      PATH: `${bin}:${process.env["PATH"]}`,
-    });
-    await run.ends(3, /^get 127[^]*^put unset$/m);
-  });
 
   it("does not take its own load's connections for the program's @long", () =>
     chaos(["--faults=kill-leader", "--", "sleep", "15"]).ends(

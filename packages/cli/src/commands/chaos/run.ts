@@ -63,6 +63,8 @@ export class Run {
   load: CheckedLoad | null = null;
   readonly #plan: Plan;
   readonly #context: Context;
+  /** The variable would break an etcdctl with `--endpoints`, so a command line of 0.9.0 only replaces the caller's. */
+  readonly #namesEtcdctl: boolean;
   readonly #faultsOver = new AbortController();
   /** Fires when there is nothing more to learn from the cluster. */
   readonly #abandoned = new AbortController();
@@ -77,6 +79,8 @@ export class Run {
     );
     this.#plan = plan;
     this.#context = { ...context, env };
+    this.#namesEtcdctl =
+      Boolean(context.env["ETCDCTL_ENDPOINTS"]) || plan.faults.some((one) => PROGRAM_FAULTS.includes(one));
     this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#abandon(what, blame));
   }
 
@@ -151,7 +155,8 @@ export class Run {
   /** Runs the program once, or with --repeat until it fails or the faults are over. */
   async #runProgram(): Promise<void> {
     const { program, repeats, timeMs } = this.#plan;
-    const env = programEnvironment(this.#context, this.#links.endpoints.join(), this.cluster.dir);
+    const { endpoints } = this.#links;
+    const env = programEnvironment(this.#context, endpoints.join(), this.cluster.dir, this.#namesEtcdctl);
     do {
       const child = (this.#child = new Child(program, this.#context, {
         graceMs: GRACE_MS,
