@@ -13,8 +13,8 @@ export function marginOption(what: string) {
   } as const;
 }
 
-export function marginOf(escaped: string): number {
+export function marginOf(escaped: string, percentMax = MARGIN_PERCENT_MAX): number {
   const percent = wholeNumber("--margin", escaped, 1);
-  if (percent <= MARGIN_PERCENT_MAX) return percent;
-  throw usageError(`--margin is "${percent}", but must be a whole number from 1 to ${MARGIN_PERCENT_MAX}`);
+  if (percent <= percentMax) return percent;
+  throw usageError(`--margin is "${percent}", but must be a whole number from 1 to ${percentMax}`);
 }

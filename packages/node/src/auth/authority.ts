@@ -128,14 +128,8 @@ export class Authority implements Authenticator {
     return claimedNumber(ticket) > (this.users()?.lastNumber ?? Infinity);
   }
 
-  async login(
-    base: Login,
-    name: string,
-    password: Uint8Array,
-    isWanted: () => boolean,
-    legacyForm: Uint8Array | null = null,
-  ): Promise<LoginResult | RequestRefusal> {
-    const login = await this.ofPassword(base, name, password, isWanted, legacyForm);
+  async login(...attempt: Parameters<Authority["ofPassword"]>): Promise<LoginResult | RequestRefusal> {
+    const login = await this.ofPassword(...attempt);
     return login instanceof Login ? this.resultOf(login) : login;
   }
 

@@ -2,6 +2,7 @@ import { crc32 } from "raft-ts/internal/crc";
 import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { StoreError } from "../bytes/errors.js";
 import { copyBytes, withRoom } from "../tables/entries.js";
+import { hex } from "../tables/table-format.js";
 
 /**
  * The header of a snapshot chunk, which is the same on the wire and in a file. All numbers are little-endian:
@@ -128,7 +129,7 @@ export function decodeChunk(bytes: Buffer): Chunk {
   }
   const crc = crc32(bytes.subarray(CHECKED_FROM));
   if (crc !== bytes.readUInt32LE(4)) {
-    throw new SnapshotDamagedError(`a checksum of ${hex(bytes.readUInt32LE(4))}`, hex(crc));
+    throw new SnapshotDamagedError(`a checksum of 0x${hex(bytes.readUInt32LE(4))}`, `0x${hex(crc)}`);
   }
   const format = bytes.readUInt8(12);
   if (format > STAMPED_FORMAT) throw new SnapshotFormatError(format);
@@ -143,10 +144,6 @@ export function decodeChunk(bytes: Buffer): Chunk {
 /** Returns the chunk length from a chunk header, or null if the magic number is wrong. */
 export function chunkBytes(header: Buffer): number | null {
   return header.readUInt32LE(0) === MAGIC ? header.readUInt32LE(8) : null;
-}
-
-function hex(crc: number): string {
-  return `0x${crc.toString(16).padStart(8, "0")}`;
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Chosen, Context } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { wholeNumber } from "../../input/numbers.js";
+import { marginOf } from "../../lock/margin.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions, textOption } from "../../input/shared-options.js";
 
@@ -22,7 +22,8 @@ async function leases(context: Context, argv: LeasesOptions): Promise<ExitCode> 
   if (wanted !== null && wanted !== "on" && wanted !== "off")
     throw usageError(`admin leases: "${wanted}" is neither on nor off`);
   if (argv.margin !== undefined && wanted !== "on") throw usageError("--margin requires admin leases on");
-  const margin = argv.margin === undefined ? {} : { marginPercent: marginOf(argv.margin) };
+  const margin =
+    argv.margin === undefined ? {} : { marginPercent: marginOf(argv.margin, LEASE_MARGIN_PERCENT_MAX) };
   const now = await withClient(context, argv, async ({ leaderLeases }, timeoutMs) => {
     switch (wanted) {
       case "on":
@@ -36,14 +37,6 @@ async function leases(context: Context, argv: LeasesOptions): Promise<ExitCode> 
   if (argv.json) sayJson(context, jsonOf(now));
   else say(context, textOf(now));
   return EXIT.done;
-}
-
-function marginOf(escaped: string): number {
-  const margin = wholeNumber("--margin", escaped, 1);
-  if (margin <= LEASE_MARGIN_PERCENT_MAX) return margin;
-  throw usageError(
-    `--margin is "${margin}", but must be a whole number from 1 to ${LEASE_MARGIN_PERCENT_MAX}`,
-  );
 }
 
 function jsonOf({ remainingMs, settings }: LeaderLeasesStatus) {
