@@ -255,9 +255,10 @@ export class CatchingUp {
     const firstUnsent = changes[sentTo];
     if (firstUnsent === undefined) this.#advance(watcher, next);
     else watcher.seenBefore(firstUnsent.revision, firstUnsent.sub);
-    if (sentTo === to || !watcher.isFull) return sentTo;
-    this.remove(watcher);
-    this.#options.onFull(watcher);
+    if (sentTo < to && watcher.isFull) {
+      this.remove(watcher);
+      this.#options.onFull(watcher);
+    }
     return sentTo;
   }
 

@@ -106,6 +106,10 @@ export class Watcher {
     return this.sink.unsentBytes > this.#unsentBytesMax();
   }
 
+  mustWait(changeEvents: ChangeEvents): boolean {
+    return this.isFull || (this.#wantPrevious && changeEvents.isSpent);
+  }
+
   /** Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. */
   takes(change: Change): boolean {
     return !this.hasSeen(change) && (change.kind === "put" ? this.#wantsPut : this.#wantsDelete);
@@ -140,7 +144,7 @@ export class Watcher {
       const size = this.#form.bytesOf(event);
       if (piece.length > 0 && bytes + size > pieceBytes) {
         this.#send(piece, revision, change.revision === revision);
-        if (this.isFull || changeEvents.isSpent) return at;
+        if (this.mustWait(changeEvents)) return at;
         piece = [];
         bytes = 0;
       }

@@ -314,7 +314,8 @@ export class Watches {
       );
       this.#matchingNow = matching.size;
       for (const [watcher, watcherChanges] of matching) {
-        const sentCount = eventsLeft <= 0 || watcher.isFull ? 0 : watcher.deliver(watcherChanges, events);
+        const waits = eventsLeft <= 0 || watcher.mustWait(events);
+        const sentCount = waits ? 0 : watcher.deliver(watcherChanges, events);
         this.#sending.add(watcher.sink);
         eventsLeft -= sentCount;
         this.#eventsSent += sentCount;

@@ -10,8 +10,13 @@ import { formWith, watchWith } from "../../support/watch-values.js";
 
 const MIB = 1024 * 1024;
 
-/** Deletes 16 MiB under two watches that are never full. Returns their keys, and the most that one turn has sent. */
-async function watchedDeletion(names: readonly string[], { isLive }: { isLive: boolean }) {
+interface Scene {
+  readonly isLive: boolean;
+  readonly watchCount: number;
+}
+
+/** Deletes 16 MiB under watches that read at once. Returns their keys, and the most that one turn has sent. */
+async function watchedDeletion(names: readonly string[], { isLive, watchCount }: Scene) {
   const store = closeWithTest(await Store.open(testDirectory()));
   store.attachGroup({ smallState: () => new Map() });
   const watches = new Watches({
@@ -31,12 +36,17 @@ async function watchedDeletion(names: readonly string[], { isLive }: { isLive: b
     watches.applied();
   }
   const turnBytes = { now: 0, most: 0 };
-  const seen: string[][] = [[], []];
+  const seen = Array.from({ length: watchCount }, (): string[] => []);
+  const sinks: { unsentBytes: number }[] = [];
   function open(keys: string[]): void {
+    const sink = { unsentBytes: 0 };
+    sinks.push(sink);
     const form = formWith({
       eventOf: (change, events) => events.decoded(change, true),
       bytesOf: (event) => eventBytes(event as WatchEvent),
       tell(events) {
+        // A replaying watch waits once, so that it goes on from the kept revision.
+        if (!isLive && keys.length === 0) sink.unsentBytes = 2 * MIB;
         if (turnBytes.now === 0) setImmediate(() => (turnBytes.now = 0));
         for (const { previous } of events as WatchEvent[]) {
           keys.push(String(Buffer.from(previous?.key ?? [])));
@@ -45,24 +55,31 @@ async function watchedDeletion(names: readonly string[], { isLive }: { isLive: b
         turnBytes.most = Math.max(turnBytes.most, turnBytes.now);
       },
     });
-    watches.begin(watchWith({ fromRevision: 2, wantPrevious: true }), { unsentBytes: 0 }, form);
+    watches.begin(watchWith({ fromRevision: 2, wantPrevious: true }), sink, form);
   }
-  await apply(1, (batch, key) => batch.put(key, Buffer.alloc((16 * MIB) / names.length)));
+  await apply(1, (batch, key) => batch.put(key, Buffer.alloc(Math.floor((16 * MIB) / names.length))));
   if (isLive) seen.forEach(open);
   await apply(2, (batch, key) => batch.delete(key));
   if (!isLive) seen.forEach(open);
-  await until("both watches have caught up", () => watches.behind === 0);
+  await until("the watches have caught up", () => {
+    for (const sink of sinks) sink.unsentBytes = 0;
+    watches.tick(0);
+    return watches.behind === 0;
+  });
   return { seen, mostBytes: turnBytes.most };
 }
 
 describe("the previous values of a large deletion (F6, C5, C7)", () => {
   // A revision of over 1,024 changes is kept in memory, and each pass takes only a part of it.
-  for (const count of [128, 2_048])
+  for (const { count, watchCount } of [
+    { count: 16, watchCount: 8 },
+    { count: 3_072, watchCount: 2 },
+  ])
     for (const isLive of [true, false])
       it(`of ${count} keys reach ${isLive ? "live" : "replaying"} watches whole, a few MiB in a turn @ci`, async () => {
         const names = Array.from({ length: count }, (_, at) => `k${String(at).padStart(4, "0")}`);
-        const { mostBytes, seen } = await watchedDeletion(names, { isLive });
-        expect(seen).to.deep.equal([names, names]);
+        const { mostBytes, seen } = await watchedDeletion(names, { isLive, watchCount });
+        expect(seen).to.deep.equal(Array.from({ length: watchCount }, () => names));
         expect(mostBytes).to.be.below(6 * MIB);
       });
 });
