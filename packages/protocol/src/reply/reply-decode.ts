@@ -176,10 +176,9 @@ function toReply(fields: readonly unknown[]): Reply {
 function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
   const op = fields[1];
   switch (op) {
-    case Op.leaseGrant: {
+    case Op.leaseGrant:
       tuple(fields, 4, "the reply to a lease's grant");
       return { requestId, op, lease: count(fields[2], "the lease"), ttlMs: toTtl(fields[3]) };
-    }
     case Op.leaseRevoke:
       tuple(fields, 4, "the reply to a lease's end");
       return {
@@ -188,10 +187,9 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
         revision: count(fields[2], "the revision"),
         deleted: count(fields[3], "the number of deleted keys"),
       };
-    case Op.leaseKeepAlive: {
+    case Op.leaseKeepAlive:
       tuple(fields, 3, "the reply to a keep-alive");
       return { requestId, op, ttlsMs: list(fields[2], "the times to live").map(toTtl) };
-    }
     case Op.leaseTimeToLive: {
       tuple(fields, 5, "the reply to a question after a lease");
       const keys = list(fields[4], "the keys").map((key) => bytes(key, "a key"));
@@ -205,10 +203,9 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
       });
       return { requestId, op, leases };
     }
-    case Op.sessionOpen: {
+    case Op.sessionOpen:
       tuple(fields, 4, "the reply to a session's opening");
       return { requestId, op, session: count(fields[2], "the session"), ttlMs: toTtl(fields[3]) };
-    }
     case Op.sessionKeepAlive:
       tuple(fields, 3, "the reply to a session's keep-alive");
       return { requestId, op, ttlMs: toTtl(fields[2]) };

@@ -104,7 +104,8 @@ export class DeleteGate {
         return false;
       }
       const last = entries.at(-1);
-      if (more && last !== undefined) ranges.push({ start: keyAfter(last.key), end: range.end });
+      if (more && last !== undefined)
+        ranges.push({ ...range, start: Buffer.concat([last.key, Buffer.of(0)]) });
     }
     this.#charged = { bytes, atMs };
     return true;
@@ -114,10 +115,6 @@ export class DeleteGate {
     const halfLives = (nowMs - this.#charged.atMs) / HALF_LIFE_MS;
     return this.#charged.bytes / 2 ** halfLives;
   }
-}
-
-function keyAfter(key: Uint8Array): Buffer {
-  return Buffer.concat([key, Buffer.of(0)]);
 }
 
 function rangesOf(op: Command | Op): KeyRange[] {
