@@ -143,6 +143,11 @@ export class Store extends ReadableStore {
     );
   }
 
+  /** @internal Resolves once the databases that this one has replaced are deleted. */
+  get oldRemoved(): Promise<void> {
+    return this.#oldGenerations.removal;
+  }
+
   /** The last durable checkpoint, or null if there is none. The log entries after it must be kept (S4). */
   get checkpointed(): Checkpoint | null {
     return this.#checkpointer.recorded;

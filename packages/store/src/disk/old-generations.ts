@@ -16,18 +16,18 @@ export interface OldGenerationsOptions {
  */
 export class OldGenerations {
   readonly #options: OldGenerationsOptions;
-  readonly #removal: Promise<void>;
+  readonly removal: Promise<void>;
   #stopped = false;
 
   constructor(options: OldGenerationsOptions) {
     this.#options = options;
-    this.#removal = this.#removeAll();
+    this.removal = this.#removeAll();
   }
 
   /** Waits for the current file to be removed, and leaves the rest. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    await this.#removal;
+    await this.removal;
   }
 
   async #removeAll(): Promise<void> {

@@ -41,6 +41,7 @@ export class Replica {
   #runningExchange: Promise<void> | null = null;
   onHashCheck: (point: HashPoint) => void = () => undefined;
   onDamage: (damage: StoreCorruptError) => void = () => undefined;
+  hasSpareSpace: () => boolean = () => false;
 
   readonly #logFormat: number;
 
@@ -170,6 +171,8 @@ export class Replica {
         throw new StoreCorruptError(error.path ?? this.directory, "the received snapshot", "none");
       });
       const store = await this.#openStore();
+      // A healing snapshot may have taken the room of the entries above it, which the damaged store gives back (W12).
+      if (this.#damage !== null && !this.hasSpareSpace()) await store.oldRemoved;
       this.#makeLive(store);
       this.#damage = store.damage;
     } catch (error) {
