@@ -46,6 +46,8 @@ const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
  * `#closing` is set.
  */
 export class Store extends ReadableStore {
+  /** @internal Resolves once the databases that this one has replaced are deleted. */
+  readonly oldRemoved: Promise<void>;
   readonly #options: ResolvedOptions;
   readonly #fileSystem: StoreDisk["fileSystem"];
   readonly #flusher: Flusher;
@@ -121,6 +123,7 @@ export class Store extends ReadableStore {
     this.#collector.wake();
     const { onNotRemoved } = options;
     this.#oldGenerations = new OldGenerations({ locations: old, fileSystem, onNotRemoved });
+    this.oldRemoved = this.#oldGenerations.removal;
   }
 
   /**
@@ -141,11 +144,6 @@ export class Store extends ReadableStore {
       resolvedOptions,
       disk,
     );
-  }
-
-  /** @internal Resolves once the databases that this one has replaced are deleted. */
-  get oldRemoved(): Promise<void> {
-    return this.#oldGenerations.removal;
   }
 
   /** The last durable checkpoint, or null if there is none. The log entries after it must be kept (S4). */

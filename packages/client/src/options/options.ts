@@ -1,6 +1,5 @@
-import type { RaftKvError, Welcome } from "@raftkv/protocol";
+import type { RaftKvError, RouteChange, Welcome } from "@raftkv/protocol";
 import { DEADLINE_MS_MAX, TTL_MS_MAX } from "@raftkv/protocol";
-import type { RouteChange } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { toCredentials } from "./credentials.js";
 import type { Credentials, Password } from "./credentials.js";

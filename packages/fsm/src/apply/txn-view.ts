@@ -3,8 +3,7 @@ import { compareBytes, nameOf } from "../bytes/bytes.js";
 import { rangeContains } from "../bytes/key-range.js";
 import type { PlannedWrite } from "../sharing/prefix-quotas.js";
 import { isDueMark } from "../state/lease-numbers.js";
-import type { KeyValue, RangeList } from "@raftkv/store";
-import type { MutationBatch } from "@raftkv/store";
+import type { KeyValue, MutationBatch, RangeList } from "@raftkv/store";
 
 /** A range result that avoids allocating an object per key, since there may be 100,000 keys. */
 export type FoundKeys = Omit<RangeList, "revision">;

@@ -1,7 +1,6 @@
 import type { Compare, KeyRange, Txn, TxnOp } from "@raftkv/protocol/model";
-import { lowerBound, nameOf } from "../bytes/bytes.js";
+import { compareBytes, lowerBound, nameOf } from "../bytes/bytes.js";
 import { routesProblem } from "../state/catalog-change.js";
-import { compareBytes } from "../bytes/bytes.js";
 import type { Command } from "./command.js";
 import { CommandTooLargeError, InvalidCommandError } from "../errors.js";
 import { isEmptyRange } from "../bytes/key-range.js";

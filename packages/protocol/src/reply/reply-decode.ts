@@ -132,7 +132,7 @@ function toReply(fields: readonly unknown[]): Reply {
     }
     case Op.get:
       return toGetReply(requestId, fields);
-    case Op.delete: {
+    case Op.delete:
       tuple(fields, 5, "the reply to a delete");
       return {
         requestId,
@@ -141,7 +141,6 @@ function toReply(fields: readonly unknown[]): Reply {
         deleted: count(fields[3], "the number of deleted keys"),
         previous: keyValuesFromWire(fields[4]),
       };
-    }
     case Op.range:
       throw wrongLength("the reply to a range", fields.length, RANGE_REPLY_FIELDS);
     case Op.txn: {
