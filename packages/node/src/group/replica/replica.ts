@@ -66,15 +66,8 @@ export class Replica {
   ): Promise<Replica> {
     await settleSnapshot(directory, logBase);
     const replica = new Replica(directory, storeOptions, logFormat);
-    const store = await replica.#openStore();
-    try {
-      await bootstrapCatalog(store);
-      replica.#makeLive(store);
-      return replica;
-    } catch (error) {
-      await store.close();
-      throw error;
-    }
+    await replica.#openStore(bootstrapCatalog);
+    return replica;
   }
 
   /** Creates a replica that has no store until `exchange` installs one (S12). */
@@ -170,10 +163,9 @@ export class Replica {
         if (error.code !== "ENOENT") throw error;
         throw new StoreCorruptError(error.path ?? this.directory, "the received snapshot", "none");
       });
-      const store = await this.#openStore();
       // A healing snapshot may have taken the room of the entries above it, which the damaged store gives back (W12).
-      if (this.#damage !== null && !this.hasSpareSpace()) await store.oldRemoved;
-      this.#makeLive(store);
+      const needsRoom = this.#damage !== null && !this.hasSpareSpace();
+      const store = await this.#openStore(({ oldRemoved }) => (needsRoom ? oldRemoved : null));
       this.#damage = store.damage;
     } catch (error) {
       const damage = levelFailure(this.directory, error);
@@ -190,19 +182,24 @@ export class Replica {
     return this.#live.store;
   }
 
-  #openStore(): Promise<Store> {
+  /** Opens the store, and makes it the live one after `prepare`. If that fails, the store is closed again. */
+  async #openStore(prepare: (store: Store) => Promise<unknown> | null): Promise<Store> {
     const onDamage = (damage: StoreCorruptError): void => {
       this.#damage ??= damage;
       this.onDamage(damage);
     };
-    return Store.open(this.directory, { ...this.storeOptions, onDamage });
-  }
-
-  #makeLive(store: Store): void {
-    const machine = new StateMachine(store, { logFormat: this.#logFormat });
-    machine.onHashCheck = (point) => this.onHashCheck(point);
-    this.#live = { store, machine };
+    const store = await Store.open(this.directory, { ...this.storeOptions, onDamage });
+    try {
+      await prepare(store);
+      const machine = new StateMachine(store, { logFormat: this.#logFormat });
+      machine.onHashCheck = (point) => this.onHashCheck(point);
+      this.#live = { store, machine };
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
     this.#unopened = null;
+    return store;
   }
 
   /** Closes the store. With `checkpoint` it takes a checkpoint first, unless the store has failed or is damaged. */

@@ -1,5 +1,6 @@
 import { until } from "@raftkv/kit";
-import { pause, simulate } from "@raftkv/kit/sim";
+import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
+import type { File } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
 const KIB = 1024;
@@ -32,7 +33,7 @@ describe("a member that heals on a short disk (W12, S12)", () => {
       await cluster.settled();
       await pause(2_000);
       cluster.kill(member);
-      disk.get("/data/groups/1/checkpoint").flip(100, 0);
+      (disk.get(`${DATA_DIR}/groups/1/checkpoint`) as File).flip(100, 0);
       disk.capacityBytes = 2_320 * KIB;
       cluster.launch(member);
       await put("after", 70);
