@@ -13,11 +13,11 @@ import { PowerLossDisk } from "./disk.js";
 import { patchedEnv } from "@raftkv/kit/harness/patches";
 import type { Patch } from "@raftkv/kit/harness/patches";
 
-/** Makes a node create a marker file and hang as soon as the catalog bootstrap has resolved. */
+/** Makes a node create a marker file and hang as soon as the catalog bootstrap, which prepares its store, has resolved. */
 const STOP_BEHIND_BOOTSTRAP: Patch = {
   url: new URL("group/replica/replica.js", import.meta.resolve("@raftkv/node")).href,
-  original: "await bootstrapCatalog(store);\n",
-  replacement: `await bootstrapCatalog(store);
+  original: "await prepare(store);\n",
+  replacement: `await prepare(store);
     (await import("node:fs")).writeFileSync(process.env.RAFTKV_TEST_MARK, "");
     await new Promise(() => setInterval(() => undefined, 60_000));\n`,
 };
