@@ -171,11 +171,14 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     node = await start("shop", { backupKeyFile });
     expect(await run("backup", "accept", PATIENTLY)).to.match(/^0: /);
     expect(await run("kv", "put", "a", "1", PATIENTLY)).to.match(/^0: /);
+    // A stopping node ships only if it has been shipping, and for three seconds at most.
+    const { revision } = await node.status();
+    await until("the backup has the put", async () => (await node.status()).backup?.revision === revision);
     await node.close();
     const restoreWith = (key: string) =>
       setup("new", "--restore-from", place.location, "--backup-key-file", key);
     for (const key of [place.keyFile, "newer.key"])
-      expect(await restoreWith(key)).to.match(/^2: .*BACKUP_KEY/);
+      expect(await restoreWith(key), key).to.match(/^2: .*BACKUP_KEY/);
     expect(await restoreWith(backupKeyFile)).to.match(/^0: /);
   });
 
