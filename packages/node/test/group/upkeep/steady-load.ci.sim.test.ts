@@ -108,13 +108,18 @@ async function lateWork(cluster: SimulatedCluster, client: Client, leader: strin
     "key expiry": (await client.get("ttl")) === null,
     "lease expiry": (await client.get("leased")) === null,
     retention: info?.first === 1,
-    trimming: (await metric("stream_chunks_waiting")) < DONE_MS / STEP_MS / 2,
     compaction: (await metric("store_compaction_floor")) >= revision,
     "garbage collection": (await metric("store_collected_revision")) >= revision,
     "hash checks": (await metric("hash_checks_total")) > hashChecks,
     "a late watch": watched > 0 && (await metric("watches_behind")) === 0,
     backup: (await metric("backup_lag_seconds")) < DONE_MS / 1_000,
     replication: statuses.every((status) => status.revision >= revision && status.lag === null),
+    // Trimming speeds up only once it is late, so its backlog rises and falls. A growing one stays above the limit.
+    trimming: await until(
+      "few chunks wait",
+      async () => (await metric("stream_chunks_waiting")) < DONE_MS / STEP_MS / 2,
+      { limitMs: DONE_MS / 2 },
+    ).catch(() => false),
   };
   return Object.entries(isDone).flatMap(([work, done]) => (done ? [] : work));
 }
