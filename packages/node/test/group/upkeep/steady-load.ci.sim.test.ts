@@ -114,6 +114,7 @@ async function lateWork(cluster: SimulatedCluster, client: Client, leader: strin
     "a late watch": watched > 0 && (await metric("watches_behind")) === 0,
     backup: (await metric("backup_lag_seconds")) < DONE_MS / 1_000,
     replication: statuses.every((status) => status.revision >= revision && status.lag === null),
+    "nothing overdue": (await reports(cluster)).length === 0,
     // Trimming speeds up only once it is late, so its backlog rises and falls. A growing one stays above the limit.
     trimming: await until(
       "few chunks wait",
