@@ -9,16 +9,20 @@ import type { Release } from "./releases.js";
 import { runTool } from "./run-tool.js";
 import { ARCHIVE } from "./stored/carried.js";
 import { writeStored } from "./stored/write.js";
-import { PARTS } from "./surface/parts.js";
+import { PARTS, recordedFacts } from "./surface/parts.js";
 
 async function makeSurface(release: Release): Promise<void> {
   const build = await releasedBuild(release);
   const tsc = [join(ROOT, "node_modules/typescript/bin/tsc"), "-b", "--noCheck", "--emitDeclarationOnly"];
   await runTool(process.execPath, [...tsc, ...build.packages.map(({ folder }) => folder)], ROOT);
+  const earlier = RELEASES.slice(
+    0,
+    RELEASES.findIndex((one) => one === release),
+  );
   for (const { file, read } of PARTS) {
-    const facts = await read(build);
-    writeFileSync(carried(release, file), facts.toString());
-    console.log(`${carried(release, file)}: ${facts.size} facts`);
+    const added = (await read(build)).missingIn(recordedFacts(earlier, file)).map((line) => `${line}\n`);
+    writeFileSync(carried(release, file), added.sort().join(""));
+    console.log(`${carried(release, file)}: ${added.length} lines`);
   }
 }
 

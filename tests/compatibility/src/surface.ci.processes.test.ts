@@ -1,12 +1,10 @@
-import { readFileSync } from "node:fs";
 import { writeDeclarations } from "@raftkv/kit";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
-import { RELEASES, carried } from "./releases.js";
-import type { Release } from "./releases.js";
+import { RELEASES } from "./releases.js";
 import { Facts } from "./surface/facts.js";
 import { exportFacts } from "./surface/names.js";
-import { PARTS } from "./surface/parts.js";
+import { PARTS, recordedFacts } from "./surface/parts.js";
 
 describe("today's build still has what a program written against a release uses", function () {
   // The command runs in this process, so any warnings meant for its user arrive here.
@@ -21,33 +19,25 @@ describe("today's build still has what a program written against a release uses"
     expect(warnings, "warnings that a release did not give").to.deep.equal([]);
   });
 
-  for (const { what, file, read } of PARTS) {
-    describe(what, () => {
-      let today: Facts;
-      before(async () => {
-        today = await read(TODAY);
-      });
-
-      for (const release of RELEASES) {
-        it(`of ${release.version}`, () => {
-          const released = Facts.parse(readFileSync(carried(release, file), "utf8"));
-          expect(released.size, `facts in ${file}`).to.be.greaterThan(100);
-          const missing = released.missingIn(today);
-          expect(missing, `gone since ${release.version}:\n${missing.join("\n")}\n`).to.have.length(0);
-        });
-      }
+  for (const { what, file, read } of PARTS)
+    it(what, async () => {
+      expect(recordedFacts(RELEASES, file).size, `facts in ${file}`).to.be.greaterThan(100);
+      const today = await read(TODAY);
+      const missing = RELEASES.flatMap((release) =>
+        recordedFacts([release], file)
+          .missingIn(today)
+          .map((line) => `${line} (added in ${release.version})`),
+      );
+      expect(missing, `gone:\n${missing.join("\n")}\n`).to.have.length(0);
     });
-  }
 });
 
 describe("what the packages need from each other", () => {
-  const newest = RELEASES.at(-1) as Release;
   const PRIVATE =
     /^@raftkv\/(?:node\/console|node\/duration|client\/queue-layout|fsm\/settings|protocol\/options) /;
 
   it("goes through ./internal, and not through a new entry point or a released private one", async () => {
-    const released = Facts.parse(readFileSync(carried(newest, "exports.txt"), "utf8"));
-    const added = (await exportFacts(TODAY)).missingIn(released);
+    const added = (await exportFacts(TODAY)).missingIn(recordedFacts(RELEASES, "exports.txt"));
     expect(added.filter((line) => PRIVATE.test(line) || line.includes(" paths: "))).to.deep.equal([]);
   });
 });
@@ -62,9 +52,9 @@ describe("the comparison of two surfaces", () => {
   });
 
   it("lets a build have more", () => {
-    const today = Facts.parse(released.toString());
-    today.add("Client", ["scan"]);
-    today.add("Stream", ["read"]);
+    const today = Facts.parse(
+      "Client: get\nraftkv kv get: --json --revision=\nClient: put scan\nStream: read\n",
+    );
     expect(released.missingIn(today)).to.deep.equal([]);
   });
 });

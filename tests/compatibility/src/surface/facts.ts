@@ -2,7 +2,7 @@
 export class Facts {
   readonly #words = new Map<string, Set<string>>();
 
-  /** Parses the output of `toString`. */
+  /** Parses lines of the form that `missingIn` returns. A subject may have several. */
   static parse(text: string): Facts {
     const facts = new Facts();
     for (const line of text.split(/\r?\n/).filter((one) => one !== "")) {
@@ -28,13 +28,8 @@ export class Facts {
   missingIn(other: Facts): string[] {
     return [...this.#words].flatMap(([subject, words]) => {
       const missing = [...words].filter((word) => other.#words.get(subject)?.has(word) !== true);
-      return missing.length === 0 ? [] : `${subject}: ${missing.join(" ")}`;
+      return missing.length === 0 ? [] : `${subject}: ${missing.sort().join(" ")}`;
     });
-  }
-
-  toString(): string {
-    const lines = [...this.#words].map(([subject, words]) => `${subject}: ${[...words].sort().join(" ")}\n`);
-    return lines.sort().join("");
   }
 }
 

@@ -8,7 +8,7 @@ const CAPITALS = /(?<=")[A-Z][A-Z_]{3,}(?=")/g;
 const NO_CODE = new RegExp(
   `^(?:${[
     // System errors, signals, library errors and environment variables.
-    "E[A-Z]+|SIG[A-Z]+|(?:ERR|WS|HPE|LEVEL|RAFTKV|FSM|DEMO)_.*|MODULE_NOT_FOUND|HOME|NO_COLOR",
+    "E[A-Z]+|SIG[A-Z]+|(?:ERR|WS|HPE|LEVEL|RAFTKV|FSM|DEMO|ETCDCTL)_.*|MODULE_NOT_FOUND|HOME|NO_COLOR",
     // Magic numbers, and keywords of other formats.
     "RAFTWAL|RKVS|RKVT|RWAB|BEGIN|CERTIFICATE|CURRENT|LOCK|HEAD|POST|CORRUPT|NOSPACE",
     // HTTP/2 frame types.

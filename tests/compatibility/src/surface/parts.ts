@@ -1,13 +1,16 @@
+import { readFileSync } from "node:fs";
 import type { Build } from "../build.js";
+import { carried } from "../releases.js";
+import type { Release } from "../releases.js";
 import { answerFacts } from "./answers.js";
 import { commandFacts } from "./commands.js";
-import type { Facts } from "./facts.js";
+import { Facts } from "./facts.js";
 import { codeFacts, exportFacts, variableFacts } from "./names.js";
 import { typeFacts } from "./types.js";
 
 export interface Part {
   readonly what: string;
-  /** The name of the file that stores each release's facts. */
+  /** The name of the file that stores the facts that a release has added. */
   readonly file: string;
   readonly read: (build: Build) => Facts | Promise<Facts>;
 }
@@ -25,3 +28,8 @@ export const PARTS: readonly Part[] = [
   part("codes", "error codes and exit codes", codeFacts),
   part("answers", "routes, metrics, and the command's answers and variables", answerFacts),
 ];
+
+/** Returns all facts that `releases` have added to one part. */
+export function recordedFacts(releases: readonly Release[], file: string): Facts {
+  return Facts.parse(releases.map((release) => readFileSync(carried(release, file), "utf8")).join(""));
+}
