@@ -12,6 +12,8 @@ import { RELEASES } from "./releases.js";
 
 /** The releases from this log format on send a snapshot as copied files. */
 const FORMAT_OF_COPIES = 13;
+/** The releases from this log format on verify copied files before they install them, and so are sent such files. */
+const FORMAT_OF_VERIFIED_COPIES = 14;
 
 /** Enables authentication, and makes each build's client use all the features of log format 6. */
 async function useStreamsAndUsers(
@@ -95,9 +97,7 @@ for (const release of RELEASES) {
         await cluster.lead("n1");
         await cluster.stop("n2");
         await cluster.returnBySnapshot("n2", released);
-        expect(cluster.hasSentFiles("n1"), "no release verifies files before it installs them").to.equal(
-          false,
-        );
+        expect(cluster.hasSentFiles("n1")).to.equal(old >= FORMAT_OF_VERIFIED_COPIES);
         await cluster.expectServing(old);
         await cluster.expectSameState();
 

@@ -74,6 +74,13 @@ export const RELEASES = [
     logFormat: 13,
     queueLayout: "v1",
   },
+  {
+    version: "0.10.0",
+    commit: "d8de0db0f470e4d31b0b6c61bc4b9084a54b253a",
+    storeFormat: 7,
+    logFormat: 14,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */
