@@ -9,8 +9,8 @@ import { compiledPath, filesOf, sourcePath, testFiles } from "./suite/files.mjs"
 import { TIERS } from "./suite/marks.mjs";
 import { MOCHA, runMocha } from "./suite/mocha.mjs";
 
-/** Many tests wait for nodes and timers, so a processor has room for more than one worker. */
-const WORKERS_PER_PROCESSOR = 2;
+/** Short tests often wait for nodes and timers, so a processor takes two workers. The long run's loads keep it busy with one. */
+const workersPerProcessor = (tiers) => (tiers.includes("long") ? 1 : 2);
 /** Each worker, and some of its children, takes one of the 24 port blocks of `freePorts`. */
 const WORKERS_MAX = 8;
 /** No test file takes this long, even at the sizes of the long run. */
@@ -107,16 +107,19 @@ Left to npm run test:long: large sizes, fresh seeds, and more tests in ${filesOf
 
 /**
  * Runs the tests of `tiers` below `folder`. Arguments are test files (source or compiled) and mocha options, and select
- * among the tests of all tiers. Resolves with 0 if all passed, and with 2 for a wrong argument or variable.
+ * among the tests of all tiers. `--share K/N` instead selects a part of the files. Resolves with 0 if all passed, and with 2 for a wrong argument or variable.
  */
 export async function test(tiers, args, folder = "") {
-  let given, seed, workers;
+  const { SHARE_OPTION, readOptions, shareOf } = await import("../tests/kit/dist/index.js");
+  const isShare = args.some((argument) => /^--share\b/.test(argument));
+  let [given, share, seed, workers] = [null, null];
   try {
-    given = mochaArguments(args);
+    if (isShare) ({ share } = readOptions({ share: SHARE_OPTION }, args).values);
+    else if (args.length > 0) given = mochaArguments(args);
     seed = wholeNumber("RAFTKV_SEED", tiers.includes("long") ? freshSeed() : 1);
     workers = wholeNumber(
       "RAFTKV_TEST_WORKERS",
-      Math.min(WORKERS_MAX, availableParallelism() * WORKERS_PER_PROCESSOR),
+      Math.min(WORKERS_MAX, availableParallelism() * workersPerProcessor(tiers)),
     );
   } catch (error) {
     console.error(`error: ${error.message}`);
@@ -124,11 +127,14 @@ export async function test(tiers, args, folder = "") {
   }
   const env = { ...process.env, RAFTKV_SEED: String(seed), RAFTKV_TEST_TIERS: tiers.join(",") };
   console.log(`RAFTKV_SEED=${seed}`);
-  if (args.length > 0) {
+  if (given !== null) {
     if (tiers.length < TIERS.length) delete env.RAFTKV_TEST_TIERS;
     return run(process.execPath, [MOCHA, ...given], { env });
   }
-  const files = filesOf(tiers).filter((file) => file.startsWith(folder));
+  const files = shareOf(
+    filesOf(tiers).filter((file) => file.startsWith(folder)),
+    share,
+  );
   console.log(`${files.length} test files, in ${workers} processes, the slow ones first`);
   const options = {
     args: ["--parallel", "--jobs", String(workers), "--forbid-only"],

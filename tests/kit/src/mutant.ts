@@ -43,9 +43,9 @@ export const SHARE_OPTION: Option<string | null> = {
 };
 
 /** Neighbours in a list cost about the same, so they are dealt out in turn. */
-export function shareOf<T>(mutants: readonly T[], share: string | null): T[] {
+export function shareOf<T>(all: readonly T[], share: string | null): T[] {
   const [which = 1, count = 1] = share?.split("/").map(Number) ?? [];
-  return mutants.filter((_, at) => at % count === which - 1);
+  return all.filter((_, at) => at % count === which - 1);
 }
 
 /** Returns the same mutants, restricted to one test file. */
