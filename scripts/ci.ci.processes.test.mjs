@@ -41,7 +41,12 @@ describe(".ci/run", () => {
       last: "1 passed, 0 failed",
       calls: "run lint\n",
     });
-    expect(await ciWith("", "lnit")).to.include({ status: 1, calls: "" });
+    expect(await ciWith("", "long", "--share", "2/4")).to.include({
+      calls: "run test:long -- --share 2/4\n",
+    });
+    expect(await ciWith("", "check", "crash")).to.include({ calls: "run check -- crash\n" });
+    for (const wrong of [["lnit"], ["lint", "tests"], ["check"]])
+      expect(await ciWith("", ...wrong)).to.include({ status: 1, calls: "" });
   });
 
   it("runs no further command after a signal, and fails", async () => {

@@ -14,7 +14,10 @@ const PARTS = {
   lint: "npm run lint",
   tests: "npm run test:ci",
 };
-/** The Debian packages of the programs that some checks need. */
+/** The scheduled parts, which take arguments, as in `.ci/run long --share 1/4` and `.ci/run check crash`. */
+const SCHEDULED = { long: "npm run test:long --", check: "npm run check --" };
+const [part, ...partArgs] = process.argv.slice(2);
+/** The Debian packages of the programs that some tests need, and of those that only the full checks need. */
 const PACKAGES = {
   strace: "strace",
   curl: "curl",
@@ -24,6 +27,17 @@ const PACKAGES = {
   chromium: "chromium",
   promtool: "prometheus",
   gunicorn: "gunicorn",
+  ...(part === "check" && {
+    debootstrap: "debootstrap",
+    haproxy: "haproxy",
+    ip: "iproute2",
+    virtualenv: "virtualenv python3-venv",
+  }),
+};
+/** The conda-forge packages of the programs that Debian lacks, or has in too old a version. */
+const CONDA_PACKAGES = {
+  weed: "seaweedfs",
+  ...(part === "check" && { go: "go-nocgo", kubelet: "kubernetes", rclone: "rclone" }),
 };
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
@@ -34,14 +48,16 @@ for (const signal of FORWARDED) process.on(signal, () => (isInterrupted = true))
 
 const has = (program) => spawnSync(program, ["--version"]).error === undefined;
 
-/** Debian has no SeaweedFS, so it comes from conda-forge, into the checkout. */
-async function installS3Server() {
-  const prefix = resolve(".checkout", "s3-server");
+/** Installs into the checkout, whose programs come last on the PATH. */
+async function installFromConda() {
+  const prefix = resolve(".checkout", part === "check" ? "check-programs" : "s3-server");
   process.env.PATH += delimiter + resolve(prefix, "bin");
-  if (has("weed")) return;
-  const args = ["create", "--yes", "--quiet", "--prefix", prefix, "--channel", "conda-forge", "seaweedfs"];
+  const missing = Object.keys(CONDA_PACKAGES).filter((program) => !has(program));
+  if (missing.length === 0) return;
+  const names = missing.map((program) => CONDA_PACKAGES[program]);
+  const args = ["create", "--yes", "--quiet", "--prefix", prefix, "--channel", "conda-forge", ...names];
   if (process.env.CI === "true" && has("micromamba") && (await run("micromamba", args)) === 0) return;
-  console.error("not installed: seaweedfs; the tests that need it are skipped");
+  console.error(`not installed: ${missing.join(", ")}; the tests that need them are skipped`);
 }
 
 async function installPrograms() {
@@ -75,14 +91,17 @@ async function check(command, folder) {
 
 try {
   await import("./node-version.mjs");
-  const { [process.argv[2]]: named } = { ...PARTS, long: "npm run test:long" };
-  if (process.argv.length > (named === undefined ? 2 : 3))
-    throw new Error(`name one of ${Object.keys(PARTS).join(", ")} and long, or nothing for all but the last`);
-  await Promise.all([installPrograms(), installS3Server()]);
+  const isScheduled = Object.hasOwn(SCHEDULED, part) && (part !== "check" || partArgs.length > 0);
+  const named = isScheduled ? [SCHEDULED[part], ...partArgs].join(" ") : PARTS[part];
+  if (part !== undefined && !isScheduled && (!Object.hasOwn(PARTS, part) || partArgs.length > 0))
+    throw new Error(
+      `name ${Object.keys(PARTS).join(", ")} or nothing for these three, or long, or check NAME`,
+    );
+  await Promise.all([installPrograms(), installFromConda()]);
   // Nothing else tests the console's page, so in CI a missing browser is a failure.
   if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";
   // A merge is no lottery, whatever the caller's shell has exported.
-  if (process.argv[2] !== "long") delete process.env.RAFTKV_SEED;
+  if (!isScheduled) delete process.env.RAFTKV_SEED;
   // Each part runs even if an earlier one has failed. Only a signal stops the run early.
   for (const command of named === undefined ? Object.values(PARTS) : [named])
     if (!isInterrupted) await inTemporaryFolder((folder) => check(command, folder));

@@ -7,7 +7,7 @@ import { runCommand, someOf } from "@raftkv/bench/command";
 import { addressesOf, withFolder, withSide } from "@raftkv/bench/running";
 import { raftkvByCommand, THIS_BUILD } from "@raftkv/bench/sides/raftkv";
 import { ApiServer, missingApiServer } from "@raftkv/bench/kubernetes/api-server";
-import { option } from "@raftkv/kit";
+import { option, skipped } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { NO_S3_SERVER, installedS3Programs } from "@raftkv/kit/harness/s3-server";
 import { checkAcceptance } from "./contrib/acceptance.js";
@@ -18,7 +18,7 @@ import { runScenario } from "@raftkv/bench/kubernetes/scenario";
 const SANDBOX_MAIN = fileURLToPath(new URL("contrib/sandbox-main.js", import.meta.url));
 
 const ABOUT = `The check has four parts. The first needs Go, the next two a kube-apiserver, and the last root on Linux and rclone or weed.
-A part that lacks what it needs is skipped.
+A part that lacks what it needs is skipped, and the check then ends with 77.
 
   client     builds Kubernetes' storage client and etcd, and compares its lists, streams and watches on both servers
   store      runs the kube-apiserver on three fresh nodes, and checks its watches, lists, contended updates, expiry
@@ -41,9 +41,9 @@ async function withApiServer(
   program: string,
   signal: AbortSignal,
   body: (api: ApiServer) => Promise<void>,
-): Promise<void> {
+): Promise<number> {
   const missing = missingApiServer(program);
-  if (missing !== null) return void process.stdout.write(`SKIPPED: ${missing}\n`);
+  if (missing !== null) return skipped(missing);
   process.stdout.write(`Starting three nodes and ${program}\n`);
   await withFolder(tmpdir(), (directory) =>
     withSide(
@@ -52,12 +52,13 @@ async function withApiServer(
       (running) => ApiServer.run({ program, endpoints: addressesOf(running), directory, signal }, body),
     ),
   );
+  return 0;
 }
 
-async function runPods(signal: AbortSignal): Promise<void> {
+async function runPods(signal: AbortSignal): Promise<number> {
   const noServer = installedS3Programs().length === 0 ? `they need an S3 server: ${NO_S3_SERVER}` : null;
   const missing = missingSandbox() ?? noServer;
-  if (missing !== null) return void process.stdout.write(`SKIPPED: the pods, because ${missing}\n`);
+  if (missing !== null) return skipped(`the pods, because ${missing}`);
   process.stdout.write("Starting the pods in namespaces of their own\n");
   await withFolder(tmpdir(), async (directory) => {
     const args = [...OWN_NAMESPACES, process.execPath, SANDBOX_MAIN, directory];
@@ -65,21 +66,22 @@ async function runPods(signal: AbortSignal): Promise<void> {
     const [code] = (await once(child, "close")) as [number | null];
     if (code !== 0) throw new Error("the pods did not behave as the manual says");
   });
+  return 0;
 }
 
 async function main(values: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
   const { only: parts, kubeApiserver, size } = values;
-  if (parts.includes("client")) await checkStorageClient(signal);
+  let code = parts.includes("client") ? await checkStorageClient(signal) : 0;
   if (parts.includes("store") || parts.includes("manifests"))
-    await withApiServer(kubeApiserver, signal, async (api) => {
+    code |= await withApiServer(kubeApiserver, signal, async (api) => {
       if (parts.includes("store")) await runScenario(api, { size, onStep });
       if (!parts.includes("manifests")) return;
       const startMs = performance.now();
       await checkAcceptance(api);
       onStep("the manifests are accepted without a warning", (performance.now() - startMs) / 1000);
     });
-  if (parts.includes("pods")) await runPods(signal);
-  return 0;
+  if (parts.includes("pods")) code |= await runPods(signal);
+  return code;
 }
 
 await runCommand({ name: "check kubernetes", about: ABOUT, options: OPTIONS, run: main });

@@ -6,15 +6,16 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { withFolder } from "@raftkv/bench/running";
+import { skipped } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses, versionOf } from "@raftkv/kit/harness/etcd-processes";
 
 const SOURCE = fileURLToPath(new URL("../../src/kubernetes/client", import.meta.url));
 const run = promisify(execFile);
 
-export async function checkStorageClient(signal: AbortSignal): Promise<void> {
+export async function checkStorageClient(signal: AbortSignal): Promise<number> {
   if (spawnSync("go", ["version"]).status !== 0)
-    return void process.stdout.write("SKIPPED: the storage client, because Go is not installed\n");
+    return skipped("the storage client, because Go is not installed");
   process.stdout.write("Building Kubernetes' storage client and etcd, which takes minutes the first time\n");
   await withFolder(tmpdir(), async (directory) => {
     const go = async (...args: string[]) => (await run("go", args, { cwd: SOURCE, signal })).stdout.trim();
@@ -38,4 +39,5 @@ export async function checkStorageClient(signal: AbortSignal): Promise<void> {
     const versions = `${await go("list", "-m", "k8s.io/apiserver")} and etcd ${versionOf(join(directory, "etcd"))}`;
     process.stdout.write(`ok  ${expected.length} pages, streams and watches are the same with ${versions}\n`);
   });
+  return 0;
 }

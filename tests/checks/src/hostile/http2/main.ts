@@ -69,16 +69,16 @@ async function survives(frames: number, seed: number, target: Target): Promise<b
   return grown < GROWTH_BYTES_MAX && Object.values(FAULTS).every((fault) => !counts.ends.has(fault));
 }
 
-async function check({ frames, seed }: { frames: number; seed: number }): Promise<boolean> {
+async function check({ frames, seed }: { frames: number; seed: number }): Promise<boolean | number> {
   const verdicts: boolean[] = [];
   const program = findH2spec();
-  if (program === null) log("h2spec is SKIPPED: it is not on the PATH, and Go could not build it");
-  else
+  if (program !== null)
     for (const isSecure of [false, true])
       verdicts.push(await withNode(isSecure, (target) => conforms(program, isSecure, target)));
   verdicts.push(await withNode(false, (target) => survives(frames, seed, target)));
   log(verdicts.includes(false) ? "BROKEN" : "kept");
-  return !verdicts.includes(false);
+  if (verdicts.includes(false)) return false;
+  return program !== null || skipped("h2spec is not on the PATH, and Go could not build it");
 }
 
 process.exitCode = await runProgram({
