@@ -7,7 +7,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENCE_MS, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { RAFTKV } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { parseStrace, straceMissing } from "@raftkv/kit/harness/strace";
@@ -137,11 +137,7 @@ describe("the shim under a whole node process, LevelDB included", () => {
 
   it("writes a journal record before every call that changes the data directory", async function () {
     const shim = join(root, "shim.so");
-    const missing = straceMissing() ?? compileShim(shim);
-    if (missing !== null) {
-      process.stderr.write(`skipped: ${missing}\n`);
-      this.skip();
-    }
+    skipFor(this, straceMissing("start") ?? compileShim(shim));
     const disk = new PowerLossDisk(join(root, "disk"), shim);
     const trace = join(root, "trace");
     await runTraced(disk, trace);

@@ -4,7 +4,7 @@ import { symlinkSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Script } from "node:vm";
-import { temporaryDirectory } from "@raftkv/kit";
+import { skipWithoutChown, temporaryDirectory } from "@raftkv/kit";
 
 const { CodeCache } = createRequire(import.meta.url)("../../bin/code-cache.cjs") as {
   CodeCache: new (
@@ -49,14 +49,12 @@ describe("the cache of compiled code", () => {
       renameSync(directory(), join(home, "elsewhere"));
       symlinkSync(join(home, "elsewhere"), directory());
     },
+    "another user owns the file": () => chownSync(file(), 1, 1),
+    "another user owns a parent": () => chownSync(home, 1, 1),
   };
-  // Only root can give a file away.
-  if (process.geteuid?.() === 0) {
-    spoilers["another user owns the file"] = () => chownSync(file(), 1, 1);
-    spoilers["another user owns a parent"] = () => chownSync(home, 1, 1);
-  }
   for (const [condition, spoil] of Object.entries(spoilers)) {
-    it(`is not loaded when ${condition}`, () => {
+    it(`is not loaded when ${condition}`, function () {
+      if (condition.startsWith("another user")) skipWithoutChown(this, 1);
       run("7");
       expect(run("7").isCached).to.equal(true);
       spoil();

@@ -3,7 +3,9 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
+import { straceMissing } from "@raftkv/kit/harness/strace";
 import { freePorts } from "@raftkv/node";
+import { skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import {
   findCluster,
@@ -60,11 +62,8 @@ describe("cluster.json", () => {
       writeCluster(process.argv[1], { nodes: [${JSON.stringify(NODE)}], stopRequested: false });`;
     const strace = ["-f", "-y", "-e", "trace=fsync,fdatasync,rename,renameat,renameat2", "-o", trace];
     const command = [process.execPath, "--input-type=module", "-e", script, directory()];
-    const { error } = spawnSync("strace", [...strace, ...command]);
-    if (error !== undefined) {
-      console.warn("      skipped: there is no strace");
-      this.skip();
-    }
+    skipFor(this, straceMissing("start"));
+    spawnSync("strace", [...strace, ...command]);
     const calls = readFileSync(trace, "utf8").split("\n");
     const at = (call: RegExp): number => calls.findIndex((line) => call.test(line));
     const synced = at(/\bf(?:data)?sync\(.*cluster\.json\.\d+\.tmp/);

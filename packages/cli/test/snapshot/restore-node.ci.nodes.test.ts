@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { skipWithoutChown, temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { PATIENTLY, raftkv } from "../support/captured.js";
@@ -181,7 +181,7 @@ describe("snapshot restore --config", () => {
   });
 
   it("gives the data to the owner of the directory above, if root restores it", async function () {
-    if (process.getuid?.() !== 0) this.skip();
+    skipWithoutChown(this, 4321);
     chownSync(join(cwd, "lib"), 4321, 4321);
     for (const exists of [false, true]) {
       rmSync(dataDir(), { recursive: true });

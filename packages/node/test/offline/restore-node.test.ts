@@ -2,7 +2,7 @@
 // `membersToRestore` picks the members of the new cluster. The node here is n1.
 import { chownSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { codeOf, failure } from "@raftkv/kit";
+import { codeOf, failure, skipWithoutChown } from "@raftkv/kit";
 import { Store, encodeAbout } from "@raftkv/store";
 import { expect } from "chai";
 import { newRecord, openRecordOf, saveRecord } from "../../dist/data-dir/identity.js";
@@ -175,7 +175,7 @@ describe("restoreNode", () => {
     const SERVICE_UID = 65_534;
 
     before(function () {
-      if (process.getuid?.() !== 0) this.skip();
+      skipWithoutChown(this, SERVICE_UID);
     });
 
     /** Lists what the service's user does not own, in `path` and at any depth below it. */

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import { SETTINGS, environmentNameOf, formatHostPort, parseNodeOptions } from "@raftkv/node";
 import { parse } from "yaml";
@@ -117,20 +118,19 @@ describe("contrib/systemd", () => {
 
   it("passes systemd-analyze verify", function () {
     const folder = mkdtempSync(join(tmpdir(), "raftkv-unit-"));
-    try {
+    /** Returns the exit code, and the lines about this unit. The machine's own units are loaded too, and may have warnings. */
+    const verify = (text: string) => {
       const path = join(folder, "raftkv@.service");
       // systemd-analyze checks that the program exists.
-      writeFileSync(path, unit.replaceAll("/usr/local/bin/raftkv", process.execPath));
-      const { error, status, stderr, stdout } = spawnSync("systemd-analyze", ["verify", "--man=no", path], {
-        encoding: "utf8",
-        timeout: 60_000,
-      });
-      if (error !== undefined) {
-        console.warn("      skipped: there is no systemd-analyze");
-        this.skip();
-      }
-      expect(`${stdout}${stderr}`).to.equal("");
-      expect(status).to.equal(0);
+      writeFileSync(path, text.replaceAll("/usr/local/bin/raftkv", process.execPath));
+      const { status, output } = spawnSync("systemd-analyze", ["verify", "--man=no", path]);
+      return { status, lines: String(output).match(/^.*raftkv@.*$/gm) ?? [] };
+    };
+    try {
+      const { status } = verify("[Service]\nExecStart=/usr/local/bin/raftkv\n");
+      skipFor(this, status === 0 ? null : "systemd-analyze cannot verify a plain unit here");
+      expect(verify(unit)).to.deep.equal({ status: 0, lines: [] });
+      expect(verify(`${unit}\nMisspelt=yes\n`).lines).to.have.length(1);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }

@@ -66,7 +66,7 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
     await untilAtRest(cluster);
     const load = await measure(cluster, leader.name, clients, options.proposers, options.puts);
     let traced: GroupCommit["traced"] = null;
-    if (options.tracedPuts > 0 && straceMissing() === null) {
+    if (options.tracedPuts > 0 && straceMissing("attach") === null) {
       const strace = await Strace.attach(leader.pid, join(traces, leader.name), LOG_CALLS);
       const isSync = syncsWritesToLog(leader.pid) ? isWrite : ({ name }: SystemCall) => name === "fdatasync";
       const counted = await measure(cluster, leader.name, clients, options.proposers, options.tracedPuts);

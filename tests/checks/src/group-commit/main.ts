@@ -34,7 +34,7 @@ with strace. Fails if a put costs ${RATIO_MAX} syncs or more, or if the two coun
   options: { puts: option.integer("puts of each client", 10_000, 20, 1_000_000) },
   async run({ puts }) {
     if (!(await check(puts))) return false;
-    const missing = straceMissing();
+    const missing = straceMissing("attach");
     return missing === null || skipped(`the count by strace: ${missing}`);
   },
 });

@@ -1,11 +1,10 @@
+import { skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import { checkSyncOrder } from "./check.js";
 import { parseStrace, straceMissing } from "@raftkv/kit/harness/strace";
 import { checkWriteCalls } from "./write-calls.js";
 
 describe("what a put does on the disks, seen with strace (R1, C8, S6)", () => {
-  const missing = straceMissing();
-
   it("strace's lines are read, also those of a call that was interrupted", () => {
     const calls = parseStrace(
       [
@@ -28,10 +27,7 @@ describe("what a put does on the disks, seen with strace (R1, C8, S6)", () => {
 
   for (const mode of ["nosync", "sync"] as const) {
     it(`the log is synced on a majority before the reply, the store only as FSM_SYNC_MODE=${mode} says`, async function () {
-      if (missing !== null) {
-        process.stderr.write(`skipped: ${missing}\n`);
-        this.skip();
-      }
+      skipFor(this, straceMissing("attach"));
       const order = await checkSyncOrder(mode);
       expect(order.durableBeforeReply, JSON.stringify(order)).to.equal(true);
       expect(order.storeAsConfigured, JSON.stringify(order)).to.equal(true);
@@ -39,10 +35,7 @@ describe("what a put does on the disks, seen with strace (R1, C8, S6)", () => {
   }
 
   it("each of the store's four write calls syncs LevelDB's log as often as its options say, in both modes (S6)", async function () {
-    if (missing !== null) {
-      process.stderr.write(`skipped: ${missing}\n`);
-      this.skip();
-    }
+    skipFor(this, straceMissing("start"));
     for (const { call, expected, mode, syncs } of await checkWriteCalls()) {
       expect(syncs, `${call} in the mode ${mode}`).to.equal(expected);
     }

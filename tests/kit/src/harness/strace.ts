@@ -1,7 +1,6 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { readFileSync } from "node:fs";
 import { until } from "../index.js";
 
 const CALLS = "openat,pwrite64,write,writev,pwritev,pwritev2,sendto,sendmsg,fsync,fdatasync";
@@ -19,11 +18,22 @@ export interface SystemCall {
   readonly result: number;
 }
 
-/** Returns the reason why strace is unavailable, or null. */
-export function straceMissing(): string | null {
-  if (process.platform !== "linux") return `strace is for Linux, this is ${process.platform}`;
-  const found = (process.env["PATH"] ?? "").split(delimiter).some((dir) => existsSync(join(dir, "strace")));
-  return found ? null : "strace is not installed (Debian: apt-get install strace)";
+/** Each script traces a process that then ends. The second is no child of strace, and waits until it is traced. */
+const TRIALS = {
+  start: "strace -o /dev/null true",
+  attach: `sh -c 'until grep -q "^TracerPid:.[1-9]" /proc/$$/status; do :; done' 2>/dev/null &
+    strace -o /dev/null -p $! || { kill $!; exit 1; }`,
+};
+
+/**
+ * Tries strace, and returns the reason why it cannot start a program, or attach to a running one, or else null. Ubuntu
+ * allows an ordinary user only the first.
+ */
+export function straceMissing(use: keyof typeof TRIALS): string | null {
+  const { status, stderr } = spawnSync("sh", ["-c", TRIALS[use]], { encoding: "utf8" });
+  return status === 0
+    ? null
+    : `strace cannot ${use === "start" ? use : "attach to"} a process here: ${stderr.trim().split("\n").at(-1)}`;
 }
 
 /** Traces all threads with timestamps, durations and descriptor targets, but without buffer contents. */
@@ -66,14 +76,8 @@ export class Strace {
     const child = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"] });
     let said = "";
     child.stderr?.setEncoding("utf8").on("data", (text: string) => (said += text));
-    await until(
-      "strace watches the process",
-      async () => {
-        if (child.exitCode !== null) throw new Error(`strace ended: ${said.trim()}`);
-        return said.includes("attached") ? true : null;
-      },
-      { limitMs: 10_000 },
-    );
+    await until("strace watches the process", () => said.includes("attached") || child.exitCode !== null);
+    if (child.exitCode !== null) throw new Error(`strace ended: ${said.trim()}`);
     return new Strace(child, file);
   }
 
