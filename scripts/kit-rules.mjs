@@ -21,6 +21,10 @@ const TEST_RULES = [
     says: "runs a failed test again: find the cause of the failure",
   },
   {
+    refused: /(?:\bthis|\))\.timeout\([\dA-Z]/,
+    says: "sets a timeout of its own: the one in .mocharc.json applies to every test",
+  },
+  {
     refused: /\b(?:startTestCluster|TestNodes\.create)\(/,
     says: "starts a cluster of its own kind: take `startCluster` of @raftkv/kit/cluster",
     except: OF_PRODUCT_CLUSTERS,

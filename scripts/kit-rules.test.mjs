@@ -11,6 +11,8 @@ describe("the rules on the tests' kit", () => {
     'Number(process.env["WAL_SEED"] ?? 0)': "a seed variable",
     "process.env.RAFTKV_SEED": "a seed variable",
     "this.retries(2);": "a failed test again",
+    "this.timeout(0);": "a timeout of its own",
+    "}).timeout(LIMIT_MS);": "a timeout of its own",
     "await TestNodes.create(3);": "a cluster of its own kind",
   };
   for (const [line, says] of Object.entries(refused)) {

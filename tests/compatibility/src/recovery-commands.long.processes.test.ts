@@ -150,9 +150,7 @@ async function undo(all: Machines, survivor: string, oldId: string): Promise<voi
   expect(await all.has(survivor, "recovered")).to.equal(false);
 }
 
-describe("the commands that a recovery prints (R37, R38, R40)", function () {
-  this.timeout(180_000);
-
+describe("the commands that a recovery prints (R37, R38, R40)", () => {
   it("bring three full members back, also one whose machine is rolled back later", async () => {
     const all = await machines();
     const text = await recoverOn(all, "n2");

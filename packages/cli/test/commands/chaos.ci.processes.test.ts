@@ -62,8 +62,7 @@ describe("raftkv chaos", function () {
     expect([calls, run.files()]).to.deep.equal([0, []]);
   });
 
-  it("passes ten times in a row with all four faults, beside a cluster in its folder @long", async function () {
-    this.timeout(0);
+  it("passes ten times in a row with all four faults, beside a cluster in its folder @long", async () => {
     const here = new ClusterFolder();
     try {
       await here.must(`cluster start --detach ${FREE_PORTS}`);
@@ -116,8 +115,7 @@ describe("raftkv chaos", function () {
     expect(run.files().join()).to.include("n1.log");
   });
 
-  it("fails a program that retries without a condition, and passes its mended form", async function () {
-    this.timeout(0);
+  it("fails a program that retries without a condition, and passes its mended form", async () => {
     const args = ["--faults=lose-replies", ...example("retry")];
     await Promise.all([
       chaos([...args, "careless"]).ends(1, /^FAIL: the program failed: .* after lose-replies$/m),
@@ -126,8 +124,7 @@ describe("raftkv chaos", function () {
   });
 
   for (const name of ["lock", "lease", "job", "retry", "stale-read", "watch"])
-    it(`exposes the careless ${name} example with one of two seeds, and passes the mended one @long`, async function () {
-      this.timeout(0);
+    it(`exposes the careless ${name} example with one of two seeds, and passes the mended one @long`, async () => {
       const args = ["--faults=all", ...example(name)];
       const exposed = (more: string[]) =>
         chaos([...more, ...args, "careless"]).ends(1, /^FAIL: the program failed/m);

@@ -138,8 +138,7 @@ describe("a service runs under raftkv as it does alone (C24)", () => {
   }
 
   function compare(serverOn: (ports: Ports) => Server, steps: readonly Step[], nestings = NESTINGS): void {
-    it(steps.join(", "), async function () {
-      this.timeout(10 * this.timeout());
+    it(steps.join(", "), async () => {
       const alone = await observe(serverOn, [], steps);
       // After a crash, the wrappers stop the workers.
       if (serverOn === ownServer && steps.includes("a crash")) alone.signals.push("worker got SIGTERM");

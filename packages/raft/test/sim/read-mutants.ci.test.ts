@@ -41,6 +41,6 @@ describe("the simulator, on a core that confirms reads wrongly (R18)", () => {
       expect(mutated.failure?.what).to.equal(broken);
       const sound = await simulate(await loadCore(REAL_CORE), seed, NO_OVERRIDES);
       expect(sound.failure).to.equal(null);
-    }).timeout(60_000);
+    });
   }
 });

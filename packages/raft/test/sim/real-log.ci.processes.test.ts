@@ -32,7 +32,7 @@ describe("the simulator over the real log", () => {
     expect(failures).to.deep.equal([]);
     for (const kind of ["openings", "rotations", "segmentsDeleted", "tornTails", "refusals"] as const)
       expect(summary.counts.get(kind), kind).to.be.above(0);
-  }).timeout(300_000);
+  });
 
   it("produces the same trace for the same seed, although the log is asynchronous", async () => {
     const runs = [];
@@ -41,7 +41,7 @@ describe("the simulator over the real log", () => {
     expect(first?.failure).to.equal(null);
     expect(again).to.deep.equal(first);
     expect(other?.trace).to.not.equal(first?.trace);
-  }).timeout(120_000);
+  });
 
   it("fails a run of 1,000 seeds, but not of 999, if a kind of disk fault never occurred", async () => {
     const summary = new Summary();

@@ -27,7 +27,7 @@ describe("the simulator", () => {
       expect(outcome.failure, replayLine(seed, NO_OVERRIDES)).to.equal(null);
       expect(outcome.trace, `the trace of seed ${seed}; traces.ts says what to do`).to.equal(trace);
     }
-  }).timeout(60_000);
+  });
 
   it("produces the same trace for the same seed, and a different trace for another seed", async () => {
     const [first, again, other] = await Promise.all(
@@ -54,7 +54,7 @@ describe("the simulator", () => {
     expect(summary.failures.map(({ seed, failure }) => `${seed}: ${failure?.message}`)).to.deep.equal([]);
     expect(summary.seeds).to.equal(20);
     expect(summary.stepsMin).to.be.at.least(2_000);
-  }).timeout(120_000);
+  });
 
   it("fails a run of 2,000 seeds, but not of 1,999, if a mark or a kind of fault never occurred", async () => {
     const summary = new Summary();

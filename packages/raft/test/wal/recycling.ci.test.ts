@@ -213,5 +213,5 @@ describe("recycled segments (W13)", () => {
       await log.close();
       await rm(dir, { recursive: true, force: true });
     }
-  }).timeout(60_000);
+  });
 });
