@@ -3,6 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync } from "node:fs";
 import { expect } from "chai";
+import { PATIENCE_MS, PATIENTLY } from "../../tests/kit/dist/index.js";
 import { write } from "../checkout/tiny-checkout.mjs";
 import { Skipped, inTemporaryFolder, step } from "../package/steps.mjs";
 import { namedBlocks, shellLine } from "./blocks.mjs";
@@ -64,7 +65,7 @@ raftkv kv get invoices/1
 
 const blocks = namedBlocks("docs/deploy.md", readFileSync("docs/deploy.md", "utf8"), BLOCKS);
 // `health` fails while any one node is still starting, which a person at a keyboard does not notice.
-const patience = "timeout 60 sh -c 'until raftkv health; do sleep 0.2; done' >/dev/null\n";
+const patience = `timeout ${PATIENCE_MS / 1000} sh -c 'until raftkv health; do sleep 0.2; done' >/dev/null\n`;
 
 async function runOnMachine(test, script) {
   if (spawnSync("unshare", ["--net", "--pid", "--fork", "ip", "link"]).status !== 0) {
@@ -115,7 +116,7 @@ chmod 0 /var/lib/raftkv/n1/wal
 raftkv-setup/nodes/n1/install.sh root@10.0.0.1 2>&1 || echo "ended with $?"
 chmod 755 /var/lib/raftkv/n1/wal
 raftkv-setup/nodes/n1/install.sh root@10.0.0.1
-RAFTKV_CLIENT_DIR=raftkv-setup/clients/root raftkv kv put a 1 --timeout 1m
+RAFTKV_CLIENT_DIR=raftkv-setup/clients/root raftkv kv put a 1 ${PATIENTLY}
 `;
     expect(await runOnMachine(this, [NETWORK, script])).to.match(
       /error: .*wal fails with EACCES.*\nerror: n1 has exited.*\nended with 2\nn1: started.*\n/,

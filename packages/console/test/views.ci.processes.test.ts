@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENTLY, temporaryDirectory, until } from "@raftkv/kit";
 import { RAFTKV, startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
@@ -311,13 +311,8 @@ describeInBrowser("the console's views", () => {
     ]);
     const path = join(temporaryDirectory(), "export.jsonl");
     await file.saveAs(path);
-    const { status, stderr } = spawnSync(process.execPath, [
-      RAFTKV,
-      "import",
-      path,
-      "--endpoints",
-      target.endpoint("n1"),
-    ]);
+    const args = [RAFTKV, "import", path, "--endpoints", target.endpoint("n1"), PATIENTLY];
+    const { status, stderr } = spawnSync(process.execPath, args);
     expect(status, String(stderr)).to.equal(0);
     const copy = await target.connect();
     const { entries } = await copy.getRange({ prefix: Buffer.alloc(0) });

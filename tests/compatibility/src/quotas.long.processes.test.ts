@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { codeOf } from "@raftkv/kit";
+import { PATIENTLY, codeOf } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -47,7 +47,7 @@ describe(`a cluster of ${RELEASE.version} with leases and streams`, function () 
     expect(await codeOf(client.put("shop/more", ""))).to.equal("QUOTA_EXCEEDED");
     const env = { RAFTKV_ENDPOINTS: nodes.endpoints.join() };
     const refusal = await released
-      .command(["kv", "put", "shop/more", "x"], { env })
+      .command(["kv", "put", "shop/more", "x", PATIENTLY], { env })
       .catch((error: unknown) => ({ stderr: String(error) }));
     expect(refusal.stderr).to.include("raftkv quota list");
 
@@ -55,7 +55,7 @@ describe(`a cluster of ${RELEASE.version} with leases and streams`, function () 
     expect((await client.leases()).find(({ lease }) => lease === newLease.id)?.owner).to.include({
       client: "shop",
     });
-    await TODAY.command(["lease", "revoke", "--owner", "shop"], { env });
+    await TODAY.command(["lease", "revoke", "--owner", "shop", PATIENTLY], { env });
     expect((await client.leases()).map(({ lease }) => lease))
       .to.include(oldLease.id)
       .and.not.include(newLease.id);

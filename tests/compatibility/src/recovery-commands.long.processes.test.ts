@@ -4,14 +4,13 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENTLY, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES } from "./releases.js";
 
-const PATIENTLY = { limitMs: 60_000, everyMs: 200 };
 const FOUNDERS = ["n1", "n2", "n3"];
 
 interface Run {
@@ -86,14 +85,9 @@ async function machines({
     lastWords: async (name: string) => /^error: .*/m.exec(await ends(nodes.get(name), 77))?.[0] ?? "",
     has: async (name: string, key: string) => (await page(name, `/kv/${key}`)).ok,
     write: (name: string, key: string) =>
-      until(
-        `${name} writes`,
-        async () => (await page(name, `/kv/${key}`, { method: "PUT", body: "1" })).ok,
-        PATIENTLY,
-      ),
+      until(`${name} writes`, async () => (await page(name, `/kv/${key}`, { method: "PUT", body: "1" })).ok),
     async vote(...voters: string[]) {
-      for (const name of voters)
-        await until(`${name} votes`, async () => (await page(name, "/voting")).ok, PATIENTLY);
+      for (const name of voters) await until(`${name} votes`, async () => (await page(name, "/voting")).ok);
     },
     clusterId: async (name: string) =>
       ((await (await page(name, "/v1/status")).json()) as { clusterId: string }).clusterId,
@@ -146,7 +140,7 @@ async function undo(all: Machines, survivor: string, oldId: string): Promise<voi
   }
   await all.write("n1", "undone");
   all.start(survivor, `raftkv recover --config ${survivor}.yaml --rejoin ${oldId} --start`);
-  await until("the survivor is back", () => all.has(survivor, "undone"), PATIENTLY);
+  await until("the survivor is back", () => all.has(survivor, "undone"));
   expect(await all.has(survivor, "recovered")).to.equal(false);
 }
 
@@ -183,7 +177,7 @@ describe("the commands that a recovery prints (R37, R38, R40)", () => {
   it("end a standby's drill, undo its failover, and bring the voters back after the next", async () => {
     const all = await machines();
     const oldId = await all.clusterId("n1");
-    await all.run("n1", `raftkv member add n4 --peer ${all.peer("n4")} --learner`);
+    await all.run("n1", `raftkv member add n4 --peer ${all.peer("n4")} --learner ${PATIENTLY}`);
     all.start("n4");
     await all.write("n4", "standby");
     expect(await all.run("n4", "raftkv recover --config n4.yaml --drill", 2)).to.include("stops no member");
@@ -191,13 +185,13 @@ describe("the commands that a recovery prints (R37, R38, R40)", () => {
     const drill = await all.run("n4", "raftkv recover --config n4.yaml --drill --yes");
     all.start("n4");
     const address = printed(drill, /serves only at (\S+):/);
-    await until("the drill is ready", async () => (await fetch(`http://${address}/ready`)).ok, PATIENTLY);
-    await all.run("n4", `raftkv kv put drilled 1 --endpoints ${address}`);
+    await until("the drill is ready", async () => (await fetch(`http://${address}/ready`)).ok);
+    await all.run("n4", `raftkv kv put drilled 1 --endpoints ${address} ${PATIENTLY}`);
     await all.write("n1", "meanwhile");
     expect(await all.run("n4", returnOf(drill, "n4"), 75)).to.include("n4 is running");
     await all.stop("n4");
     all.start("n4", returnOf(drill, "n4"));
-    await until("the standby is back", () => all.has("n4", "meanwhile"), PATIENTLY);
+    await until("the standby is back", () => all.has("n4", "meanwhile"));
     expect(await all.has("n4", "drilled")).to.equal(false);
 
     await recoverOn(all, "n4");

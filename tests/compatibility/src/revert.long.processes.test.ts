@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { codeOf } from "@raftkv/kit";
+import { PATIENTLY, codeOf } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -34,10 +34,9 @@ describe(`a cluster that is upgraded from ${RELEASE.version}`, function () {
     await nodes.leader(({ logFormat }) => logFormat === LOG_FORMAT);
     const { revisions } = await client.revert("price", { fromRevision, by: "shop" });
     const env = { RAFTKV_ENDPOINTS: nodes.endpoints.join() };
-    expect((await released.command(["kv", "history", "price", "--limit", "1"], { env })).stdout).to.match(
-      /shop, .*put good/,
-    );
-    await released.command(["kv", "undo", revisions.join()], { env });
+    const history = await released.command(["kv", "history", "price", "--limit", "1", PATIENTLY], { env });
+    expect(history.stdout).to.match(/shop, .*put good/);
+    await released.command(["kv", "undo", revisions.join(), PATIENTLY], { env });
     expect((await client.get("price"))?.text()).to.equal("bad");
     await nodes.converged();
   });

@@ -3,7 +3,7 @@ import { readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENCE_MS, closeWithTest, codeOf, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENCE_MS, PATIENTLY, closeWithTest, codeOf, temporaryDirectory, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
@@ -108,11 +108,11 @@ describe(`a cluster that is upgraded from ${RELEASE.version} under load, and the
 
   it("is backed up, inspected and restored by the released command, without the stamps (S17)", async () => {
     const file = join(temporaryDirectory(), "old.snap");
-    expect(await run(released, "snapshot", "save", file)).to.not.match(/^failed/);
+    expect(await run(released, "snapshot", "save", file, PATIENTLY)).to.not.match(/^failed/);
     const { hash } = JSON.parse(await run(released, "snapshot", "inspect", file, "--json")) as {
       hash: string;
     };
-    expect(await run(TODAY, "admin", "hash", "--json")).to.contain(hash);
+    expect(await run(TODAY, "admin", "hash", "--json", PATIENTLY)).to.contain(hash);
     const reader = await restored(released, file);
     await reader.put("order", "sent");
     expect((await reader.history("order")).entries.map(({ time }) => time !== null)).to.deep.equal([
@@ -125,7 +125,7 @@ describe(`a cluster that is upgraded from ${RELEASE.version} under load, and the
 
   it("keeps times and authors in today's backup, which the release refuses as newer (S17)", async () => {
     const file = join(temporaryDirectory(), "new.snap");
-    expect(await run(TODAY, "snapshot", "save", file)).to.not.match(/^failed/);
+    expect(await run(TODAY, "snapshot", "save", file, PATIENTLY)).to.not.match(/^failed/);
     expect(await run(released, "snapshot", "inspect", file)).to.contain("UNKNOWN_FORMAT");
     const [kept, original] = await Promise.all(
       [await restored(TODAY, file), client].map((one) => one.history("order")),

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { skipWithout, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENTLY, skipWithout, temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
@@ -202,13 +202,7 @@ function storedTests(release: Release): void {
       const endpoint = await ensureRunning();
       const { revision, hashes } = expected.directory.contents;
       await withClient(endpoint, (client) => client.put("key/0001", "in today's checkpoint"));
-      const checkpoint = await TODAY.command([
-        "admin",
-        "checkpoint",
-        "--endpoints",
-        endpoint,
-        "--timeout=60s",
-      ]);
+      const checkpoint = await TODAY.command(["admin", "checkpoint", "--endpoints", endpoint, PATIENTLY]);
       expect(checkpoint.exitCode, checkpoint.stderr).to.equal(0);
       const written = await withClient(endpoint, async (client) => {
         await client.put("key/0002", "in today's log");

@@ -1,6 +1,9 @@
 /** The timeout of every wait in a test. It is below mocha's timeout, so that a failure names the awaited condition. */
 export const PATIENCE_MS = 45_000;
 
+/** This flag gives a command that timeout. Its default is 5 s, which a busy machine can take. */
+export const PATIENTLY = `--timeout=${PATIENCE_MS}ms`;
+
 /** The settings of every test node, unless the test is about one of them. */
 export const PATIENT = {
   // Ticks and heartbeats are most of an idle node's cost.

@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
-import { raftkv } from "../support/captured.js";
+import { patient, raftkv } from "../support/captured.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
@@ -25,7 +25,7 @@ describe("raftkv recover (R37)", () => {
   }
 
   async function must(...args: string[]): Promise<string> {
-    const { code, text } = await run(...args);
+    const { code, text } = await run(...patient(args));
     expect(code, text).to.equal(0);
     return text;
   }
@@ -91,7 +91,7 @@ describe("raftkv recover (R37)", () => {
     });
     await until("n2 serves", async () => (await run("kv", "get", "orders/1")).text.includes("paid"));
     const returned = spawnSync(process.execPath, [BIN, "node", "start", ...configOf("n3")], {
-      timeout: 60_000,
+      timeout: PATIENCE_MS,
     });
     expect(returned.status).to.equal(77);
     commands[1] = `${/`raftkv (recover --config.*?)`/.exec(returned.stderr.toString())?.[1]} --start`;

@@ -3,6 +3,7 @@ import { GrpcClient, KV, Lease, etcdApi } from "@raftkv/etcd";
 import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
+import { PATIENTLY } from "../support/captured.js";
 import { Command } from "./running.js";
 
 const MIB = 1024 * 1024;
@@ -18,7 +19,7 @@ async function setUp() {
   const etcd = closeWithTest(new GrpcClient(`http://${cluster.endpoint("n1")}`));
   const start = (line: string): Command => new Command(line, { RAFTKV_ENDPOINTS: cluster.endpoint("n1") });
   const mustRun = async (line: string): Promise<void> => {
-    const command = start(`${line} --timeout 20s`);
+    const command = start(`${line} ${PATIENTLY}`);
     expect(await command.ended(), `${line}: ${command.said}`).to.equal(0);
   };
   const fillDisk = async (): Promise<void> => {

@@ -4,6 +4,7 @@ import type { Cluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { PATIENTLY } from "../support/captured.js";
 import { Command } from "./running.js";
 
 type Line = Readonly<Record<string, unknown>>;
@@ -34,7 +35,7 @@ describe("the errors and warnings of raftkv import and kv txn", () => {
       RAFTKV_USER: "root",
       RAFTKV_PASSWORD_FILE: join(cluster.dir, "password"),
     };
-    const command = new Command(`${line} --timeout 50s`, env);
+    const command = new Command(`${line} ${PATIENTLY}`, env);
     command.input.end(input);
     await command.ended();
     return command;

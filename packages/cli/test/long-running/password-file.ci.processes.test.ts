@@ -6,6 +6,7 @@ import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { latestLogin } from "../../dist/connect/login.js";
+import { PATIENTLY } from "../support/captured.js";
 import { Command, Program, RAFTKV } from "./running.js";
 
 describe("a password file that is renewed while commands run", () => {
@@ -42,10 +43,10 @@ describe("a password file that is renewed while commands run", () => {
 
   it("is read again, whether the file or the cluster has the new password first", async () => {
     await root.put("key", "one");
-    const watch = new Command("kv watch key --from-revision 1 --count 3 --timeout 50s", env());
-    const read = new Command("stream read log --follow --limit 3 --timeout 50s", env());
+    const watch = new Command(`kv watch key --from-revision 1 --count 3 ${PATIENTLY}`, env());
+    const read = new Command(`stream read log --follow --limit 3 ${PATIENTLY}`, env());
     await root.stream("log").create();
-    const append = new Command("stream append log --timeout 50s", env());
+    const append = new Command(`stream append log ${PATIENTLY}`, env());
     const pass = async (text: string): Promise<void> => {
       append.input.write(`${text}\n`);
       if (text !== "one") await root.put("key", text);
@@ -73,8 +74,7 @@ describe("a password file that is renewed while commands run", () => {
   it("is read again by top, and by an import that follows etcd", async () => {
     const source = await startCluster({ nodes: 1, parts: { lendTo: etcdApi } });
     const etcd = await source.connect();
-    const start = (line: string): Program =>
-      new Program([...RAFTKV, ...line.split(" "), "--timeout", "50s"], env());
+    const start = (line: string): Program => new Program([...RAFTKV, ...line.split(" "), PATIENTLY], env());
     const top = start("top --json --interval 100ms");
     const follower = start(`import --from-etcd ${source.endpoint("n1")} --from-prefix app/ --follow`);
     await Promise.all([top.printed(/^\{/), follower.printed(/following/)]);
@@ -89,7 +89,7 @@ describe("a password file that is renewed while commands run", () => {
   });
 
   it("is waited for if it is missing when the password is refused", async () => {
-    const append = new Command("stream append replaced --timeout 50s", env());
+    const append = new Command(`stream append replaced ${PATIENTLY}`, env());
     append.input.write("one\n");
     await until("the first line is there", () => root.stream("replaced").info());
     rmSync(file);

@@ -6,6 +6,7 @@ import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Command, Program, RAFTKV } from "../long-running/running.js";
+import { PATIENTLY } from "../support/captured.js";
 
 describe("import --from-etcd of a prefix", () => {
   let source: Client;
@@ -21,7 +22,7 @@ describe("import --from-etcd of a prefix", () => {
     });
     const to = await startCluster({ nodes: 1, parts });
     [source, target] = [await from.connect(), await to.connect()];
-    line = `import --endpoints ${to.endpoint("n1")} --timeout 50s --from-etcd ${from.endpoint("n1")} --from-prefix`;
+    line = `import --endpoints ${to.endpoint("n1")} ${PATIENTLY} --from-etcd ${from.endpoint("n1")} --from-prefix`;
   });
 
   async function imported(rest: string): Promise<Command> {

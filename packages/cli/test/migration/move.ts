@@ -3,6 +3,7 @@ import { closeWithTest, temporaryDirectory } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses, etcdMissing } from "@raftkv/kit/harness/etcd-processes";
 import { Command, Program, RAFTKV } from "../long-running/running.js";
+import { PATIENTLY } from "../support/captured.js";
 import { Side } from "./side.js";
 
 export function needsEtcd(): void {
@@ -25,7 +26,7 @@ export async function startMove() {
   const nodes = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
   const [etcd, cluster] = [new Side(server.endpoints[0]), new Side(nodes.endpoint("n1"))];
   const lineOf = (line: string): string =>
-    `${line.replace("ETCD", etcd.endpoint)} --endpoints ${cluster.endpoint} --timeout 50s`;
+    `${line.replace("ETCD", etcd.endpoint)} --endpoints ${cluster.endpoint} ${PATIENTLY}`;
   const state = `${temporaryDirectory()}/move.json`;
   const launch = (...more: string[]): Program =>
     new Program(

@@ -1,9 +1,9 @@
 import { Readable, Writable } from "node:stream";
-import { PATIENCE_MS } from "@raftkv/kit";
+import { PATIENTLY } from "@raftkv/kit";
 import { runCommandLine } from "../../dist/command-line.js";
 
-/** A command waits 5 s by default, which a busy machine can take. */
-export const PATIENTLY = `--timeout=${PATIENCE_MS}ms`;
+export { PATIENTLY };
+
 const ASKS_THE_CLUSTER = new Set([
   "kv",
   "config",
@@ -12,6 +12,8 @@ const ASKS_THE_CLUSTER = new Set([
   "member",
   "lock",
   "elect",
+  "register",
+  "auth",
   "export",
   "import",
 ]);

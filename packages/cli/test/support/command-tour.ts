@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { Program, RAFTKV } from "../long-running/running.js";
-import { PATIENTLY, raftkv } from "./captured.js";
+import { PATIENTLY, patient, raftkv } from "./captured.js";
 
 /** Runs a command line. Any text after " < " is its standard input. */
 export async function run(line: string, env: Record<string, string>, cwd = "/") {
@@ -44,7 +44,7 @@ export class Tour {
   /** Runs a command that does not end by itself, and kills it once it `prints`. */
   async runUntilPrinted(line: string, prints: RegExp): Promise<void> {
     this.#lines.push(line);
-    const program = new Program([...RAFTKV, ...line.split(" ")], this.#env);
+    const program = new Program([...RAFTKV, ...patient(line.split(" "))], this.#env);
     await program.printed(prints);
     await program.close();
   }

@@ -2,7 +2,7 @@ import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENTLY, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
@@ -157,7 +157,7 @@ describe("the guide to configuration", () => {
         await ended;
       },
     });
-    await shell(`patiently() { raftkv "$@" --timeout 2m; }
+    await shell(`patiently() { raftkv "$@" ${PATIENTLY}; }
       patiently auth enable --create-root
       patiently role add invoices
       patiently role allow invoices read config/currency
@@ -188,6 +188,6 @@ describe("the guide to configuration", () => {
         ${requests.map(({ command }) => command).join("\n")}`);
       expect(statuses, version).to.equal(requests.map(({ status }) => `${status} `).join(""));
     }
-    expect(await shell("raftkv kv history inbox --timeout 2m")).to.contain("billing");
+    expect(await shell(`raftkv kv history inbox ${PATIENTLY}`)).to.contain("billing");
   });
 });

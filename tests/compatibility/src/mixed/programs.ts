@@ -3,16 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type * as Library from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { PATIENCE_MS, PATIENTLY } from "@raftkv/kit";
 import { expect } from "chai";
 import { codeOf } from "../asking.js";
 import type { Build } from "../build.js";
 
-const TIMEOUT_MS = 60_000;
-
 /** Uses every kind of request once, through the client library of `build`. */
 export async function useLibrary(build: Build, endpoint: string): Promise<void> {
   const library = await build.load("@raftkv/client");
-  const client = await library.connect({ endpoints: [endpoint], timeoutMs: TIMEOUT_MS });
+  const client = await library.connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS });
   try {
     await useKeys(library, client.namespace("library/"));
     await useLeases(client.namespace("library/"));
@@ -45,7 +44,7 @@ async function useKeys({ compare, del, get, put }: typeof Library, client: Clien
   const seen: string[] = [];
   for await (const event of client.watch("a", {
     fromRevision: revision,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    signal: AbortSignal.timeout(PATIENCE_MS),
   })) {
     if (seen.push(event.kind) === 3) break;
   }
@@ -65,11 +64,11 @@ async function useLeases(client: Client): Promise<void> {
   expect(await client.get("held")).to.equal(null);
   expect(await codeOf(client.put("held", "", { lease: lease.id }))).to.equal("LEASE_NOT_FOUND");
 
-  const lock = await client.lock("lock", { ttlSeconds: 600, timeoutMs: TIMEOUT_MS });
+  const lock = await client.lock("lock", { ttlSeconds: 600, timeoutMs: PATIENCE_MS });
   expect(await client.lock("lock", { wait: false })).to.equal(null);
   await lock.release();
   const election = client.election("election", { ttlSeconds: 600 });
-  await election.campaign("me", { timeoutMs: TIMEOUT_MS });
+  await election.campaign("me", { timeoutMs: PATIENCE_MS });
   expect((await election.leader())?.text()).to.equal("me");
   await election.resign();
   // Only a client since 0.6.0 has registrations, but they need nothing new from a node.
@@ -93,7 +92,7 @@ async function useCluster(client: Client): Promise<void> {
 /** Exercises the `raftkv` command of `build`, including the subcommands that use HTTP. */
 export async function useCommand(build: Build, endpoint: string): Promise<void> {
   const run = async (line: string, { input = "", exit = 0, file = "" } = {}): Promise<string> => {
-    const args = [...line.split(" "), ...(file === "" ? [] : [file]), `--timeout=${TIMEOUT_MS}ms`];
+    const args = [...line.split(" "), ...(file === "" ? [] : [file]), PATIENTLY];
     const { exitCode, stdout, stderr } = await build.command(args, {
       env: { RAFTKV_ENDPOINTS: endpoint },
       input,

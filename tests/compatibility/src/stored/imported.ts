@@ -1,4 +1,5 @@
 import type { Client } from "@raftkv/client";
+import { PATIENTLY } from "@raftkv/kit";
 import type { Build } from "../build.js";
 import { readStreams } from "./streams-and-users.js";
 import type { StreamsAndUsers } from "./streams-and-users.js";
@@ -20,7 +21,7 @@ export async function withImported<T>(
   const { connect } = await build.load("@raftkv/client");
   const client = await connect({ endpoints: [node.endpoint], timeoutMs: 60_000 });
   try {
-    const answer = await build.command(["import", file, "--endpoints", node.endpoint, "--timeout=60s"]);
+    const answer = await build.command(["import", file, "--endpoints", node.endpoint, PATIENTLY]);
     if (answer.exitCode !== 0) throw new Error(`the import ended with ${answer.exitCode}: ${answer.stderr}`);
     const more = build.hasStreams ? await readStreams(client) : null;
     const batches = (more?.streams ?? []).map(({ info }) => `${String(info["name"])}\0`);
