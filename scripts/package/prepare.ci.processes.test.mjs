@@ -9,11 +9,7 @@ import { inTemporaryFolder, userEnvironment } from "./steps.mjs";
 
 describe("prepare", () => {
   const prepare = (root, env = userEnvironment()) =>
-    spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], {
-      encoding: "utf8",
-      env,
-      timeout: 100_000,
-    });
+    spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], { encoding: "utf8", env });
 
   it("compiles a clone, and does nothing the second time", () =>
     inTemporaryFolder((folder) => {

@@ -34,7 +34,7 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
         logOf: (name) => join(logs, name),
       });
       await nodes.start();
-      const client = await nodes.connect({ timeoutMs: 60_000 });
+      const client = await nodes.connect();
       await until("every log is compacted", async () => {
         await Promise.all(Array.from({ length: 50 }, (_, at) => client.put(`k${at}`, "v".repeat(10_000))));
         const firsts = nodes.names.map((name) => metricOf(nodes.endpoint(name), "raftkv_raft_first_index"));

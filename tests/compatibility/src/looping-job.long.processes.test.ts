@@ -47,7 +47,7 @@ for (const { release, grows } of LOOPS)
         );
         const expectLooping = async (): Promise<void> => {
           const goal = steps + 2 * KEYS_MAX;
-          await until("the job goes on", () => steps >= goal || refusals > 0, { limitMs: 60_000 });
+          await until("the job goes on", () => steps >= goal || refusals > 0);
           expect(refusals).to.equal(0);
           await cluster.expectServing(release.logFormat);
           await cluster.expectSameState();
@@ -70,7 +70,7 @@ for (const { release, grows } of LOOPS)
         await cluster.stop("n3");
         await cluster.start("n3", TODAY);
         await cluster.reachFormat(LOG_FORMAT);
-        await until("the job is refused", () => refusals > 0, { limitMs: 60_000 });
+        await until("the job is refused", () => refusals > 0);
         await worker.close();
         await cluster.expectCompared();
         await cluster.expectKept();

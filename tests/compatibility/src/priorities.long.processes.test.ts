@@ -19,7 +19,7 @@ describe(`a cluster with a member of ${RELEASE.version} and leader priorities`, 
     const nodes = await planCluster({ processes: true, envOf });
     for (const name of nodes.names) nodes.spawn(name, (name === "n1" ? released : TODAY).executable);
     await nodes.leader(({ name }) => name === "n1");
-    const client = await nodes.connect({ timeoutMs: 60_000 });
+    const client = await nodes.connect();
     const over = new AbortController();
     let puts = 0;
     const load = (async () => {

@@ -19,7 +19,7 @@ describe(`a cluster of ${RELEASE.version} with leases and streams`, function () 
     const nodes = await planCluster({ processes: true });
     for (const name of nodes.names) nodes.spawn(name, released.executable);
     await nodes.leader(({ logFormat }) => logFormat === RELEASE.logFormat);
-    const client = await nodes.connect({ clientName: "shop", timeoutMs: 60_000 });
+    const client = await nodes.connect({ clientName: "shop" });
     const oldLease = await client.lease({ ttlSeconds: 600 });
     await client.put("shop/instance", "up", { lease: oldLease });
     let rounds = 0;

@@ -1,12 +1,10 @@
 import { execFile, spawnSync } from "node:child_process";
+import { PATIENCE_MS } from "@raftkv/kit";
 
-const RUN_MS_MAX = 240_000;
-const LOOK_MS_MAX = 30_000;
-
-/** Runs a program. If it fails or times out, rejects with an error that includes its output. */
+/** Runs a program. If it fails, rejects with an error that includes its output. */
 export function runTool(file: string, args: readonly string[], cwd: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    execFile(file, args, { cwd, timeout: RUN_MS_MAX, killSignal: "SIGKILL" }, (error, stdout) => {
+    execFile(file, args, { cwd }, (error, stdout) => {
       if (error === null) resolve();
       else reject(new Error(`${error.message}${stdout}`, { cause: error }));
     });
@@ -15,7 +13,7 @@ export function runTool(file: string, args: readonly string[], cwd: string): Pro
 
 /** Runs a quick command, and returns its error message, or null if it exits with 0. */
 export function complaintOf(file: string, args: readonly string[], cwd: string): string | null {
-  const { error, status, stderr } = spawnSync(file, args, { cwd, encoding: "utf8", timeout: LOOK_MS_MAX });
+  const { error, status, stderr } = spawnSync(file, args, { cwd, encoding: "utf8", timeout: PATIENCE_MS });
   if (error !== undefined) return error.message;
   return status === 0 ? null : `${file} ended with ${status}: ${stderr.trim()}`;
 }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENTLY, skipWithout, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENCE_MS, PATIENTLY, skipWithout, temporaryDirectory, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { decodeNodeFrame } from "@raftkv/protocol";
@@ -41,7 +41,7 @@ const UNCONSUMED_IN_SNAPSHOT: Unconsumed = { next: 13, end: 20 };
 const UNCONSUMED_AT_END: Unconsumed = { next: 26, end: 40 };
 
 async function withClient<T>(endpoint: string, use: (client: Client) => Promise<T>, login = {}): Promise<T> {
-  const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000, ...login });
+  const client = await connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS, ...login });
   try {
     return await use(client);
   } finally {

@@ -1,6 +1,5 @@
 import { get } from "node:http";
-
-const ANSWER_MS_MAX = 10_000;
+import { PATIENCE_MS } from "./timings.js";
 
 /**
  * Sends a GET request to a node. Tests poll many times a second, and `fetch` costs several times as much CPU.
@@ -9,7 +8,7 @@ const ANSWER_MS_MAX = 10_000;
 export function httpGet(
   endpoint: string,
   path: string,
-  limitMs = ANSWER_MS_MAX,
+  limitMs = PATIENCE_MS,
 ): Promise<{ readonly ok: boolean; readonly body: string }> {
   return new Promise((resolve, reject) => {
     // The node might close a kept-alive connection just as it is reused.

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { etcdApi } from "@raftkv/etcd";
-import { closeWithTest, failure, pemFile, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, failure, pemFile, until } from "@raftkv/kit";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import type { RawNodeOptions, RunningNode } from "@raftkv/node";
 import { expect } from "chai";
@@ -44,7 +44,7 @@ async function setUp(more: RawNodeOptions = {}) {
   }
   const serve = <T>(use: (client: Client, node: RunningNode) => Promise<T>, flags?: RawNodeOptions) =>
     run(async (node) => {
-      const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+      const client = await connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS });
       try {
         return await use(client, node);
       } finally {

@@ -141,8 +141,7 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     // file, so it must not revert this write.
     await bad.put("shop/k/mended", "new");
     wanted.set("shop/k/mended", "new");
-    // The search for later writes gets 2 ms of each turn, and turns are long beside other tests.
-    const second = revert("shop/", "--by", "bad", "--timeout=10m");
+    const second = revert("shop/", "--by", "bad");
     expect(await second.ended(), second.output().slice(-500)).to.equal(0);
     expect(second.output(), second.output().slice(-2_000)).to.contain("also wrote after the period");
     const rounds = await traffic.stop();

@@ -77,8 +77,7 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
   it("restores the rest when it is killed half way and run again, and keeps later changes (F14, F15)", async () => {
     const random = new Random(seed());
     const cluster = await startCluster({ processes: true });
-    // One write deletes all keys, which takes each node seconds of processor time that other tests compete for.
-    const client = await cluster.connect({ timeoutMs: 600_000 });
+    const client = await cluster.connect();
     const otherClient = await cluster.connect();
     await putOldValues(client);
     const remainingBefore = await remainingMsByKey(client);
@@ -98,7 +97,7 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
     );
 
     const undo = (...flags: string[]) =>
-      startCommand(["kv", "undo", String(revision), "--timeout=10m", ...flags], temporaryDirectory(), {
+      startCommand(["kv", "undo", String(revision), ...flags], temporaryDirectory(), {
         RAFTKV_ENDPOINTS: cluster.endpoints.join(),
       });
     // Without --partial, the keys that are in the way make the undo refuse, with exit code 5.

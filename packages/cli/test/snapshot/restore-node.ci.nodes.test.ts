@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
-import { skipWithoutChown, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENCE_MS, skipWithoutChown, temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { PATIENTLY, raftkv } from "../support/captured.js";
@@ -32,7 +32,7 @@ describe("snapshot restore --config", () => {
   async function serve(first?: () => Promise<unknown>) {
     const node = await startNode(parseNodeOptions({ config: config() }, {}));
     await until("the node leads", async () => (await node.status({ hash: false })).role === "leader");
-    const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+    const client = await connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS });
     try {
       await client.put("k", "v");
       await first?.();

@@ -16,7 +16,7 @@ describe("a long queue (C17)", () => {
       real.client
         .txn()
         .then(...Array.from({ length: BATCH }, () => jobs.job("plain")))
-        .commit({ timeoutMs: 60_000 });
+        .commit();
     for (let added = 0; added < WAITING; added += BATCH * BATCHES_AT_ONCE)
       await Promise.all(Array.from({ length: BATCHES_AT_ONCE }, addBatch));
     await jobs.add("first", { priority: "high" });
@@ -28,7 +28,7 @@ describe("a long queue (C17)", () => {
       },
       { concurrency: CONCURRENCY },
     );
-    await until("the second urgent job has begun", () => seen.includes("second"), { limitMs: 120_000 });
+    await until("the second urgent job has begun", () => seen.includes("second"));
     await worker.close();
     expect(seen.indexOf("first")).to.equal(0);
     // The jobs that were claimed before the watch showed the urgent one may still begin.

@@ -1,12 +1,12 @@
 // This program stands for a user's test that fakes time. Its arguments are the fake-timer library, whether that is
-// installed "before" or "after" the import of the client, and an endpoint. It prints the completed steps, and must exit
-// by itself. transport/fake-timers.ci.processes.test.ts runs it and provides the node.
+// installed "before" or "after" the import of the client, an endpoint, and a timeout. It prints the completed steps,
+// and must exit by itself. transport/fake-timers.ci.processes.test.ts runs it and provides the node.
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { mock } from "node:test";
 import type { Client } from "@raftkv/client";
 
-const [faker, moment, endpoint = ""] = process.argv.slice(2);
+const [faker, moment, endpoint = "", timeout] = process.argv.slice(2);
 
 interface FakeClock {
   uninstall(): void;
@@ -45,7 +45,7 @@ process.on("exit", () => console.log(done.join(", ")));
 let restore = moment === "before" ? fake() : null;
 const { connect } = await import("@raftkv/client");
 restore ??= fake();
-const options = { endpoints: [endpoint], timeoutMs: 15_000, connectTimeoutMs: 15_000 };
+const options = { endpoints: [endpoint], timeoutMs: Number(timeout), connectTimeoutMs: Number(timeout) };
 
 let hasTicked = false;
 process.nextTick(() => (hasTicked = true));

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { fakeCluster } from "../support/fake-cluster.js";
@@ -8,7 +9,6 @@ import { keyOf } from "../support/fake-node.js";
 import { cleanUp } from "../support/help.js";
 
 const PROGRAM = fileURLToPath(new URL("../support/program-with-fake-timers.js", import.meta.url));
-const LIMIT_MS = 90_000;
 
 /**
  * Starts a node that makes the program's client need its timers, and returns its address. The node never answers a
@@ -41,8 +41,8 @@ describe("a client in a program that fakes its timers", () => {
   for (const faker of ["@sinonjs/fake-timers", "node:test"]) {
     for (const moment of ["before", "after"]) {
       it(`connects, serves, dials again, times out and closes: ${faker}, ${moment} the import`, async () => {
-        const words = [PROGRAM, faker, moment, await awkwardNode()];
-        const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: LIMIT_MS });
+        const words = [PROGRAM, faker, moment, await awkwardNode(), String(PATIENCE_MS)];
+        const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: PATIENCE_MS });
         // The program prints the stages that it has passed.
         expect(stdout.trim()).to.equal("faked before connect, restored, faked after connect, closed");
       });

@@ -1,5 +1,5 @@
 import { append, del, put } from "@raftkv/client";
-import { until, codeOf } from "@raftkv/kit";
+import { PATIENCE_MS, codeOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { z } from "zod";
@@ -74,7 +74,7 @@ describe("A mirror", () => {
   it("keeps its contents in an outage, goes on afterwards, and ends with its client", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const client = await cluster.connect({ timeoutMs: 300 });
-    const patient = { timeoutMs: 60_000 };
+    const patient = { timeoutMs: PATIENCE_MS };
     await client.put("k", "before", patient);
     const all = await client.mirror({ prefix: "" }, patient);
     await cluster.kill("n1");

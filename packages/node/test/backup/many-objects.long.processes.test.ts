@@ -26,7 +26,8 @@ import type { Handler } from "./location/mock-s3.js";
 
 const IS_FULL = process.env["RAFTKV_BACKUP_FULL"] === "1";
 const [DAY, MONTH] = IS_FULL ? [17_000, 500_000] : [1_100, 2_500];
-const LONG = { limitMs: 300_000, everyMs: 200 };
+/** A month's objects take minutes to audit and to prune. */
+const LONG = IS_FULL ? { limitMs: 300_000, everyMs: 200 } : {};
 /** A dummy has the size of a sealed object without entries, which is all that an audit checks. */
 const DUMMY_BODY = "x".repeat(SEAL_BYTES);
 const RAFTKV = fileURLToPath(new URL("../../../cli/bin/raftkv.cjs", import.meta.url));

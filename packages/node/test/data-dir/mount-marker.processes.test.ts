@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
@@ -157,7 +158,8 @@ describe("a data directory whose disk is not mounted (R25)", () => {
   });
 
   it("stops a node with --init that has once run on a real bind mount", async function () {
-    const run = (command: string, ...args: string[]) => spawnSync(command, args, { timeout: 20_000 }).status;
+    const run = (command: string, ...args: string[]) =>
+      spawnSync(command, args, { timeout: PATIENCE_MS }).status;
     const source = join(folder, "source");
     mkdirSync(source);
     const nodes = await planCluster({ nodes: 1 });

@@ -4,14 +4,11 @@ import { expect } from "chai";
 import { Random, seed } from "@raftkv/kit";
 import { Requests } from "./requests.js";
 
-const LIMIT_MS = 280_000;
-
 describe("etcd and raftkv beside each other", () => {
   it("both answer random requests alike @ci", function () {
     const check = fileURLToPath(new URL("main.js", import.meta.url));
     const args = [check, "--operations", "200", "--seed", String(seed()), "--grpc-seed", "3"];
-    const options = { encoding: "utf8", timeout: LIMIT_MS } as const;
-    const { error, status, stderr, stdout } = spawnSync(process.execPath, args, options);
+    const { error, status, stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
     if (status === 77) {
       process.stderr.write(stdout);
       this.skip();

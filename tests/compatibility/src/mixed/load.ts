@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
-import { until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { ROOT_LOGIN } from "../asking.js";
@@ -221,5 +221,5 @@ export function etcdPuts(cluster: NodeProcesses, root: Client): Workload {
 /** Connects with the client library of `build`. */
 export async function connectWith(build: Build, cluster: NodeProcesses, login: object): Promise<Client> {
   const { connect } = await build.load("@raftkv/client");
-  return connect({ endpoints: cluster.endpoints, timeoutMs: 120_000, ...login });
+  return connect({ endpoints: cluster.endpoints, timeoutMs: PATIENCE_MS, ...login });
 }

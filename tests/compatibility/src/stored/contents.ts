@@ -1,7 +1,7 @@
 import type { Client, KeyValue } from "@raftkv/client";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { statusOf } from "../asking.js";
 
-const ANSWER_MS_MAX = 60_000;
 const EVERYTHING = { prefix: new Uint8Array() };
 
 /** A cluster's contents as clients see them, in a JSON-safe form. Bytes are hex-encoded. */
@@ -84,7 +84,7 @@ async function changesOf(
   { floor, revision }: Pick<Contents, "floor" | "revision">,
 ): Promise<string[]> {
   const changes: string[] = [];
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const signal = AbortSignal.timeout(PATIENCE_MS);
   for await (const event of client.watch(EVERYTHING, { fromRevision: floor + 1, signal })) {
     changes.push(
       `${event.revision} ${event.kind} ${event.kind === "put" ? lineOf(event.kv) : hex(event.key)}`,

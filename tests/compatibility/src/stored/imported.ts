@@ -1,5 +1,5 @@
 import type { Client } from "@raftkv/client";
-import { PATIENTLY } from "@raftkv/kit";
+import { PATIENCE_MS, PATIENTLY } from "@raftkv/kit";
 import type { Build } from "../build.js";
 import { readStreams } from "./streams-and-users.js";
 import type { StreamsAndUsers } from "./streams-and-users.js";
@@ -19,7 +19,7 @@ export async function withImported<T>(
 ): Promise<T> {
   const node = await (await build.load("@raftkv/node")).startNode();
   const { connect } = await build.load("@raftkv/client");
-  const client = await connect({ endpoints: [node.endpoint], timeoutMs: 60_000 });
+  const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
   try {
     const answer = await build.command(["import", file, "--endpoints", node.endpoint, PATIENTLY]);
     if (answer.exitCode !== 0) throw new Error(`the import ended with ${answer.exitCode}: ${answer.stderr}`);

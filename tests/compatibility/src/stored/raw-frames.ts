@@ -1,14 +1,13 @@
 import { once } from "node:events";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { WebSocket } from "ws";
-
-const ANSWER_MS_MAX = 60_000;
 
 /** Sends raw frames to a node's client address, waiting for a response to each. Returns the responses. */
 export async function exchange(
   { endpoint, path }: { readonly endpoint: string; readonly path: string },
   frames: readonly Uint8Array[],
 ): Promise<Buffer[]> {
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const signal = AbortSignal.timeout(PATIENCE_MS);
   const socket = new WebSocket(`ws://${endpoint}${path}`, { perMessageDeflate: false });
   // `once` rejects on the errors that matter. This handler absorbs any later error caused by `terminate`.
   socket.on("error", () => undefined);

@@ -1,6 +1,6 @@
 // This file writes and reads the features of log format 6: streams, consumers, expiring keys, users and etcd leases.
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { ROOT_LOGIN, codeOf } from "../asking.js";
 import type { Build } from "../build.js";
 
@@ -120,7 +120,7 @@ export async function tryLogins(build: Build, endpoint: string): Promise<Record<
   const logins = { nobody: {}, root: ROOT_LOGIN, first: ANN, second: { ...ANN, password: ANNS_SECOND } };
   const outcomes: Record<string, unknown> = {};
   for (const [name, login] of Object.entries(logins)) {
-    const connecting = connect({ endpoints: [endpoint], timeoutMs: 60_000, ...login });
+    const connecting = connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS, ...login });
     for (const key of [POSITION, "turn"])
       outcomes[`${name} gets ${key}`] = await codeOf(connecting.then((client) => client.get(key)));
     await connecting.then((client) => client.close()).catch(() => undefined);

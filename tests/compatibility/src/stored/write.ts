@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type * as Library from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { ROOT_LOGIN, statusOf } from "../asking.js";
 import type { Build } from "../build.js";
 import type { Release } from "../releases.js";
@@ -41,7 +41,7 @@ export async function writeStored(build: Build, release: Release, folder: string
     if (exitCode !== 0) throw new Error(`raftkv ${args.join(" ")} ended with ${exitCode}: ${stderr}`);
     return stdout;
   };
-  const client = await library.connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+  const client = await library.connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS });
   /** Reads the node's contents, and leaves authentication enabled. */
   const show = async (): Promise<Shown> => {
     const contents = await readContents(client, endpoint);
