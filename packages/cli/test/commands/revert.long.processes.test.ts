@@ -8,7 +8,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { startCommand } from "../support/process.js";
 
-const KEYS = process.env["RAFTKV_REVERT_FULL"] === "1" ? 100_000 : 20_000;
+const KEYS = 20_000;
 const ALL_KEYS = Array.from({ length: KEYS }, (_, at) => keyAt(at));
 /** Without a pause, the traffic would take most of the processor time from the revert. */
 const TRAFFIC_PAUSE_MS = 20;

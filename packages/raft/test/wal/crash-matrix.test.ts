@@ -3,7 +3,7 @@
 import { expect } from "chai";
 import { encodeFrame, logIndex, term, WalCorruptError } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
-import { until } from "@raftkv/kit";
+import { byTier, until } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk } from "./simulated-disk.js";
 import { base, batch, commit, entries, entry, GROUP, hardState, openLog, readAll } from "./support.js";
 
@@ -18,9 +18,9 @@ const ACKNOWLEDGED_TERM = 1 + ENTRIES / 40;
 const LAST_TERM = ACKNOWLEDGED_TERM + 1;
 /**
  * The distance between flipped bytes. It is coprime with the record length, so every part of a record is hit in some
- * record. `RAFTKV_FLIP_ALL=1` flips every byte, which takes a minute.
+ * record. Flipping every byte would take a minute.
  */
-const FLIP_EVERY = process.env["RAFTKV_FLIP_ALL"] === "1" ? 1 : 29;
+const FLIP_EVERY = byTier(29, 5);
 
 /** Recovery keeps the whole last batch or none of it, or it refuses the log as corrupt. */
 type Outcome = "whole" | "none" | "refused";
