@@ -30,6 +30,11 @@ describe("npm test", () => {
     expect(() => mochaArguments(["usage"])).to.throw('"usage" names no file: give a path');
     expect(await test(["quick"], ["usage"])).to.equal(2);
   });
+
+  it("ends with 2 for a share that does not exist, or that comes with a file", async () => {
+    for (const args of [["--share"], ["--share=5/4"], ["--share", "1/4", "scripts/test.test.mjs"]])
+      expect(await test(["long"], args), args.join(" ")).to.equal(2);
+  });
 });
 
 describe("pnpm -r test", () => {

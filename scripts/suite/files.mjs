@@ -2,9 +2,9 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { packageFolders } from "../install.mjs";
-import { marksOf } from "./marks.mjs";
+import { TIERS, marksOf } from "./marks.mjs";
 
-/** The files that start more take longer, and go first so that the workers finish together. */
+/** The files that start more, and then those of later tiers, take longer. They go first, so that the workers finish together. */
 const ORDER = ["processes", "nodes", "sim", "nothing"];
 
 /** Returns the compiled file for a test's source file. */
@@ -28,7 +28,8 @@ export function sourcePath(compiled) {
 export function testFiles() {
   // The examples' test is written for node:test, as a user's test would be.
   const packages = packageFolders().filter((folder) => folder !== "." && folder !== "examples");
-  const rankOf = (file) => ORDER.indexOf(marksOf(file).starts);
+  const rankOf = (file) =>
+    ORDER.indexOf(marksOf(file).starts) * TIERS.length - TIERS.indexOf(marksOf(file).tier);
   const folders = packages.flatMap((folder) => [join(folder, "src"), join(folder, "test")]);
   return [...folders, "tests/support", "scripts"]
     .filter((folder) => existsSync(folder))

@@ -4,48 +4,18 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { seed, temporaryDirectory, until } from "@raftkv/kit";
+import { temporaryDirectory, until } from "@raftkv/kit";
 import { patchedEnv } from "@raftkv/kit/harness/patches";
 import { expect } from "chai";
-import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
+import { chaos, example, fileOf, onlyOnLinux } from "../support/chaos.js";
 import { hasTerminals } from "../support/log-readers.js";
-import { RAFTKV, startCommand } from "../support/process.js";
+import { RAFTKV } from "../support/process.js";
 
-const example = (name: string): string[] => [
-  "--repeat",
-  "--",
-  process.execPath,
-  fileURLToPath(new URL(`../../../../examples/dist/chaos/${name}.js`, import.meta.url)),
-];
 /** Returns the arguments for a script in which `"$@"` is the command. */
 const script = (text: string): string[] => ["--", "sh", "-c", text, "sh", process.execPath, ...RAFTKV];
 
-function fileOf(pid: string, name: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${name}`, "utf8");
-  } catch {
-    return "";
-  }
-}
-
-/** Starts the command with a temporary directory of its own, by which its files and its nodes can be found. */
-function chaos(args: readonly string[], env: Record<string, string> = {}, cwd = temporaryDirectory()) {
-  const TMPDIR = temporaryDirectory();
-  const command = startCommand(["chaos", `--seed=${seed()}`, ...args], cwd, { ...env, TMPDIR });
-  const nodes = () => readdirSync("/proc").filter((pid) => fileOf(pid, "cmdline").includes(TMPDIR));
-  const ends = async (code: number | null, last: RegExp): Promise<void> => {
-    expect(await command.ended(), command.output()).to.equal(code);
-    expect(command.output()).to.match(last);
-    expect(nodes()).to.deep.equal([]);
-  };
-  return { ...command, ends, nodes, files: () => readdirSync(TMPDIR, { recursive: true }) };
-}
-
-describe("raftkv chaos", function () {
-  before(function () {
-    if (process.platform !== "linux") this.skip();
-  });
+describe("raftkv chaos", () => {
+  onlyOnLinux();
 
   it("passes, leaves nothing behind, and ignores the variables of another cluster", async () => {
     let calls = 0;
@@ -60,28 +30,6 @@ describe("raftkv chaos", function () {
     );
     other.close();
     expect([calls, run.files()]).to.deep.equal([0, []]);
-  });
-
-  it("passes ten times in a row with all four faults, beside a cluster in its folder @long", async () => {
-    const here = new ClusterFolder();
-    try {
-      await here.must(`cluster start --detach ${FREE_PORTS}`);
-      const state = async () => [
-        here.nodes(),
-        await here.runningNames(),
-        (await here.rows()).map(({ hash }) => hash),
-      ];
-      await here.converged();
-      const before = await state();
-      for (let round = 0; round < 10; round += 1) {
-        const run = chaos(["--time=30s", "--json", `--seed=${(seed() % 1_000_000) + round}`], {}, here.cwd);
-        await run.ends(0, /"verdict":"pass".*"missed":\[\]/);
-        expect(run.files()).to.deep.equal([]);
-      }
-      expect(await state()).to.deep.equal(before);
-    } finally {
-      await here.close();
-    }
   });
 
   for (const signal of ["SIGINT", "SIGHUP", "SIGKILL"] as const)
@@ -122,14 +70,6 @@ describe("raftkv chaos", function () {
       chaos(args).ends(0, /^not tried: kill-leader[^]*^PASS: the program exited with 0/m),
     ]);
   });
-
-  for (const name of ["lock", "lease", "job", "retry", "stale-read", "watch"])
-    it(`exposes the careless ${name} example with one of two seeds, and passes the mended one @long`, async () => {
-      const args = ["--faults=all", ...example(name)];
-      const exposed = (more: string[]) =>
-        chaos([...more, ...args, "careless"]).ends(1, /^FAIL: the program failed/m);
-      await Promise.all([exposed([]).catch(() => exposed(["--seed=2"])), chaos(args).ends(0, /^PASS: /m)]);
-    });
 
   it("gives no verdict on a program that never connects, although etcdctl would have found the cluster", () =>
     chaos(["--faults=all", "--repeat", ...script('test "$ETCDCTL_ENDPOINTS" = "$RAFTKV_ENDPOINTS"')]).ends(

@@ -1,0 +1,13 @@
+import { chaos, example, onlyOnLinux } from "../support/chaos.js";
+
+describe("raftkv chaos", () => {
+  onlyOnLinux();
+
+  for (const name of ["lock", "lease", "job", "retry", "stale-read", "watch"])
+    it(`exposes the careless ${name} example with one of two seeds, and passes the mended one`, async () => {
+      const args = ["--faults=all", ...example(name)];
+      const exposed = (more: string[]) =>
+        chaos([...more, ...args, "careless"]).ends(1, /^FAIL: the program failed/m);
+      await Promise.all([exposed([]).catch(() => exposed(["--seed=2"])), chaos(args).ends(0, /^PASS: /m)]);
+    });
+});
