@@ -5,7 +5,6 @@ const MISSING_TOOL = 77;
 
 /** Runs `npm run check` as a test, which is skipped if the check is. */
 export async function expectToPass(test, ...check) {
-  test.timeout(1_500_000);
   // The runner has hidden the extra certificates, which the registry may need.
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.RAFTKV_TEST_CA_CERTS ?? "" };
   let output = "";

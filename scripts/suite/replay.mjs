@@ -2,7 +2,7 @@ import { sourcePath } from "./files.mjs";
 
 /** These variables decide what a test does. Others are left out, because they may hold a password. */
 const SHAPING =
-  /^(?:RAFTKV_(?:SEEDS?|CASES|FLIP_ALL|HISTORIES|\w+_FULL|TEST_(?:FLIPS|HISTORIES))|RAFT_RANDOM_\w+|WAL_RUNS)$/;
+  /^(?:RAFTKV_(?:SEEDS?|CASES|HISTORIES|\w+_FULL|TEST_(?:FLIPS|HISTORIES))|RAFT_RANDOM_\w+|WAL_RUNS)$/;
 
 const quoted = (word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 

@@ -4,7 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { expect } from "chai";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { httpGet, until } from "@raftkv/kit";
+import { httpGet, skipFor, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
@@ -19,11 +19,7 @@ describe(`n1 and n2 with --auto, beside an n3 of ${RELEASE.version} (R30, F10)`,
   let client: Client;
 
   before(async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     nodes = await startCluster({
       processes: true,
       auto: true,

@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { codeOf, until } from "@raftkv/kit";
+import { codeOf, skipFor, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { drains } from "./backlogs.js";
 import { TODAY } from "./build.js";
@@ -11,11 +11,7 @@ const RELEASE = RELEASES[8];
 
 describe(`a cluster of ${RELEASE.version} whose growing jobs wait at a quota`, function () {
   it("is upgraded node by node under load with equal hashes, and then drains them (F1, F10, F19)", async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     const released = await releasedBuild(RELEASE);
     const cluster = await MixedCluster.start(released);
     try {

@@ -1,5 +1,5 @@
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS, byTier, closeWithTest, seed, seeds, until } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, closeWithTest, seed, seeds, skipFor, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { drawBacklog, runBacklog } from "./backlogs.js";
 import type { Backlog } from "./backlogs.js";
@@ -41,11 +41,7 @@ for (const release of [RELEASES[7], RELEASES[8]])
     let released: Build;
 
     before(async function () {
-      const obstacle = whyNoReleasedBuild(release);
-      if (obstacle !== null) {
-        process.stderr.write(`skipped: ${obstacle}\n`);
-        this.skip();
-      }
+      skipFor(this, whyNoReleasedBuild(release));
       released = await releasedBuild(release);
     });
 

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
+import { closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -13,11 +13,7 @@ const RELEASE = RELEASES[7];
 
 describe(`the backup of a cluster that has left the log format of ${RELEASE.version}`, () => {
   it("gives that version the last revision before the switch (B2)", async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     const released = await releasedBuild(RELEASE);
     const top = temporaryDirectory();
     closeWithTest({ close: () => rmSync(top, { recursive: true, force: true }) });

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
+import { closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { backupConcerns } from "@raftkv/node/internal/light";
 import { expect } from "chai";
@@ -15,11 +15,7 @@ const RELEASE = RELEASES[3];
 
 describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under load`, () => {
   it("has no gap whichever version leads, and is then promised from its beginning (B12, F10)", async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     const released = await releasedBuild(RELEASE);
     const top = temporaryDirectory();
     closeWithTest({ close: () => rmSync(top, { recursive: true, force: true }) });

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { metricOf, temporaryDirectory, until } from "@raftkv/kit";
+import { metricOf, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -16,10 +16,7 @@ for (const release of RELEASES.filter(({ version }) => ["0.8.0", "0.9.0"].includ
 
     beforeEach(function () {
       logs = temporaryDirectory();
-      const obstacle = whyNoReleasedBuild(release);
-      if (obstacle === null) return;
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
+      skipFor(this, whyNoReleasedBuild(release));
     });
     afterEach(() => rmSync(logs, { recursive: true }));
 

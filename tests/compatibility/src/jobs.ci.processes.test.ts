@@ -1,7 +1,7 @@
 // Runs each script of jobs/scripts.ts alone, under 0.7.0 and under this build. It compares which programs survive, which
 // signals they get, and which of them the lock waits for.
 import { spawnSync } from "node:child_process";
-import { PATIENCE_MS, byTier } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, skipFor } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -24,11 +24,7 @@ describe(`a script runs under this build as under ${RELEASE.version}, and its da
   let place: Place;
   let released: Build;
   before(async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE) ?? (works(TOOLS) ? null : "util-linux is needed");
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE) ?? (works(TOOLS) ? null : "util-linux is needed"));
     released = await releasedBuild(RELEASE);
     const nodes = await startCluster({ nodes: 1 });
     place = { client: await nodes.connect(), dir: nodes.dir, endpoint: nodes.endpoint("n1") };

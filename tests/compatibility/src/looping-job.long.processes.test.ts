@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { until } from "@raftkv/kit";
+import { skipFor, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
@@ -16,11 +16,7 @@ const KEYS_MAX = 10;
 for (const { release, grows } of LOOPS)
   describe(`a cluster of ${release.version} with quotas and a job that enqueues its own next step`, function () {
     it("is upgraded node by node under load with equal hashes, and only then stops the job (F1, F10, F19)", async function () {
-      const obstacle = whyNoReleasedBuild(release);
-      if (obstacle !== null) {
-        process.stderr.write(`skipped: ${obstacle}\n`);
-        this.skip();
-      }
+      skipFor(this, whyNoReleasedBuild(release));
       const released = await releasedBuild(release);
       const cluster = await MixedCluster.start(released);
       try {

@@ -1,3 +1,4 @@
+import { skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import { LOG_FORMAT } from "@raftkv/fsm";
 import type { RunningNode } from "@raftkv/node";
@@ -41,11 +42,7 @@ for (const release of RELEASES) {
     let released: Build;
 
     before(async function () {
-      const obstacle = whyNoReleasedBuild(release);
-      if (obstacle !== null) {
-        process.stderr.write(`skipped: ${obstacle}\n`);
-        this.skip();
-      }
+      skipFor(this, whyNoReleasedBuild(release));
       released = await releasedBuild(release);
     });
 

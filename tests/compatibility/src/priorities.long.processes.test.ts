@@ -1,3 +1,4 @@
+import { skipFor } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -8,11 +9,7 @@ const [, , , , RELEASE] = RELEASES;
 
 describe(`a cluster with a member of ${RELEASE.version} and leader priorities`, function () {
   it("treats that member as one with the default, and fails no write (R36)", async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     const released = await releasedBuild(RELEASE);
     const priorities: Record<string, string> = { n2: "0", n3: "0" };
     const envOf = (name: string) => (name in priorities ? { RAFTKV_LEADER_PRIORITY: priorities[name] } : {});

@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENTLY, codeOf } from "@raftkv/kit";
+import { PATIENTLY, codeOf, skipFor } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -10,11 +10,7 @@ const [, , , , RELEASE] = RELEASES;
 
 describe(`a cluster of ${RELEASE.version} with leases and streams`, function () {
   it("is upgraded node by node under load, and then takes a quota (F10, F18, F19)", async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     const released = await releasedBuild(RELEASE);
     const nodes = await planCluster({ processes: true });
     for (const name of nodes.names) nodes.spawn(name, released.executable);

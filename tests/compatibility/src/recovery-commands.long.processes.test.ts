@@ -4,7 +4,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENTLY, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENTLY, closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -203,7 +203,7 @@ describe("the commands that a recovery prints (R37, R38, R40)", () => {
 
   it("bring back members that still run the last release", async function () {
     const release = RELEASES.at(-1) ?? RELEASES[0];
-    if (whyNoReleasedBuild(release) !== null) this.skip();
+    skipFor(this, whyNoReleasedBuild(release));
     const { executable } = await releasedBuild(release);
     const all = await machines({ older: { n1: executable, n3: executable } });
     await recoverAndRejoin(all);

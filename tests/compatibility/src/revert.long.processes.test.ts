@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENTLY, codeOf } from "@raftkv/kit";
+import { PATIENTLY, codeOf, skipFor } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
@@ -10,11 +10,7 @@ const [, , , RELEASE] = RELEASES;
 
 describe(`a cluster that is upgraded from ${RELEASE.version}`, function () {
   it("undoes as before, and reverts older changes once the last member is upgraded (F10, F17)", async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     const released = await releasedBuild(RELEASE);
     const nodes = await planCluster({ processes: true });
     for (const name of nodes.names) nodes.spawn(name, released.executable);

@@ -3,7 +3,15 @@ import { readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { PATIENCE_MS, PATIENTLY, closeWithTest, codeOf, temporaryDirectory, until } from "@raftkv/kit";
+import {
+  PATIENCE_MS,
+  PATIENTLY,
+  closeWithTest,
+  codeOf,
+  skipFor,
+  temporaryDirectory,
+  until,
+} from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
@@ -57,11 +65,7 @@ describe(`a cluster that is upgraded from ${RELEASE.version} under load, and the
   };
 
   before(async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     released = await releasedBuild(RELEASE);
     nodes = await planCluster({ processes: true });
     for (const name of nodes.names) nodes.spawn(name, released.executable);

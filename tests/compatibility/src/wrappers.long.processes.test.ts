@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, skipFor, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
@@ -16,11 +16,7 @@ describe(`the commands of ${RELEASE.version} and of this build`, function () {
   let nodes: LocalNodes;
   let released: Build;
   before(async function () {
-    const obstacle = whyNoReleasedBuild(RELEASE);
-    if (obstacle !== null) {
-      process.stderr.write(`skipped: ${obstacle}\n`);
-      this.skip();
-    }
+    skipFor(this, whyNoReleasedBuild(RELEASE));
     released = await releasedBuild(RELEASE);
     nodes = await startCluster({ nodes: 1 });
   });

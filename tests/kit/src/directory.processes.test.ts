@@ -4,7 +4,7 @@ import { existsSync, rmSync } from "node:fs";
 import { expect } from "chai";
 import { temporaryDirectory } from "./directory.js";
 import { closeWithTest } from "./open-things.js";
-import { skipWithout } from "./skip-without.js";
+import { skipWithout } from "./skip.js";
 import { until } from "./until.js";
 
 const PROGRAM = `

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { connect } from "@raftkv/client";
 import { CATALOG_REVISION, FIRST_CATALOG, encodeCatalog, readCatalog } from "@raftkv/fsm";
-import { PATIENCE_MS, Random, temporaryDirectory } from "@raftkv/kit";
+import { PATIENCE_MS, Random, skipFor, temporaryDirectory } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { Store } from "@raftkv/store";
@@ -30,10 +30,7 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", () =
   before(function () {
     root = temporaryDirectory({ disk: true });
     shim = join(root, "shim.so");
-    const missing = compileShim(shim);
-    if (missing === null) return;
-    process.stderr.write(`skipped: ${missing}\n`);
-    this.skip();
+    skipFor(this, compileShim(shim));
   });
   afterEach(() => nodes?.close());
   after(() => rmSync(root, { recursive: true, force: true }));

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { Random, temporaryDirectory } from "@raftkv/kit";
+import { Random, skipFor, temporaryDirectory } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
 
@@ -41,10 +41,7 @@ describe("PowerLossDisk", () => {
   before(function () {
     root = temporaryDirectory({ disk: true });
     shim = join(root, "shim.so");
-    const missing = compileShim(shim);
-    if (missing === null) return;
-    process.stderr.write(`skipped: ${missing}\n`);
-    this.skip();
+    skipFor(this, compileShim(shim));
   });
   beforeEach(() => {
     disks += 1;

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { Auth, GrpcClient, KV, Lease, Watch, etcdApi } from "@raftkv/etcd";
 import { freePorts } from "@raftkv/node";
 import { EtcdProcesses, etcdMissing } from "@raftkv/kit/harness/etcd-processes";
-import { closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, skipFor, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { RAFTKV } from "../support/process.js";
@@ -164,11 +164,7 @@ describe("import --from-etcd", () => {
   });
 
   it("copies from a real etcd that requires a login", async function () {
-    const missing = etcdMissing("etcd");
-    if (missing !== null) {
-      console.log(`      skipped: ${missing}`);
-      this.skip();
-    }
+    skipFor(this, etcdMissing("etcd"));
     const server = await EtcdProcesses.start("etcd", 1, { "bcrypt-cost": "4" });
     try {
       const etcd = new Side(server.endpoints[0]);

@@ -1,5 +1,5 @@
 import { etcdApi } from "@raftkv/etcd";
-import { closeWithTest, temporaryDirectory } from "@raftkv/kit";
+import { closeWithTest, skipFor, temporaryDirectory } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses, etcdMissing } from "@raftkv/kit/harness/etcd-processes";
 import { Command, Program, RAFTKV } from "../long-running/running.js";
@@ -8,10 +8,7 @@ import { Side } from "./side.js";
 
 export function needsEtcd(): void {
   before(function () {
-    const missing = etcdMissing("etcd");
-    if (missing === null) return;
-    console.log(`      skipped: ${missing}`);
-    this.skip();
+    skipFor(this, etcdMissing("etcd"));
   });
 }
 

@@ -4,7 +4,7 @@ import { connect } from "@raftkv/client";
 import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import { PATIENCE_MS, temporaryDirectory } from "@raftkv/kit";
+import { PATIENCE_MS, skipFor, temporaryDirectory } from "@raftkv/kit";
 import { compileShim } from "./fail-sync.js";
 
 describe("a node process whose disk fails to sync the log (W1)", () => {
@@ -19,11 +19,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
 
   it("exits with 74 and one line on stderr; nothing acknowledged is lost, and it may start again on a sound disk", async function () {
     const shim = join(dir, "fail-sync.so");
-    const missing = compileShim(shim);
-    if (missing !== null) {
-      process.stderr.write(`skipped: ${missing}\n`);
-      this.skip();
-    }
+    skipFor(this, compileShim(shim));
     nodes = await startCluster({ processes: true, disk: true, nodes: 3, env: { LD_PRELOAD: shim } });
     const client = await connect({ endpoints: nodes.endpoints, timeoutMs: PATIENCE_MS });
     await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${i}`, `v${i}`)));

@@ -96,12 +96,14 @@ async function checkAll(settings: Settings): Promise<boolean | number> {
   const noEtcd = etcdMissing(settings.etcd);
   if (noEtcd === null) log(`beside etcd ${versionOf(settings.etcd)}`);
   const results: boolean[] = [];
-  for (const program of PROGRAMS.filter(({ name }) => settings.only.includes(name))) {
+  const chosen = PROGRAMS.filter(({ name }) => settings.only.includes(name));
+  for (const program of chosen) {
     const missing = (ALL_PROGRAMS.includes(program) ? noEtcd : null) ?? languageMissing(program);
     if (missing === null) results.push(await check(program, settings));
     else log(`${program.name}: skipped, ${missing}`);
   }
-  return results.length === 0 ? skipped("no program could run") : !results.includes(false);
+  if (results.includes(false)) return false;
+  return results.length === chosen.length || skipped("not every program could run");
 }
 
 process.exitCode = await runProgram({

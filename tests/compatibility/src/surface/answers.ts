@@ -1,11 +1,10 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PATIENCE_MS } from "@raftkv/kit";
 import type { Build } from "../build.js";
 import { runTool } from "../run-tool.js";
 import { Facts, fieldsOf } from "./facts.js";
-
-const ANSWER_MS_MAX = 60_000;
 
 const ROUTES = [
   "GET /health",
@@ -160,7 +159,7 @@ async function askCommands(
   const values: Record<string, string> = { FILE: file };
   for (const command of commands) {
     const args = command.split(" ").map((word) => values[word] ?? word);
-    if (command !== "snapshot inspect FILE") args.push("--timeout", `${ANSWER_MS_MAX}ms`);
+    if (command !== "snapshot inspect FILE") args.push("--timeout", `${PATIENCE_MS}ms`);
     const { exitCode, stdout, stderr } = await build.command([...args, "--json"], {
       env: { RAFTKV_ENDPOINTS: endpoint },
       input: TRANSACTION,
@@ -181,7 +180,7 @@ async function askVariables(
   build: Build,
   { endpoint, folder }: { readonly endpoint: string; readonly folder: string },
 ): Promise<void> {
-  const timeout = `--timeout=${ANSWER_MS_MAX}ms`;
+  const timeout = `--timeout=${PATIENCE_MS}ms`;
   for (const name of ["RAFTKV_CACERT", "RAFTKV_CERT", "RAFTKV_KEY"]) {
     const env = { RAFTKV_ENDPOINTS: endpoint, [name]: join(folder, "missing.pem") };
     const { exitCode } = await build.command(["member", "list", timeout], { env });
@@ -196,7 +195,7 @@ async function askVariables(
 
 async function askRoute(facts: Facts, endpoint: string, route: string): Promise<void> {
   const [method = "", path = "", request = null] = route.split(" ");
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const signal = AbortSignal.timeout(PATIENCE_MS);
   const response = await fetch(`http://${endpoint}${path}`, { method, body: request, signal });
   const body = await response.text();
   const type = response.headers.get("content-type")?.split(";")[0] ?? "none";

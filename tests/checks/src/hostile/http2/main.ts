@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { etcdApi } from "@raftkv/etcd";
-import { Random, log, metricOf, option, runProgram, until } from "@raftkv/kit";
+import { Random, log, metricOf, option, runProgram, skipped, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { Target } from "../raw-socket.js";
 import { FAULTS, fuzz } from "./fuzz.js";

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
+import { seed as drawnSeed, skipFor, temporaryDirectory } from "@raftkv/kit";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { compileShim } from "@raftkv/power-loss/compile";
 import type { Control } from "@raftkv/kit/harness/patches";
@@ -21,10 +21,7 @@ describe("three node processes that lose power together (S1, S3, W3, W11)", () =
   before(function () {
     dir = temporaryDirectory({ disk: true });
     shim = join(dir, "power-loss.so");
-    const missing = compileShim(shim);
-    if (missing === null) return;
-    process.stderr.write(`skipped: ${missing}\n`);
-    this.skip();
+    skipFor(this, compileShim(shim));
   });
   after(() => rmSync(dir, { recursive: true, force: true }));
 
