@@ -5,10 +5,11 @@ import type { Random } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { Line, SimulatedCluster } from "@raftkv/kit/sim";
 import { agrees, shown } from "./ledger/agrees.js";
-import { drawMachine } from "./plan.js";
+import { AMPLE_LOG, drawMachine } from "./plan.js";
 import type { Plan } from "./plan.js";
 
 const ELECTED = /^info: leader in term (\d+),/;
+const OUTRUN = /^warn: \w+ will need another snapshot/;
 const RESTART_MS = 500;
 /** A change of members must succeed within this time, which is far longer than the faults last. */
 const CHANGE = { limitMs: 120_000, everyMs: 300 };
@@ -25,6 +26,8 @@ export class Operator {
   lost: string | null = null;
   /** The member whose log is damaged or gone, and whose node is to come back by itself with --auto. */
   returning: string | null = null;
+  /** From this time on, the operator raises a limit that keeps a member from catching up. */
+  raisesLimitsFromMs = Infinity;
   readonly mayRunOutOfSpace = new Set<string>();
   readonly #cluster: SimulatedCluster;
   readonly #plan: Plan;
@@ -58,6 +61,7 @@ export class Operator {
       world.fail(new Error(`${source} has got a damaged snapshot: ${text}`));
     if (source === this.lost && !this.#mayBeReplaced && text.startsWith("info: the cluster has formed"))
       world.fail(new Error(`${source} takes part although it has lost its log`));
+    if (world.nowMs >= this.raisesLimitsFromMs && OUTRUN.test(text)) this.#keepMoreLog(source);
     const term = Number(ELECTED.exec(text)?.[1] ?? 0);
     if (term === 0) return;
     const other = this.#leaders.get(term) ?? source;
@@ -139,6 +143,23 @@ export class Operator {
     this.revive(name);
     if (learner) await this.#promote(name);
     await this.#awaitVote(name);
+  }
+
+  /**
+   * Raises a tiny --log-keep-snapshot-bytes and restarts the node, as its warning advises. Waiting does not help, because
+   * idle sessions and schedules write even while the load rests.
+   */
+  #keepMoreLog(name: string): void {
+    const cluster = this.#cluster;
+    const limit = cluster.settings.get(name)?.logKeepSnapshotBytes;
+    if (limit === undefined || limit === AMPLE_LOG) return;
+    cluster.configure(name, { logKeepSnapshotBytes: AMPLE_LOG });
+    cluster.driver.post(() => {
+      if (!cluster.machines.has(name)) return;
+      cluster.world.tell("fault", `${name} is restarted with --log-keep-snapshot-bytes ${AMPLE_LOG}`);
+      cluster.kill(name);
+      this.revive(name);
+    });
   }
 
   #takesStep(chance: number): boolean {

@@ -14,6 +14,8 @@ import { WORKLOADS, compatible } from "./workloads/all.js";
 import type { Workload } from "./workloads/workload.js";
 
 const KIB = 1024;
+/** No run writes as much as this value of --log-keep-snapshot-bytes. */
+export const AMPLE_LOG = "8GiB";
 const AUTO_SHARE = 0.3;
 const BACKUP_SHARE = 0.4;
 const GROWN_SHARE = 0.25;
@@ -111,8 +113,8 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   if (hasBackup) Object.assign(settings, drawBackup(random, isAuto));
   // The backup's audit accepts a gap only if a limit is set. Here the small disks are that limit (B4).
   if (workloads.some(({ name }) => name === "space"))
-    Object.assign(settings, { logKeepSnapshotBytes: "8GiB" });
-  // The queue's schedule writes even while the load rests, so behind a tiny limit a learner would never catch up.
+    Object.assign(settings, { logKeepSnapshotBytes: AMPLE_LOG });
+  // The queue's schedule writes even while the load rests, so behind a tiny limit a learner would seldom catch up.
   if (workloads.some(({ name }) => name === "queue" || name === "lasting"))
     Reflect.deleteProperty(settings, "logKeepSnapshotBytes");
   if (hasBackup && random.chance(0.85) && !faults.includes(location)) faults.push(location);

@@ -22,9 +22,11 @@ import type { Stage } from "./workloads/workload.js";
 const PROGRESS = { answers: 3, limitMs: 60_000, everyMs: 100 };
 /**
  * A change of members that outlasts the faults gets this long under load. With the tiny log of some seeds, a learner
- * needs one snapshot after another, and catches up only when the writes have stopped.
+ * needs one snapshot after another, and catches up only when most writes have stopped.
  */
 const CHANGE_UNDER_LOAD_MS = 5_000;
+/** A member that still needs one snapshot after another this long after the faults gets help from the operator. */
+const UNAIDED_MS = 15_000;
 /** The longest rest between two faults of a brief run, which must not end before its first fault. */
 const BRIEF_REST_MS_MAX = 300;
 const LAST_LOOK_MS = 20_000;
@@ -129,6 +131,7 @@ async function play(
   await pause(plan.faultsMs, { signal: load.signal }).catch(() => undefined);
   if (load.failure !== null) throw load.failure;
   over.abort();
+  operator.raisesLimitsFromMs = cluster.world.nowMs + UNAIDED_MS;
   const endFaults = async (): Promise<void> => {
     await Promise.all(nemeses);
     cluster.world.tell("fault", "the faults are over");

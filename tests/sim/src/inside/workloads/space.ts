@@ -16,6 +16,7 @@ const WRITERS = 3;
 const REMEDY = { limitMs: 120_000, everyMs: 1_000 };
 /** By this time the faults are long over, and a lost member has been replaced if that is possible. */
 const LOSSES_MS = 50_000;
+const TEND_EVERY_MS = 2_000;
 const SET_ASIDE = /^\/data\/damaged[^/]*$/;
 
 const RUNS = new WeakMap<Stage["load"], Promise<void>>();
@@ -45,7 +46,7 @@ export const space: Workload = {
       rounds().catch((error: unknown) => cluster.world.fail(error)),
     );
   },
-  // The disks keep their sizes, so every member must come back by itself. Some seeds make its snapshot very slow.
+  // The disks keep their sizes, so every undamaged member must come back by itself. Some seeds make its snapshot very slow.
   async finish({ cluster, load }, client) {
     await RUNS.get(load);
     await until("the last values are gone", () => remedy(client), REMEDY);
@@ -55,21 +56,22 @@ export const space: Workload = {
 };
 
 /**
- * Does the two things that the manual leaves to the operator when a member has lost its log: deleting the data that it
- * has set aside, and adding space if the only majority that could replace it has a member that was left behind.
+ * Does what the manual leaves to the operator after a loss. It deletes the data that a member has set aside. It adds space
+ * to a damaged member that waits for room to heal, and to a full member without which a lost one cannot be replaced.
  */
-async function tendLosses(stage: Stage, afterMs = LOSSES_MS): Promise<void> {
-  const { cluster } = stage;
-  await pause(afterMs);
-  const statuses = await cluster.statuses().catch(() => null);
-  const isLost =
-    statuses !== null && statuses.filter(({ clusterId }) => clusterId !== null).length < cluster.names.length;
-  for (const { disk, name } of cluster.machines.values()) {
-    for (const path of disk.paths()) if (SET_ASIDE.test(path)) disk.remove(path);
-    if (isLost && statuses.some((one) => one.name === name && one.diskFull)) disk.capacityBytes = ROOMY_BYTES;
+async function tendLosses({ cluster }: Stage): Promise<void> {
+  // The looks repeat, because a member whose snapshot does not fit says so only towards the end of each attempt.
+  for (await pause(LOSSES_MS); ; await pause(TEND_EVERY_MS)) {
+    const statuses = await cluster.statuses().catch(() => []);
+    const isLost = statuses.filter(({ clusterId }) => clusterId !== null).length < cluster.names.length;
+    for (const { disk, name } of cluster.machines.values()) {
+      for (const path of disk.paths()) if (SET_ASIDE.test(path)) disk.remove(path);
+      const status = statuses.find((one) => one.name === name);
+      if (status === undefined) continue;
+      const cannotHeal = status.healing !== null && status.snapshotShortage?.isWaiting === true;
+      if (cannotHeal || (isLost && status.diskFull)) disk.capacityBytes = ROOMY_BYTES;
+    }
   }
-  // A member whose snapshot does not fit reports a full disk only towards the end of each attempt.
-  if (isLost) await tendLosses(stage, 2_000);
 }
 
 /** Writes either new keys or the history of a few, until a write is refused for lack of space. */
