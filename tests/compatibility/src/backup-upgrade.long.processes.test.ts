@@ -4,10 +4,11 @@ import { join } from "node:path";
 import { closeWithTest, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { backupConcerns } from "@raftkv/node/internal/light";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { Writer } from "./mixed/writer.js";
+import { PAUSE_MS } from "./mixed/load.js";
 import { RELEASES } from "./releases.js";
 
 /** The upgrade starts from 0.4.0. */
@@ -37,7 +38,7 @@ describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under
     await nodes.leader(({ backup }) => Boolean(backup?.revision));
     const begunMs = Date.now();
     const client = await nodes.connect();
-    const writer = new Writer(await nodes.connect(), "load/");
+    const writer = new PutLoad([await nodes.connect()], { prefix: "load/" }).watch().start(PAUSE_MS.usual);
 
     const hashByRevision = new Map<number | null, string | null>();
     /** Makes `to` the leader, waits until it has backed up a write, and notes its hash for the check at the end. */
@@ -56,7 +57,6 @@ describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under
       await backUpAsLeader(name);
     }
     await writer.stop();
-    await writer.close();
 
     // The promise says from which time on the backup can restore any moment.
     const leader = await nodes.leader(

@@ -15,11 +15,12 @@ import {
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { Writer } from "./mixed/writer.js";
+import { PAUSE_MS } from "./mixed/load.js";
 import { RELEASES } from "./releases.js";
 
 const [, , RELEASE] = RELEASES;
@@ -75,7 +76,7 @@ describe(`a cluster that is upgraded from ${RELEASE.version} under load, and the
   after(() => nodes?.close());
 
   it("copies no store, can go back until the last member is upgraded, and then undoes an older change (S16)", async () => {
-    const writer = new Writer(await nodes.connect(), "load/");
+    const writer = new PutLoad([await nodes.connect()], { prefix: "load/" }).watch().start(PAUSE_MS.usual);
     await client.put("order", "paid");
     const { revision } = await client.delete("order");
     const before = nodes.names.map(storeOf);
@@ -103,9 +104,7 @@ describe(`a cluster that is upgraded from ${RELEASE.version} under load, and the
     await nodes.leader(({ logFormat }) => logFormat === LOG_FORMAT);
     expect(await client.undo(revision)).to.include({ restored: 1 });
     await writer.stop();
-    await until("the watch has seen all", () => writer.hasSeenAll);
-    await writer.expectKept();
-    await writer.close();
+    expect(await writer.faults()).to.deep.equal([]);
     await nodes.converged();
     expect(nodes.names.map(storeOf)).to.deep.equal(before.map(([, databases]) => ["7", databases]));
   });

@@ -1,5 +1,6 @@
-import { fail, ok } from "node:assert";
+import { deepStrictEqual, fail, ok } from "node:assert";
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,13 +11,14 @@ import type { Client } from "@raftkv/client";
 import { PATIENCE_MS, atExit, log, option, runProgram, skipped, temporaryDirectory } from "@raftkv/kit";
 import { AS_DEPLOYED, RAFTKV, planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import { passes } from "../large/replace.js";
 import { backupFlags } from "./ageing.js";
-import { Ledger, PUTS_PER_ROUND } from "./ledger.js";
 import { LOADS } from "./loads.js";
 import { sizesOf } from "./measures.js";
 
 const ROUND_MS = 500;
+const PUTS_PER_ROUND = 40;
 const QUARTERS = 4;
 const GROWTH_MAX = 1.1;
 /** Each quarter has the same faults. They spare n1, because a restart would hide a leak. */
@@ -26,6 +28,10 @@ const FAULTS = [
   { victim: "n3", leader: "n3", losesDisk: false },
   { victim: "n2", leader: "n2", losesDisk: true },
 ] as const;
+
+/** Returns 512 characters that do not compress. */
+const noise = (number: number): string =>
+  createHash("shake256", { outputLength: 384 }).update(String(number)).digest("base64");
 
 class Soak {
   /** The peak of each measure in each quarter. */
@@ -79,8 +85,8 @@ async function check({ minutes }: { readonly minutes: number }): Promise<boolean
   );
   const roundsPerFault = Math.ceil((minutes * 60_000) / ROUND_MS / QUARTERS / FAULTS.length);
   // No key is overwritten before it has been audited.
-  const ledger = new Ledger(client, roundsPerFault * PUTS_PER_ROUND);
-  const watching = ledger.watch();
+  const keys = roundsPerFault * PUTS_PER_ROUND;
+  const ledger = new PutLoad([client], { prefix: "ledger/", keys, value: noise }).watch();
   await client.put("held", "", { lease: await client.lease({ ttlSeconds: 30 }) });
 
   const beganMs = performance.now();
@@ -90,7 +96,7 @@ async function check({ minutes }: { readonly minutes: number }): Promise<boolean
       round += 1;
       // A lost job would keep its round waiting for ever.
       const overdue = setTimeout(() => fail(`round ${round} has not ended`), 2 * PATIENCE_MS);
-      await Promise.all([ledger.round(), ...loads.map((each) => each(round))]);
+      await Promise.all([ledger.blast(PUTS_PER_ROUND, PUTS_PER_ROUND), ...loads.map((each) => each(round))]);
       clearTimeout(overdue);
       soak.sample(quarter, join(dir, "backup"));
       await pause(Math.max(0, beganMs + round * ROUND_MS - performance.now()));
@@ -100,15 +106,16 @@ async function check({ minutes }: { readonly minutes: number }): Promise<boolean
     for (const fault of FAULTS) {
       await Promise.all([load(quarter), soak.strike(client, fault)]);
       await nodes.settled();
-      await ledger.audit(nodes.endpoints);
+      deepStrictEqual(await ledger.faults(), []);
+      for (const endpoint of nodes.endpoints) deepStrictEqual(await ledger.faultsOn(endpoint), [], endpoint);
       const peaks = [...soak.peaks.values()].map((values) => values[quarter]?.toFixed(0));
-      log(`quarter ${quarter + 1}: none of ${ledger.puts} puts is lost; peaks ${peaks.join(" ")}`);
+      log(`quarter ${quarter + 1}: none of ${ledger.acknowledged} puts is lost; peaks ${peaks.join(" ")}`);
     }
   ok(await client.get("held"), "a lease that was renewed has expired");
   const tookMinutes = (performance.now() - beganMs) / 60_000;
   log(`the load took ${tookMinutes.toFixed(1)} minutes`);
+  await ledger.stop();
   await client.close();
-  await watching;
   await nodes.killAll();
   const verify = [RAFTKV, "backup", "verify", join(dir, "backup"), "--max-age", "1m"];
   const env = { ...process.env, RAFTKV_BACKUP_KEY_FILE: join(dir, "backup.key") };

@@ -6,20 +6,18 @@ import {
   kvModel,
 } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
-import { connect } from "@raftkv/client";
+import type { Load } from "@raftkv/jepsen-lite/run/load";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import type { Writers } from "./writers.js";
+import type { PutLoad } from "@raftkv/kit/harness/put-load";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-
-const READS_AT_ONCE = 500;
 
 export interface Verdict {
   readonly acknowledged: number;
   readonly operations: number;
   readonly errors: Readonly<Record<string, number>>;
   readonly longestStallMs: number;
-  /** One `node: key` string for each acknowledged put that a replica lacks. */
+  /** One line for each key that a replica lacks or has wrong. */
   readonly missing: readonly string[];
   readonly hashes: Readonly<Record<string, string>>;
   readonly equal: boolean;
@@ -28,15 +26,16 @@ export interface Verdict {
 }
 
 /** Waits for the replicas to converge, then checks that each one holds every acknowledged put. */
-async function judge(nodes: NodeProcesses, writers: Writers): Promise<Verdict> {
+async function judge(nodes: NodeProcesses, writers: PutLoad, recorder: Load): Promise<Verdict> {
   const statuses = await nodes.converged(nodes.names);
   const missing: string[] = [];
-  for (const name of nodes.names) missing.push(...(await missingOn(nodes, name, writers.acknowledged)));
-  const history = writers.history();
+  for (const name of nodes.names)
+    for (const fault of await writers.faultsOn(nodes.endpoint(name))) missing.push(`${name}: ${fault}`);
+  const history = recorder.history() as KvOperation[];
   return {
-    acknowledged: writers.acknowledged.size,
+    acknowledged: writers.acknowledged,
     operations: history.length,
-    errors: Object.fromEntries(writers.errors),
+    errors: Object.fromEntries(recorder.errors),
     longestStallMs: Math.round(writers.longestStallMs),
     missing,
     hashes: Object.fromEntries(statuses.map(({ name, hash }) => [name, hash ?? "none"])),
@@ -50,39 +49,15 @@ export function isKept(verdict: Verdict): boolean {
 }
 
 /** Checks the run. If it failed, the history is saved next to the nodes' directories. */
-export async function conclude(nodes: NodeProcesses, writers: Writers): Promise<Verdict> {
+export async function conclude(nodes: NodeProcesses, writers: PutLoad, recorder: Load): Promise<Verdict> {
   let kept = false;
   try {
-    const verdict = await judge(nodes, writers);
+    const verdict = await judge(nodes, writers, recorder);
     kept = isKept(verdict);
     return verdict;
   } finally {
-    if (!kept) writeFileSync(join(nodes.dir, "history.jsonl"), formatHistory(writers.history()));
+    if (!kept) writeFileSync(join(nodes.dir, "history.jsonl"), formatHistory(recorder.history()));
   }
-}
-
-/** Uses serializable reads, so that the replica answers from its own store without consulting the leader. */
-async function missingOn(
-  nodes: NodeProcesses,
-  name: string,
-  acknowledged: ReadonlyMap<string, string>,
-): Promise<string[]> {
-  const client = await connect({ endpoints: [nodes.endpoint(name)], timeoutMs: 60_000 });
-  const missing: string[] = [];
-  try {
-    const entries = [...acknowledged];
-    for (let at = 0; at < entries.length; at += READS_AT_ONCE) {
-      await Promise.all(
-        entries.slice(at, at + READS_AT_ONCE).map(async ([key, value]) => {
-          const found = await client.get(key, { consistency: "serializable" });
-          if (found?.text() !== value) missing.push(`${name}: ${key}`);
-        }),
-      );
-    }
-  } finally {
-    await client.close();
-  }
-  return missing;
 }
 
 function anomalyIn(history: readonly KvOperation[]): string | null {

@@ -1,11 +1,10 @@
-import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
-import { connect } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
 import { Random, until } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import { EAGER_UPKEEP, patchedEnv } from "@raftkv/kit/harness/patches";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import { flipBit } from "@raftkv/kit/harness/structures";
 import type { Structure } from "@raftkv/kit/harness/structures";
 
@@ -36,34 +35,37 @@ export async function damageUnderLoad(seed: number, log: (line: string) => void)
     patchedEnv(seed % 2 === 1 ? EAGER_UPKEEP : [], `${nodes.dataDir(name)}.patches`);
   const nodes: NodeProcesses = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV, envOf });
   const random = new Random(seed);
-  const load = new Load();
   try {
     await nodes.start();
-    await load.start(nodes.endpoints);
-    await until("the stores have tables", async () => (load.acknowledged.size > 2_500 ? true : null));
+    const clients = await Promise.all(Array.from({ length: CLIENTS }, () => nodes.connect()));
+    const value = (number: number): string => String(number).padEnd(100, ".");
+    const load = new PutLoad(clients, { prefix: "", value }).watch().start(PAUSE_MS);
+    await load.reach(2_500);
     for (const round of ROUNDS) {
       const { name: leader } = await nodes.leader();
       const followers = nodes.names.filter((name) => name !== leader);
       const names = { "the leader": [leader], "a follower": followers.slice(1), "both followers": followers };
-      const [beganMs, before] = [performance.now(), load.acknowledged.size];
+      const [beganMs, before] = [performance.now(), load.acknowledged];
       const flips = await Promise.all(names[round.whose].map((name) => damage(nodes, name, round, random)));
       const seconds = ((performance.now() - beganMs) / 1_000).toFixed(1);
       log(
         `${round.structure} of ${round.whose}, ${round.isRunning ? "while it runs" : "before the start"}: ` +
-          `whole again after ${seconds} s and ${flips.join(" + ")} flips, ${load.acknowledged.size - before} puts meanwhile`,
+          `whole again after ${seconds} s and ${flips.join(" + ")} flips, ${load.acknowledged - before} puts meanwhile`,
       );
     }
     await load.stop();
-    await nodes.converged();
-    await load.judge();
-    log(`${load.acknowledged.size} puts of ${CLIENTS} clients; the three stores have one hash`);
+    const [{ revision } = { revision: 0 }] = await nodes.converged();
+    const wrong = await load.faults();
+    // An empty store has revision 1.
+    if (revision !== load.acknowledged + 1)
+      wrong.push(`${load.acknowledged} puts led to revision ${revision}`);
+    log(`${load.acknowledged} puts of ${CLIENTS} clients; the three stores have one hash`);
+    return wrong;
   } catch (error) {
-    load.wrong.push(String(error));
+    return [inspect(error)];
   } finally {
-    await load.close();
     await nodes.close();
   }
-  return load.wrong;
 }
 
 /** Flips bits until the node detects damage and heals itself. Returns the number of flips. */
@@ -93,71 +95,4 @@ async function damage(nodes: NodeProcesses, name: string, round: Round, random: 
     if ((await healed()) > before) return flips;
   }
   throw new Error(`${name} has noticed no damage in ${round.structure}`);
-}
-
-/** Clients that each put their own keys, while one watch follows all keys from the first revision. */
-class Load {
-  /** The revision of each key. */
-  readonly acknowledged = new Map<string, number>();
-  readonly wrong: string[] = [];
-  readonly #watched = new Map<string, number>();
-  #clients: Client[] = [];
-  #writers: Promise<void>[] = [];
-  #isStopped = false;
-
-  async start(endpoints: string[]): Promise<void> {
-    const all = Array.from({ length: CLIENTS }, () => connect({ endpoints, timeoutMs: LIMIT_MS }));
-    this.#clients = await Promise.all(all);
-    const noted = (error: unknown): void => void this.wrong.push(String(error));
-    this.#writers = this.#clients.map((client, at) => this.#write(client, at).catch(noted));
-    for (const client of this.#clients.slice(0, 1)) this.#watch(client).catch(noted);
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#writers);
-  }
-
-  async judge(): Promise<void> {
-    await until("the watch has seen all", async () =>
-      this.#watched.size >= this.acknowledged.size ? true : null,
-    );
-    const lost = new Map(this.acknowledged);
-    for await (const entry of this.#clients[0]?.range({ prefix: "" }) ?? []) {
-      const { key, modRevision, version } = entry;
-      const isRight =
-        entry.text() === valueOf(key) && version === 1 && this.#watched.get(key) === modRevision;
-      if (isRight && lost.get(key) === modRevision) lost.delete(key);
-    }
-    for (const key of lost.keys()) this.wrong.push(`${key} is not as it was acknowledged and watched`);
-  }
-
-  async close(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#clients.map((client) => client.close()));
-  }
-
-  async #write(client: Client, number: number): Promise<void> {
-    for (let at = 0; !this.#isStopped; at += 1) {
-      const key = `${number}/${at}`;
-      this.acknowledged.set(key, (await client.put(key, valueOf(key))).revision);
-      await sleep(PAUSE_MS);
-    }
-  }
-
-  async #watch(client: Client): Promise<void> {
-    let last = 1;
-    for await (const event of client.watch({ prefix: "" }, { fromRevision: 1 })) {
-      const { key, revision } = event;
-      if (revision !== last + 1) this.wrong.push(`the watch went from revision ${last} to ${revision}`);
-      if (event.kind !== "put" || event.kv.text() !== valueOf(key))
-        this.wrong.push(`a wrong event of ${key}`);
-      last = revision;
-      this.#watched.set(key, revision);
-    }
-  }
-}
-
-function valueOf(key: string): string {
-  return key.padEnd(100, ".");
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { closeEverything, log, option, runProgram, skipped } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { AS_DEPLOYED, RAFTKV, planCluster } from "@raftkv/kit/cluster";
-import { PutLoad } from "../snapshot/put-load.js";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import { CLIENT_TIMEOUT_MS, DataSet } from "./data-set.js";
 import { Limits } from "./limits.js";
 import { passes, replace } from "./replace.js";
@@ -68,14 +68,14 @@ async function play(settings: Values<typeof OPTIONS>, limits: Limits): Promise<s
     await passes(nodes, follower, "/ready");
   });
 
-  const load = await PutLoad.connect(nodes.endpoints);
+  const value = (number: number): string => String(number).padEnd(256, ".");
+  const load = new PutLoad([await nodes.connect()], { prefix: "n/", value, mayFail: true });
   const dataBytes = settings.keys * settings.valueBytes;
   const { faults, forcedTerms, name } = await step("replace", () =>
     replace({ nodes, client, load, start, dataBytes, putsPerSecond: settings.putsPerSecond }),
   );
-  await load.close();
   const compare = async (what: string, endpoint: string): Promise<void> => {
-    const lost = [...(await data.faultsAt(endpoint)), ...(await load.missingOn(endpoint))];
+    const lost = [...(await data.faultsAt(endpoint)), ...(await load.faultsOn(endpoint))];
     for (const fault of lost) faults.push(`${what} is wrong: ${fault}`);
   };
   await nodes.settled();

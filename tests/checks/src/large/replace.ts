@@ -3,7 +3,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { httpGet, log, metricOf, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
-import type { PutLoad, Stretch } from "../snapshot/put-load.js";
+import type { PutLoad, Stretch } from "@raftkv/kit/harness/put-load";
 
 export const PATIENCE = { limitMs: 3_600_000, everyMs: 250 };
 const USUAL_MS = 20_000;
@@ -72,7 +72,7 @@ export async function replace(
   told("without a majority", load.stretch());
   await passes(nodes, name, "/voting");
   const after = told("until the new member votes", load.stretch());
-  await load.rest();
+  await load.stop();
 
   const faults = [...load.errors].map(([code, count]) => `${count} puts failed with ${code}`);
   const sentByOther = await metricOf(nodes.endpoint(other), "raftkv_snapshot_sent_bytes_total");

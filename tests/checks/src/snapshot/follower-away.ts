@@ -3,10 +3,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import { metricOf, until } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
+import type { Stretch } from "@raftkv/kit/harness/put-load";
 import { generation, killAt, momentSince } from "./kill-at.js";
 import type { Moment } from "./kill-at.js";
-import { PutLoad } from "./put-load.js";
-import type { Stretch } from "./put-load.js";
 
 export interface FollowerAwayOptions {
   readonly puts: number;
@@ -63,7 +63,8 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       ...options.env,
     },
   });
-  const load = await PutLoad.connect(nodes.endpoints);
+  const value = (number: number): string => String(number).padEnd(256, ".");
+  const load = new PutLoad([await nodes.connect()], { prefix: "n/", value, mayFail: true });
   try {
     const leader = (await nodes.leader()).name;
     const away = nodes.names.find((name) => name !== leader) ?? "";
@@ -78,13 +79,13 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       return load.stretch();
     };
     const leaveBehind = async (atLeast: number): Promise<void> => {
-      await load.rest();
+      await load.stop();
       const { lastIndex } = await nodes.leader();
       await load.blast(atLeast, atOnce);
       await untilCut(nodes, away, lastIndex, () => load.blast(Math.ceil(logKeepEntries / 4), atOnce));
     };
     const before = await measured();
-    await load.rest();
+    await load.stop();
     log(
       `${leader} leads, ${Math.round(perSecond)} puts a second at best; ${away} goes away for ${puts} puts`,
     );
@@ -94,7 +95,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     nodes.spawn(away);
     await untilBack(nodes, away, logKeepEntries);
     const during = load.stretch();
-    await load.rest();
+    await load.stop();
     const p99s = [before, whileAway, during].map(({ p99Ms }) => p99Ms.toFixed(1)).join(", ");
     log(
       `${away} is back, ${load.acknowledged} puts are acknowledged; p99 with all there, while it was away, while it came back: ${p99s} ms`,
@@ -118,7 +119,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     if (kills > 0) {
       nodes.spawn(away);
       await untilBack(nodes, away, logKeepEntries);
-      await load.rest();
+      await load.stop();
     }
     const installed = await installs(nodes, away);
     log(`hashing the replicas, then reading all puts at ${away}`);
@@ -126,7 +127,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
     const hashes = Object.fromEntries(
       replicas.map(({ hash, hashRevision, name }) => [name, `${hashRevision} ${hash}`]),
     );
-    const missing = await load.missingOn(nodes.endpoint(away));
+    const missing = await load.faultsOn(nodes.endpoint(away));
     return {
       acknowledged: load.acknowledged,
       errors: Object.fromEntries(load.errors),
@@ -140,8 +141,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       during,
     };
   } finally {
-    await load.close();
-    await nodes.close();
+    await load.stop().finally(() => nodes.close());
   }
 }
 

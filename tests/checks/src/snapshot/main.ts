@@ -1,7 +1,7 @@
 import { log, option, runProgram } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
+import type { Stretch } from "@raftkv/kit/harness/put-load";
 import { followerAway } from "./follower-away.js";
-import type { Stretch } from "./put-load.js";
 
 const OPTIONS = {
   puts: option.integer("puts while the follower is down", 1_000_000, 0),

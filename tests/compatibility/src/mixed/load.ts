@@ -1,12 +1,14 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, byTier, until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { ROOT_LOGIN } from "../asking.js";
 import type { Build } from "../build.js";
 
+/** The writers slow down while a node starts, to leave processor time for it. */
+export const PAUSE_MS = { usual: byTier(200, 25), whileStarting: 400 };
 const DAY_SECONDS = 24 * 3600;
 const AGE_MS = 2_000;
 /** These workloads pause longer than the put writers, because there are many of them. */

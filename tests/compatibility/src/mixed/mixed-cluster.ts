@@ -4,13 +4,13 @@ import type { Client } from "@raftkv/client";
 import { metricOf } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import type { NodeStatus } from "@raftkv/node";
 import { expect } from "chai";
 import { ROOT_LOGIN, askConsole, statusOf } from "../asking.js";
 import type { Build } from "../build.js";
-import { Load, connectWith } from "./load.js";
+import { Load, PAUSE_MS, connectWith } from "./load.js";
 import type { Workload } from "./load.js";
-import { PAUSE_MS, Writer } from "./writer.js";
 
 /** The log is compacted early, so that a briefly absent member needs a snapshot. Hash checks run constantly. */
 const SETTINGS = {
@@ -29,7 +29,7 @@ const LOOKS_PER_STATUS = 10;
 export class MixedCluster {
   readonly nodes: NodeProcesses;
   readonly #clients: Client[] = [];
-  readonly #writers: Writer[] = [];
+  readonly #writers: PutLoad[] = [];
   readonly #loads: Load[] = [];
   /** The nodes that should be running. The test fails if one of them exits. */
   readonly #up = new Set<string>();
@@ -48,8 +48,8 @@ export class MixedCluster {
   }
 
   async close(): Promise<void> {
-    for (const load of this.#loads) void load.stop();
-    for (const one of [...this.#writers, ...this.#clients]) await one.close();
+    for (const one of [...this.#writers, ...this.#loads]) one.stop().catch(() => undefined);
+    for (const client of this.#clients) await client.close();
     await this.nodes.close();
   }
 
@@ -62,7 +62,7 @@ export class MixedCluster {
 
   /** Starts putting and watching keys under `prefix`. */
   write(client: Client, prefix: string): void {
-    this.#writers.push(new Writer(client, prefix));
+    this.#writers.push(new PutLoad([client], { prefix }).watch().start(PAUSE_MS.usual));
   }
 
   run(name: string, workload: Workload): void {
@@ -128,7 +128,7 @@ export class MixedCluster {
   /** Checks that every client makes progress, and that all running nodes have the same keys and this log format. */
   async expectServing(format: number): Promise<void> {
     const progress = (): number[] => [
-      ...this.#writers.map(({ puts }) => puts / 10),
+      ...this.#writers.map(({ acknowledged }) => acknowledged / 10),
       ...this.#loads.map(({ steps }) => steps / 3),
     ];
     const before = progress();
@@ -172,12 +172,10 @@ export class MixedCluster {
 
   /** Stops the load, then checks that all acknowledged writes exist and that the replicas are identical. */
   async expectKept(): Promise<void> {
-    const all = [...this.#writers, ...this.#loads];
-    await Promise.all(all.map((one) => one.stop()));
-    await this.#reach("the watches have seen all", async () =>
-      this.#writers.every(({ hasSeenAll }) => hasSeenAll),
-    );
-    for (const one of all) await one.expectKept();
+    await Promise.all([...this.#writers, ...this.#loads].map((one) => one.stop()));
+    await this.#reach("no client or node has failed", async () => true);
+    for (const writer of this.#writers) expect(await writer.faults(), "the puts").to.deep.equal([]);
+    for (const load of this.#loads) await load.expectKept();
     await this.expectSameState();
   }
 

@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
+import { PutLoad } from "@raftkv/kit/harness/put-load";
 import { startS3Server } from "@raftkv/kit/harness/s3-server";
 import { Kubelet } from "./kubelet.js";
 import type { Pod } from "./kubelet.js";
@@ -16,7 +17,7 @@ import {
   verifyTemplate,
 } from "./manifests.js";
 import type { PodTemplate } from "./manifests.js";
-import { Writer, forward } from "./one-address.js";
+import { forward } from "./one-address.js";
 import type { Sandbox } from "./sandbox.js";
 import { OPERATOR, commandInManual, createSecrets } from "./secrets.js";
 import type { ClientTls } from "./secrets.js";
@@ -134,10 +135,20 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     assert.match(output, /authentication is on/);
   });
   const client = await open();
-  const writer = new Writer(client);
+  // The counter shows a write that is applied twice.
+  const writer = new PutLoad([client], {
+    prefix: "written/",
+    put: (_, key, value) => client.increment("counter").then(() => client.put(key, value)),
+  }).start(20);
+  const verify = async (reader: Client): Promise<void> => {
+    assert.deepEqual(await writer.faults(reader), []);
+    assert.equal((await reader.get("counter"))?.text(), String(writer.acknowledged));
+  };
+  // The second put from now on begins after this call.
+  const progress = (): Promise<void> => writer.reach(writer.acknowledged + 2);
   await step("a rolling restart gives each pod a new address", async () => {
     for (const name of members.names.toReversed()) {
-      await writer.progress();
+      await progress();
       await members.stop(name);
       await members.start(name);
     }
@@ -150,21 +161,21 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     // An update would stop the next pod at this moment. Writes can continue only if the new member votes.
     const next = members.names.find((name) => name !== lost.name) as string;
     await members.stop(next);
-    await writer.progress();
+    await progress();
     await members.start(next);
     assert.notEqual((await status()).find(({ name }) => name === lost.name)?.serverId, lost.serverId);
   });
   await step("a client that reaches only the Service has lost nothing", async () => {
     await writer.stop();
-    await writer.verify(client);
-    return writer.summary;
+    await verify(client);
+    return `${writer.acknowledged} puts and as many increments, the slowest pair in ${Math.round(writer.stretch().maxMs)} ms`;
   });
 
   const stopAll = () => Promise.all(members.names.map((name) => members.stop(name)));
   const startRestored = async (): Promise<void> => {
     await members.start(...members.names);
     const restored = await open();
-    await writer.verify(restored);
+    await verify(restored);
     assert.equal((await restored.auth.status()).enabled, true);
     await restored.close();
   };
