@@ -73,8 +73,10 @@ async function underLoad(
   });
   try {
     await play(writers.start());
+    await writers.stop();
   } finally {
-    await writers.stop().finally(() => recorder.close());
+    await Promise.allSettled([writers.stop()]);
+    await recorder.close();
   }
   return conclude(nodes, writers, recorder);
 }

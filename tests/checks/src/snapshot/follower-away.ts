@@ -141,7 +141,8 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       during,
     };
   } finally {
-    await load.stop().finally(() => nodes.close());
+    await Promise.allSettled([load.stop()]);
+    await nodes.close();
   }
 }
 

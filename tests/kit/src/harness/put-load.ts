@@ -146,7 +146,11 @@ export class PutLoad {
   /** Returns a line for each key that this node's own store has wrong. The node must have caught up. */
   async faultsOn(endpoint: string): Promise<string[]> {
     const client = await connect({ endpoints: [endpoint], timeoutMs: PATIENCE_MS });
-    return this.#faultsOfKeys(client, "serializable").finally(() => client.close());
+    try {
+      return await this.#faultsOfKeys(client, "serializable");
+    } finally {
+      await client.close();
+    }
   }
 
   get #goesOn(): boolean {
