@@ -82,6 +82,7 @@ export async function runSeed(
           cluster,
           isAlone,
           fillsDisks,
+          isDamaged: (name) => name === operator.flipped,
           ledger,
           load,
           random,
@@ -149,8 +150,11 @@ async function play(
   }
   await load.rest();
   await calm;
+  // The last looks expect a calm cluster, so the operator restarts no node during them.
+  operator.raisesLimitsFromMs = Infinity;
   for (const workload of inOrderOfLastLooks(plan.workloads))
     await workload.finish?.(stage, await load.client({ timeoutMs: LAST_LOOK_MS }));
+  operator.raisesLimitsFromMs = cluster.world.nowMs + UNAIDED_MS;
   for (const workload of plan.workloads) {
     const { explanation, ok, summary } = workload.judge(load.historyOf(workload.name));
     cluster.world.tell("verdict", `${workload.name}: ${summary}`);

@@ -59,16 +59,19 @@ export const space: Workload = {
  * Does what the manual leaves to the operator after a loss. It deletes the data that a member has set aside. It adds space
  * to a damaged member that waits for room to heal, and to a full member without which a lost one cannot be replaced.
  */
-async function tendLosses({ cluster }: Stage): Promise<void> {
+async function tendLosses({ cluster, isDamaged }: Stage): Promise<void> {
+  let isLost = true;
   // The looks repeat, because a member whose snapshot does not fit says so only towards the end of each attempt.
   for (await pause(LOSSES_MS); ; await pause(TEND_EVERY_MS)) {
     const statuses = await cluster.statuses().catch(() => []);
-    const isLost = statuses.filter(({ clusterId }) => clusterId !== null).length < cluster.names.length;
+    // Only a member that has been missing at every look is lost. A later restart is no reason to add space.
+    isLost &&= statuses.filter(({ clusterId }) => clusterId !== null).length < cluster.names.length;
     for (const { disk, name } of cluster.machines.values()) {
       for (const path of disk.paths()) if (SET_ASIDE.test(path)) disk.remove(path);
       const status = statuses.find((one) => one.name === name);
       if (status === undefined) continue;
-      const cannotHeal = status.healing !== null && status.snapshotShortage?.isWaiting === true;
+      const cannotHeal =
+        isDamaged(name) && status.healing !== null && status.snapshotShortage?.isWaiting === true;
       if (cannotHeal || (isLost && status.diskFull)) disk.capacityBytes = ROOMY_BYTES;
     }
   }

@@ -12,6 +12,8 @@ export interface Stage extends RealStage {
   /** Whether the run has the fault that fills disks. */
   readonly fillsDisks: boolean;
   readonly ledger: Ledger;
+  /** Whether a fault has damaged this member's store. */
+  readonly isDamaged: (name: string) => boolean;
 }
 
 /** A workload of jepsen-lite, or one that needs the simulated cluster. */
