@@ -74,9 +74,9 @@ async function installPrograms() {
 }
 
 /** Adds the totals that a command has counted. A command that counts nothing is one check. */
-async function check(command, folder) {
-  console.log(`\n$ ${command}`);
-  const [program, ...args] = command.split(" ");
+async function check(command, more, folder) {
+  const [program, ...args] = [...command.split(" "), ...more];
+  console.log(`\n$ ${program} ${args.join(" ")}`);
   const [path, startMs] = [join(folder, "totals.json"), performance.now()];
   const code = await run(program, args, { env: { ...process.env, RAFTKV_TEST_TOTALS: path } });
   const counted = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : { passed: code === 0 ? 1 : 0 };
@@ -92,7 +92,7 @@ async function check(command, folder) {
 try {
   await import("./node-version.mjs");
   const isScheduled = Object.hasOwn(SCHEDULED, part) && (part !== "check" || partArgs.length > 0);
-  const named = isScheduled ? [SCHEDULED[part], ...partArgs].join(" ") : PARTS[part];
+  const named = isScheduled ? SCHEDULED[part] : PARTS[part];
   if (part !== undefined && !isScheduled && (!Object.hasOwn(PARTS, part) || partArgs.length > 0))
     throw new Error(
       `name ${Object.keys(PARTS).join(", ")} or nothing for these three, or long, or check NAME`,
@@ -104,7 +104,7 @@ try {
   if (!isScheduled) delete process.env.RAFTKV_SEED;
   // Each part runs even if an earlier one has failed. Only a signal stops the run early.
   for (const command of named === undefined ? Object.values(PARTS) : [named])
-    if (!isInterrupted) await inTemporaryFolder((folder) => check(command, folder));
+    if (!isInterrupted) await inTemporaryFolder((folder) => check(command, partArgs, folder));
   if (isInterrupted) totals.failed.push({ title: ".ci/run", error: "a signal has ended it" });
 } catch (error) {
   totals.failed.push({ title: ".ci/run", error: error.message });

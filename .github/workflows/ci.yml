@@ -65,7 +65,7 @@ jobs:
     container:
       image: node:24-bookworm
       # Some checks make namespaces, cgroups and overlays, and an overlay cannot write to the container's own.
-      options: --init --privileged
+      options: --init --privileged --cgroupns=host
       volumes: [/tmp, /var/tmp]
     steps:
       - uses: actions/checkout@v6

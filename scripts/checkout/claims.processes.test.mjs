@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { chmodSync, cpSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { skipWithout } from "../../tests/kit/dist/index.js";
+import { skipIfAlwaysRoot, skipWithout } from "../../tests/kit/dist/index.js";
 import { signalGroup } from "../child.mjs";
 import { inTemporaryFolder, step } from "../package/steps.mjs";
 import { write } from "./tiny-checkout.mjs";
@@ -44,8 +44,9 @@ describe("the claim of a program's group", () => {
 });
 
 describe("the command of a checkout that the user cannot write to", () => {
-  it("tries no install, and says that its build is not current", () =>
-    inTemporaryFolder((folder) => {
+  it("tries no install, and says that its build is not current", function () {
+    skipIfAlwaysRoot(this, NOBODY);
+    return inTemporaryFolder((folder) => {
       for (const path of ["scripts", "package.json"]) cpSync(path, join(folder, path), { recursive: true });
       // Root can write anywhere, so the program switches to another user once Node.js has loaded.
       const program = `if (process.getuid() === 0) process.setuid(${NOBODY}); import("./scripts/checkout/before-command.mjs");`;
@@ -54,5 +55,6 @@ describe("the command of a checkout that the user cannot write to", () => {
       chmodSync(folder, 0o755);
       expect(result.stderr).to.match(/^warning: .* has changed since its owner ran `npm run build`\n$/);
       expect(result.status).to.equal(0);
-    }));
+    });
+  });
 });

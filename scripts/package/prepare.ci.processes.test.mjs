@@ -7,9 +7,13 @@ import { isTemporaryClone } from "./clone.mjs";
 import { removeLinkToClone } from "./global-link.mjs";
 import { inTemporaryFolder, userEnvironment } from "./steps.mjs";
 
-describe("prepare", () => {
+describe("prepare", function () {
   const prepare = (root, env = userEnvironment()) =>
-    spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], { encoding: "utf8", env });
+    spawnSync(process.execPath, [join(root, "scripts/package/prepare.mjs")], {
+      encoding: "utf8",
+      env,
+      timeout: this.timeout(),
+    });
 
   it("compiles a clone, and does nothing the second time", () =>
     inTemporaryFolder((folder) => {

@@ -57,6 +57,7 @@ describe(`the backup of a cluster that is upgraded from ${RELEASE.version} under
       await backUpAsLeader(name);
     }
     await writer.stop();
+    expect(await writer.faults()).to.deep.equal([]);
 
     // The promise says from which time on the backup can restore any moment.
     const leader = await nodes.leader(

@@ -16,7 +16,7 @@ export { Random } from "@raftkv/node/internal/random";
 export { seed, seeds } from "./seed.js";
 export { runSeedPool } from "./seed-pool.js";
 export type { SeedPoolOptions } from "./seed-pool.js";
-export { skipFor, skipWithout, skipWithoutChown } from "./skip.js";
+export { skipFor, skipIfAlwaysRoot, skipWithout, skipWithoutChown } from "./skip.js";
 export { clock, stepClock, stopClock, stoppedClock } from "./stopped-clock.js";
 export type { StoppedClock } from "./stopped-clock.js";
 export { standIn } from "./stand-in.js";

@@ -32,3 +32,14 @@ export function skipWithoutChown(test: Skippable, id: number): void {
   rmSync(folder, { recursive: true });
   skipFor(test, reason);
 }
+
+/** Skips a test or a suite if this process is root, which ignores file permissions, and cannot become the user `id`. */
+export function skipIfAlwaysRoot(test: Skippable, id: number): void {
+  if (process.getuid?.() !== 0) return;
+  try {
+    process.seteuid?.(id);
+  } catch (error) {
+    skipFor(test, `root cannot become another user: ${(error as Error).message}`);
+  }
+  process.seteuid?.(0);
+}

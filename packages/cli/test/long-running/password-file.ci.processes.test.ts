@@ -102,7 +102,7 @@ describe("a password file that is renewed while commands run", () => {
 
   it("does not wait with a password that has never worked", async () => {
     writeFileSync(file, "wrong\n");
-    const watch = new Command("kv watch key --timeout 50s", env());
+    const watch = new Command(`kv watch key ${PATIENTLY}`, env());
     expect(await watch.ended()).to.equal(5);
     expect(watch.said).to.match(/^error: .*\(LOGIN_FAILED\)\n$/);
   });

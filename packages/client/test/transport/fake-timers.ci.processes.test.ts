@@ -42,7 +42,7 @@ describe("a client in a program that fakes its timers", () => {
     for (const moment of ["before", "after"]) {
       it(`connects, serves, dials again, times out and closes: ${faker}, ${moment} the import`, async () => {
         const words = [PROGRAM, faker, moment, await awkwardNode(), String(PATIENCE_MS)];
-        const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: PATIENCE_MS });
+        const { stdout } = await promisify(execFile)(process.execPath, words);
         // The program prints the stages that it has passed.
         expect(stdout.trim()).to.equal("faked before connect, restored, faked after connect, closed");
       });

@@ -127,13 +127,13 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     expect(warningsAboutMounts(disk, tables([{ point: disk }]))).to.deep.equal([]);
   });
 
-  it("causes a warning if the marker cannot be created, unless fstab lists the disk", () => {
+  it("causes a warning if the marker cannot be created, unless fstab lists the disk", function () {
     chmodSync(folder, 0o555);
     try {
-      const [remark] = asNobody(() => markMounts(disk, tables([{ point: disk }])));
+      const [remark] = asNobody(this, () => markMounts(disk, tables([{ point: disk }])));
       expect(remark).to.contain(`${markerOf(disk)} cannot be created (EACCES)`);
       const listed = tables([{ point: disk }], `/dev/sdb ${escaped(disk)} ext4`);
-      expect(asNobody(() => markMounts(disk, listed))).to.deep.equal([]);
+      expect(asNobody(this, () => markMounts(disk, listed))).to.deep.equal([]);
     } finally {
       chmodSync(folder, 0o700);
     }

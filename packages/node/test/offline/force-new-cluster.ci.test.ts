@@ -20,12 +20,12 @@ import { scratchDirectory } from "../support/scratch-directory.js";
 describe("forceNewCluster", () => {
   const directory = scratchDirectory();
 
-  it("reports an unreadable directory as a permission problem, not as missing data", async () => {
+  it("reports an unreadable directory as a permission problem, not as missing data", async function () {
     const dataDir = temporaryDirectory();
     try {
       mkdirSync(join(dataDir, "wal"));
       chmodSync(dataDir, 0);
-      const forced = asNobody(() => forceNewCluster(dataDir, () => false));
+      const forced = asNobody(this, () => forceNewCluster(dataDir, () => false));
       const error = await forced.catch((thrown: unknown) => thrown);
       expect(error).to.have.property("code", "FOREIGN_DATA");
       expect((error as Error).message)

@@ -179,7 +179,7 @@ describe("node start --check", () => {
     expect(await failure(await raw({ dataDir: "/proc/raftkv" }))).to.match(/--data-dir .*\/proc fails with /);
   });
 
-  it("gives the same error for an unusable directory as a real start, which exits with 2", async () => {
+  it("gives the same error for an unusable directory as a real start, which exits with 2", async function () {
     writeFileSync(join(folder, "file"), "");
     const closed = join(folder, "closed");
     mkdirSync(closed, { mode: 0o500 });
@@ -195,25 +195,25 @@ describe("node start --check", () => {
       ["/proc/raftkv/n1", /making one in \/proc fails with /],
     ] as const) {
       const given = await raw({ dataDir });
-      const started = asNobody(() => startNode(parseNodeOptions(given, {})));
+      const started = asNobody(this, () => startNode(parseNodeOptions(given, {})));
       const error = await started.then(
         () => null,
         (thrown: unknown) => thrown as Error,
       );
       expect(error?.message).to.match(why);
       expect(exitCodeOf(error)).to.equal(2);
-      expect(await asNobody(() => failure(given))).to.equal(error?.message);
+      expect(await asNobody(this, () => failure(given))).to.equal(error?.message);
     }
   });
 
-  it("accepts an unreadable lost+found in the log's folder, as on a disk of its own", async () => {
+  it("accepts an unreadable lost+found in the log's folder, as on a disk of its own", async function () {
     const dataDir = join(folder, "n1");
     const wal = join(dataDir, "wal");
     mkdirSync(wal, { recursive: true });
     mkdirSync(join(wal, "lost+found"), { mode: 0 });
     for (const path of [folder, dataDir, wal]) chmodSync(path, 0o777);
     const given = await raw({ dataDir });
-    expect((await asNobody(() => checkStart(given, {}))).resumes).to.equal(false);
+    expect((await asNobody(this, () => checkStart(given, {}))).resumes).to.equal(false);
   });
 
   it("refuses data without node.json, and an empty directory without --init", async () => {

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { skipFor } from "@raftkv/kit";
+import { PATIENCE_MS, skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import { SETTINGS, environmentNameOf, formatHostPort, parseNodeOptions } from "@raftkv/node";
 import { parse } from "yaml";
@@ -123,7 +123,9 @@ describe("contrib/systemd", () => {
       const path = join(folder, "raftkv@.service");
       // systemd-analyze checks that the program exists.
       writeFileSync(path, text.replaceAll("/usr/local/bin/raftkv", process.execPath));
-      const { status, output } = spawnSync("systemd-analyze", ["verify", "--man=no", path]);
+      const { status, output } = spawnSync("systemd-analyze", ["verify", "--man=no", path], {
+        timeout: PATIENCE_MS,
+      });
       return { status, lines: String(output).match(/^.*raftkv@.*$/gm) ?? [] };
     };
     try {

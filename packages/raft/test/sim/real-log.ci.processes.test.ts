@@ -25,7 +25,7 @@ describe("the simulator over the real log", () => {
       return true;
     };
     const seeds = { from: 1, to: 16 };
-    await runSeeds({ core: REAL_CORE, wal: REAL_WAL, overrides: SHORT, seeds, jobs: 2, onOutcome });
+    await runSeeds({ core: REAL_CORE, wal: REAL_WAL, overrides: SHORT, seeds, jobs: 1, onOutcome });
     const failures = summary.failures.map(
       ({ seed, failure }) => `${failure?.message}; again: ${replayLine(seed, SHORT)}`,
     );

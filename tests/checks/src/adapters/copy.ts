@@ -1,4 +1,5 @@
 // One copy of a service that uses the adapters. Arguments: the cluster's endpoints, and its clock's offset in ms.
+import { PATIENCE_MS } from "@raftkv/kit";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -30,7 +31,7 @@ globalThis.Date = new Proxy(RealDate, {
   get: (target, name) => (name === "now" ? now : Reflect.get(target, name)),
 });
 
-const client = await connect({ endpoints: endpoints.split(","), timeoutMs: 30_000 });
+const client = await connect({ endpoints: endpoints.split(","), timeoutMs: PATIENCE_MS });
 
 const runCoordinator = cronCoordinator(client, { prefix: "cron/" });
 const task = { name: "every-second", distributed: true, runCoordinator, suppressMissedWarning: true };

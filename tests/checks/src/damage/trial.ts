@@ -2,7 +2,7 @@ import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { Random, until } from "@raftkv/kit";
+import { PATIENCE_MS, Random, until } from "@raftkv/kit";
 import { exitCodeOf, parseNodeOptions, startNode } from "@raftkv/node";
 import type { NodeOptions, RunningNode } from "@raftkv/node";
 import { inspectLog } from "raft-ts";
@@ -11,8 +11,7 @@ import type { WrongAnswer } from "./history.js";
 import { flipBit } from "@raftkv/kit/harness/structures";
 import type { Structure } from "@raftkv/kit/harness/structures";
 
-const LIMIT_MS = 20_000;
-const LOOK = { limitMs: LIMIT_MS, everyMs: 3 };
+const LOOK = { everyMs: 3 };
 const DAMAGED_EXIT = 76;
 const SETTINGS = {
   logLevel: "silent",
@@ -66,7 +65,7 @@ export class Trials {
     if (existsSync(this.#prepared)) return;
     const { dataDir } = this.#options;
     const node = await startNode(this.#options);
-    const client = await connect({ endpoints: [node.endpoint], timeoutMs: LIMIT_MS });
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     const lease = await client.lease({ ttlSeconds: 3_600 });
     const step = TRANSACTIONS / 4;
     for (let from = 0; from < TRANSACTIONS; from += step) {
@@ -123,7 +122,7 @@ export class Trials {
       await Promise.race([node.ended, untilServing(node)]);
       phase = "76 at a read";
       await plan.onServing?.();
-      client = await connect({ endpoints: [node.endpoint], timeoutMs: LIMIT_MS });
+      client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
       await Promise.race([node.ended, this.#history.read(client, (answer) => wrong.push(answer))]);
       if (plan.writes) await Promise.race([node.ended, this.#history.overwrite(client)]);
       return { kind: "no harm", detail: "" };

@@ -1,6 +1,6 @@
 import { inspect } from "node:util";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
-import { Random, until } from "@raftkv/kit";
+import { PATIENCE_MS, Random, until } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import { EAGER_UPKEEP, patchedEnv } from "@raftkv/kit/harness/patches";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
@@ -10,7 +10,6 @@ import type { Structure } from "@raftkv/kit/harness/structures";
 
 const CLIENTS = 64;
 const PAUSE_MS = 50;
-const LIMIT_MS = 60_000;
 const ENV = { ...LIGHT_NODES, RAFTKV_CHECKPOINT_ENTRIES: "2000", RAFTKV_LOG_KEEP_ENTRIES: "500" };
 
 interface Round {
@@ -71,7 +70,7 @@ export async function damageUnderLoad(seed: number, log: (line: string) => void)
 /** Flips bits until the node detects damage and heals itself. Returns the number of flips. */
 async function damage(nodes: NodeProcesses, name: string, round: Round, random: Random): Promise<number> {
   const http = (path: string): Promise<string> =>
-    fetch(`http://${nodes.endpoint(name)}${path}`, { signal: AbortSignal.timeout(LIMIT_MS) })
+    fetch(`http://${nodes.endpoint(name)}${path}`, { signal: AbortSignal.timeout(PATIENCE_MS) })
       .then((response) => response.text())
       .catch(() => "");
   const healed = async (): Promise<number> =>
@@ -91,7 +90,7 @@ async function damage(nodes: NodeProcesses, name: string, round: Round, random: 
     if (!round.isRunning) nodes.spawn(name);
     // A snapshot reads the whole store.
     else await http("/v1/snapshot?consistency=serializable");
-    await until(`${name} serves`, serves, { limitMs: LIMIT_MS, everyMs: 50 });
+    await until(`${name} serves`, serves, { everyMs: 50 });
     if ((await healed()) > before) return flips;
   }
   throw new Error(`${name} has noticed no damage in ${round.structure}`);

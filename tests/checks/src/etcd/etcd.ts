@@ -1,3 +1,4 @@
+import { PATIENCE_MS } from "@raftkv/kit";
 import { EtcdProcesses } from "@raftkv/kit/harness/etcd-processes";
 import type { Request } from "./requests.js";
 
@@ -65,7 +66,7 @@ export class Etcd {
   }
 
   #post(path: string, body: object): Promise<Response> {
-    const signal = AbortSignal.timeout(10_000);
+    const signal = AbortSignal.timeout(PATIENCE_MS);
     return fetch(`${this.#url}/v3/${path}`, { method: "POST", body: JSON.stringify(body), signal });
   }
 }

@@ -1,9 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { Cluster, GrpcClient } from "@raftkv/etcd";
+import { PATIENCE_MS } from "@raftkv/kit";
 import type { Step } from "./etcdctl-script.js";
-
-const COMMAND_MS_MAX = 30_000;
 
 export interface Outcome {
   /** Null if the command had to be interrupted. */
@@ -70,7 +69,7 @@ export class EtcdctlSession {
 
   async #execute(args: readonly string[], input: string, lines: number | null): Promise<Outcome> {
     const env = { PATH: process.env["PATH"], ETCDCTL_API: "3" };
-    const child = spawn(this.#program, args, { env, timeout: COMMAND_MS_MAX, killSignal: "SIGKILL" });
+    const child = spawn(this.#program, args, { env, timeout: PATIENCE_MS, killSignal: "SIGKILL" });
     let [stdout, stderr] = ["", ""];
     let wasEnded = false;
     child.stdout.setEncoding("utf8").on("data", (text: string) => {

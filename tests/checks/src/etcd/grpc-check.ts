@@ -1,14 +1,13 @@
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { GrpcClient, Lease, StatusError, Watch } from "@raftkv/etcd";
 import type { Event, Id, Init, WatchCreateRequest } from "@raftkv/etcd";
-import { Random } from "@raftkv/kit";
+import { PATIENCE_MS, Random } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses, versionOf } from "@raftkv/kit/harness/etcd-processes";
 import { GrpcRequests } from "./grpc-requests.js";
 import type { GrpcRequest } from "./grpc-requests.js";
 
 const SHOWN_MAX = 15;
-const CALL_MS_MAX = 30_000;
 /** Fields that legitimately differ between two clusters. */
 const OWN = new Set(["cluster_id", "member_id", "raft_term"]);
 /** A lease's keys are unordered, and leases are listed by expiry time, so both are sorted first. */
@@ -79,7 +78,7 @@ interface Answer {
 }
 
 async function answer(client: GrpcClient, { body, method }: GrpcRequest): Promise<Answer> {
-  const options = { signal: AbortSignal.timeout(CALL_MS_MAX) };
+  const options = { signal: AbortSignal.timeout(PATIENCE_MS) };
   try {
     if (method === "watch") return await watch(client, body);
     if (method === "keepAlive") return await keepAlive(client, body.ID);
@@ -95,7 +94,7 @@ async function answer(client: GrpcClient, { body, method }: GrpcRequest): Promis
 }
 
 async function keepAlive(client: GrpcClient, ID: Id): Promise<Answer> {
-  const stream = client.open(Lease.LeaseKeepAlive, { signal: AbortSignal.timeout(CALL_MS_MAX) });
+  const stream = client.open(Lease.LeaseKeepAlive, { signal: AbortSignal.timeout(PATIENCE_MS) });
   stream.send({ ID });
   stream.end();
   return { first: await stream.next(), second: await stream.next() };
@@ -103,7 +102,7 @@ async function keepAlive(client: GrpcClient, ID: Id): Promise<Answer> {
 
 /** Reads until a progress notification or cancellation. Events are merged, since servers may batch them freely. */
 async function watch(client: GrpcClient, create_request: Init<WatchCreateRequest>): Promise<Answer> {
-  const stream = client.open(Watch.Watch, { signal: AbortSignal.timeout(CALL_MS_MAX) });
+  const stream = client.open(Watch.Watch, { signal: AbortSignal.timeout(PATIENCE_MS) });
   stream.send({ create_request });
   // etcd ignores a progress request while a watch is catching up, so the request is repeated.
   const asking = setInterval(() => stream.send({ progress_request: {} }), 20);

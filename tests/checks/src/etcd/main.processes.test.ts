@@ -8,7 +8,10 @@ describe("etcd and raftkv beside each other", () => {
   it("both answer random requests alike @ci", function () {
     const check = fileURLToPath(new URL("main.js", import.meta.url));
     const args = [check, "--operations", "200", "--seed", String(seed()), "--grpc-seed", "3"];
-    const { error, status, stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
+    const { error, status, stderr, stdout } = spawnSync(process.execPath, args, {
+      encoding: "utf8",
+      timeout: this.timeout(),
+    });
     if (status === 77) {
       process.stderr.write(stdout);
       this.skip();

@@ -1,5 +1,6 @@
 import { RaftKvError, compare, connect, del, get, put, txn } from "@raftkv/client";
 import type { Client, KeyValue, Operation, OperationResult, Range, Txn, WatchEvent } from "@raftkv/client";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { Answer } from "./etcd.js";
@@ -10,7 +11,6 @@ type Key = Uint8Array<ArrayBuffer>;
 
 /** Marks a field that raftkv does not report, and that is therefore not compared. */
 const NOT_TOLD = null;
-const WATCH_LIMIT_MS = 10_000;
 
 const RELATIONS = {
   EQUAL: "equals",
@@ -101,7 +101,7 @@ export class Raftkv {
         const watch = client.watch({ prefix: bytes("") }, { fromRevision, previous });
         const events: object[] = [];
         // With this timeout, a missing event is reported as a difference instead of hanging the check.
-        const limit = setTimeout(() => watch.close(), WATCH_LIMIT_MS);
+        const limit = setTimeout(() => watch.close(), PATIENCE_MS);
         try {
           for await (const changes of watch.transactions()) {
             events.push(...changes.map(toEvent));
@@ -150,7 +150,7 @@ export class Raftkv {
 }
 
 async function connectTo({ endpoints }: NodeProcesses, namespace: Uint8Array | null): Promise<Client> {
-  const client = await connect({ endpoints, timeoutMs: 60_000 });
+  const client = await connect({ endpoints, timeoutMs: PATIENCE_MS });
   return namespace === null ? client : client.namespace(namespace);
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { metricOf } from "@raftkv/kit";
+import { PATIENCE_MS, metricOf } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { untilAtRest } from "@raftkv/kit/harness/at-rest";
@@ -60,7 +60,7 @@ export async function checkGroupCommit(options: GroupCommitOptions): Promise<Gro
     const leader = await cluster.leader();
     const endpoints = [cluster.endpoint(leader.name)];
     const clients = await Promise.all(
-      Array.from({ length: CONNECTIONS }, () => connect({ endpoints, timeoutMs: 60_000 })),
+      Array.from({ length: CONNECTIONS }, () => connect({ endpoints, timeoutMs: PATIENCE_MS })),
     );
     await Promise.all(clients.map((client) => client.put("before", "the connection stands")));
     await untilAtRest(cluster);
@@ -97,8 +97,7 @@ async function measure(
   await Promise.all(
     Array.from({ length: proposers }, async (_, proposer) => {
       const client = clients[proposer % clients.length] as Client;
-      for (let i = 0; i < puts; i += 1)
-        await client.put(`k${(proposer * puts + i) % KEYS}`, VALUE, { timeoutMs: 30_000 });
+      for (let i = 0; i < puts; i += 1) await client.put(`k${(proposer * puts + i) % KEYS}`, VALUE);
     }),
   );
   const seconds = (performance.now() - startMs) / 1_000;

@@ -1,3 +1,4 @@
+import { PATIENCE_MS } from "@raftkv/kit";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 
@@ -32,7 +33,7 @@ export class GoodClient {
   }
 
   static async connect(endpoints: readonly string[]): Promise<GoodClient> {
-    const client = await connect({ endpoints: [...endpoints], timeoutMs: 30_000 });
+    const client = await connect({ endpoints: [...endpoints], timeoutMs: PATIENCE_MS });
     await client.put("good/0", VALUE);
     return new GoodClient(client);
   }

@@ -44,7 +44,7 @@ async function grow(scene: Scene, name: string): Promise<void> {
       const members = await operator.members.list();
       return members.find((member) => member.name === name)?.role === "voter" ? true : null;
     },
-    { limitMs: 60_000, everyMs: 100 },
+    { everyMs: 100 },
   );
   step(`${name} votes, ${startsFirst ? "started" : "added"} first`);
 }

@@ -2,7 +2,7 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Operation } from "@raftkv/checker";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { Random } from "@raftkv/kit";
+import { PATIENCE_MS, Random } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { Load } from "@raftkv/jepsen-lite/run/load";
@@ -64,7 +64,7 @@ export async function show(
     await nodes.start();
     const { endpoints } = nodes;
     load = new Load(() => endpoints, performance.now(), CLIENT_TIMEOUT_MS);
-    operator = await connect({ endpoints, timeoutMs: 60_000 });
+    operator = await connect({ endpoints, timeoutMs: PATIENCE_MS });
     const stage: Stage = { load, random: random.fork(), pauseMs };
     for (const workload of workloads) await workload.start({ ...stage, random: random.fork() });
     await play(sceneOf({ nodes, operator, random: random.fork() }, load, tell));

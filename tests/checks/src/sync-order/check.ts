@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { connect } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { PATIENCE_MS, until } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { untilAtRest } from "@raftkv/kit/harness/at-rest";
 import { isLog, isWrite, syncsWritesToLog } from "./log-file.js";
@@ -79,7 +79,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
       endpoints: [cluster.endpoint(leader.name)],
       // Avoid pings, because a pong would be mistaken for the reply to the put.
       silenceTimeoutMs: 60_000,
-      timeoutMs: 60_000,
+      timeoutMs: PATIENCE_MS,
     });
     await client.put("before", "the connection stands, and everything was used once");
     await untilAtRest(cluster);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { PATIENCE_MS } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { ROOT, codeOf } from "../users/accounts.js";
 import type { Damage, Order } from "./culprit.js";
@@ -150,7 +151,7 @@ export async function runAccidents(scale: Scale, log: (line: string) => void): P
     culprit.send(message);
     return (await Promise.race([once(culprit, "message"), died]))[0];
   };
-  const root = await connect({ ...as("root"), timeoutMs: 60_000 });
+  const root = await connect({ ...as("root"), timeoutMs: PATIENCE_MS });
   const faults: string[] = [];
   let quiet: Record<string, number> | null = null;
   let quietPausing: number[] = [];

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { UsageError, log, option, runProgram } from "@raftkv/kit";
+import { UsageError, log, option, runProgram, skipped } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { ROOT } from "@raftkv/compatibility/build";
 import { whyNoReleasedBuild } from "@raftkv/compatibility/from-history";
@@ -32,21 +32,19 @@ async function measure(part: string, settings: Settings): Promise<void> {
 const PARTS: Readonly<Record<string, (settings: Settings) => Promise<void>>> = {
   revoke: () => checkRevoke(log),
   secrets: () => checkSecrets(log),
-  async upgrade() {
-    const obstacle = whyNoReleasedBuild(RELEASES[0]);
-    if (obstacle === null) await checkUpgrade(log);
-    else log(`skipped: ${obstacle}`);
-  },
+  upgrade: () => checkUpgrade(log),
   strangers: (settings) => measure("strangers", settings),
   failover: (settings) => measure("failover", settings),
   speed: (settings) => measure("speed", settings),
 };
 
-async function check(settings: Settings, names: readonly string[]): Promise<boolean> {
+async function check(settings: Settings, names: readonly string[]): Promise<boolean | number> {
   const unknown = names.find((name) => !Object.hasOwn(PARTS, name));
   if (unknown !== undefined) throw new UsageError(`there is no part "${unknown}"`);
+  const chosen = names.length === 0 ? Object.keys(PARTS) : names;
+  const obstacle = chosen.includes("upgrade") ? whyNoReleasedBuild(RELEASES[0]) : null;
   let passed = true;
-  for (const name of names.length === 0 ? Object.keys(PARTS) : names) {
+  for (const name of chosen.filter((one) => one !== "upgrade" || obstacle === null)) {
     try {
       await PARTS[name]?.(settings);
       log(`${name}: ok`);
@@ -55,7 +53,7 @@ async function check(settings: Settings, names: readonly string[]): Promise<bool
       passed = false;
     }
   }
-  return passed;
+  return passed && (obstacle === null || skipped(`the part upgrade: ${obstacle}`));
 }
 
 process.exitCode = await runProgram({

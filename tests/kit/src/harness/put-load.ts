@@ -63,7 +63,7 @@ export class PutLoad {
     this.#options = { value: String, keys: Infinity, mayFail: false, put, ...options };
   }
 
-  /** Follows the keys with a watch until the first client is closed, so that `faults` judges its events too. */
+  /** Follows the keys with a watch until the first client is closed, so that `faults` judges its events too. No put may be uncertain. */
   watch(): this {
     const { events } = (this.#watched = { events: [] as string[], afterRevision: 0 });
     const follow = async (): Promise<void> => {

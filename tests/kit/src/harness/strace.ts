@@ -21,7 +21,7 @@ export interface SystemCall {
 /** Each script traces a process that then ends. The second is no child of strace, and waits until it is traced. */
 const TRIALS = {
   start: "strace -o /dev/null true",
-  attach: `sh -c 'until grep -q "^TracerPid:.[1-9]" /proc/$$/status; do :; done' 2>/dev/null &
+  attach: `sh -c 'while grep -q "^TracerPid:.0" /proc/$$/status; do :; done' 2>/dev/null &
     strace -o /dev/null -p $! || { kill $!; exit 1; }`,
 };
 
