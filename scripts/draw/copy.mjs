@@ -20,8 +20,8 @@ export function makeCopy(root, top, sites) {
   const probed = {};
   for (const file of new Set(sites.map((site) => site.file))) {
     const firstId = sites.findIndex((site) => site.file === file);
-    const source = probe(file, readFileSync(join(top, file), "utf8"), firstId);
-    probed[file] = { firstId, count: source.sites.length, code: source.code };
+    const source = probe(file, readFileSync(join(top, file), "utf8"), (at) => firstId + at);
+    probed[file] = { firstId, changes: source.sites.map(({ change }) => change), code: source.code };
     const compiled = file.replace("/src/", "/dist/").replace(/\.ts$/, ".js");
     change(compiled, (code) => `import ${importOf("probe.mjs")};${reprobe(compiled, code, probed[file])}`);
   }

@@ -5,17 +5,20 @@ import { join } from "node:path";
 import { Random, UsageError, atExit, log, option, runProgram } from "../../tests/kit/dist/index.js";
 import { filesOf } from "../suite/files.mjs";
 import { makeCopy } from "./copy.mjs";
-import { sitesOf } from "./sites.mjs";
+import { sitesOf, sitesSince } from "./sites.mjs";
 import { keyOf, survey } from "./survey.mjs";
 import { tryMutant, turnsOf } from "./trial.mjs";
 
 /** These tests run none of the mutated code, or need a real checkout. */
-const UNRELATED = /^(?:scripts|bench|packages\/(?:checker|protocol|raft|store)|tests\/support)\//;
+const UNRELATED = /^(?:scripts|bench|packages\/checker|tests\/support)\//;
+/** Only `--since` draws from the code that these tests run. */
+const BELOW_THE_NODE = /^packages\/(?:protocol|raft|store)\//;
 const HARMLESS = JSON.parse(readFileSync(new URL("harmless.json", import.meta.url), "utf8"));
 
 const OPTIONS = {
   draw: option.integer("the number of mutants to draw", 150),
   seed: option.seed(),
+  since: option.text("draw from the lines that have changed since this commit", null),
   at: option.list("instead, try the mutants at these places, such as node.ts:12 or fsm/src/", []),
   seconds: option.integer("a mutant survives once it has passed tests that usually take this long", 60),
   survey: option.text(
@@ -42,7 +45,7 @@ function report(chosen, verdicts) {
   for (const [site, { killer, untried }] of verdicts)
     if (killer === null) log(`survives: ${nameOf(site)}${untried > 0 ? ` [${untried} tests untried]` : ""}`);
   const isCaught = (site) => (verdicts.get(site)?.killer ?? null) !== null;
-  for (const name of ["client", "fsm", "node", ""]) {
+  for (const name of [...new Set(chosen.map(({ file }) => file.split("/")[1]).sort()), ""]) {
     const own = chosen.filter(({ file }) => file.startsWith(`packages/${name}`));
     const [caught, harmless] = [own.filter(isCaught).length, own.filter(isHarmless).length];
     log(
@@ -54,16 +57,19 @@ function report(chosen, verdicts) {
 
 async function run(options) {
   const root = process.cwd();
-  const sites = sitesOf(root);
-  const chosen = choose(sites, options);
+  const sites = options.since === null ? sitesOf(root) : sitesSince(root, options.since);
+  const pool = sites.filter(({ isChanged = true }) => isChanged);
+  const chosen = choose(pool, options);
   log(
-    `${chosen.length} of ${sites.length} mutants${options.at.length === 0 ? `, --seed ${options.seed}` : ""}`,
+    `${chosen.length} of ${pool.length} mutants${options.at.length === 0 ? `, --seed ${options.seed}` : ""}`,
   );
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "raftkv-draw-")));
   atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   const copies = Array.from({ length: options.jobs }, (_, job) => join(folder, `${job}`));
   for (const top of copies) makeCopy(root, top, sites);
-  const files = filesOf(["quick", "ci"]).filter((file) => !UNRELATED.test(file));
+  const files = filesOf(["quick", "ci"]).filter(
+    (file) => !UNRELATED.test(file) && (options.since !== null || !BELOW_THE_NODE.test(file)),
+  );
   const path = options.survey ?? join(folder, "survey.json");
   const reach = await survey(files, { copies, keys: sites.map(keyOf), path, say });
   const waiting = chosen.filter((site) => !isHarmless(site));
@@ -86,8 +92,8 @@ async function run(options) {
 
 process.exitCode = await runProgram({
   name: "mutants",
-  about: `Draws small bugs from the files of client, fsm and node that cite a rule. Fails unless a test catches each,
-or scripts/draw/harmless.json says why it does no harm.`,
+  about: `Draws small bugs from the files of client, fsm and node that cite a rule, or from changed lines.
+Fails unless a test catches each, or scripts/draw/harmless.json says why it does no harm.`,
   options: OPTIONS,
   run,
 });

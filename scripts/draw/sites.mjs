@@ -1,4 +1,5 @@
 // Finds the places where a program can plant a small bug, and rewrites a module so that each bug can be switched on.
+import { execFileSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseAst } from "rolldown/parseAst";
@@ -32,15 +33,15 @@ function droppedValue(node, parent) {
   return alternate === null && !LEAVES.test(last?.type);
 }
 
-/** Returns the file's sites in order, and its text with a call of probe.mjs at each. They are numbered from `firstId`. */
-export function probe(file, code, firstId = 0) {
+/** Returns the file's sites in order, and its text with a call of probe.mjs at each. `idOf` numbers them. */
+export function probe(file, code, idOf = () => 0) {
   const [sites, edits, counts] = [[], [], new Map()];
   const edit = (from, text, to = from) => edits.push({ from, to, text });
   const add = ({ start, end }, owner, becomes) => {
     const text = `${owner}: ${code.slice(start, end).replaceAll(/\s+/g, " ")} → ${becomes}`;
     counts.set(text, (counts.get(text) ?? 0) + 1);
     const change = counts.get(text) === 1 ? text : `${text} (${counts.get(text)})`;
-    return firstId + sites.push({ file, line: code.slice(0, start).split("\n").length, change }) - 1;
+    return idOf(sites.push({ file, line: code.slice(0, start).split("\n").length, change }) - 1, change);
   };
   const visit = (node, parent, outer) => {
     if (node.type === "IfStatement" && isPatchedIn(node, code)) return;
@@ -78,11 +79,14 @@ export function probe(file, code, firstId = 0) {
   return { sites, code: text + code.slice(done) };
 }
 
-/** Probes another form of a source file. Sites are matched by their order, so their number must agree. */
-export function reprobe(file, text, { count, firstId }) {
-  const { code, sites } = probe(file, text, firstId);
-  if (sites.length !== count) throw new Error(`${file} has ${sites.length} sites instead of ${count}`);
-  return code;
+/** Probes another form of a source file. Sites are matched by their order, or by their text if a patch has added some. */
+export function reprobe(file, text, { changes, firstId }) {
+  const { code, sites } = probe(file, text, (at) => firstId + at);
+  if (sites.length === changes.length) return code;
+  if (!file.endsWith(".ts"))
+    throw new Error(`${file} has ${sites.length} sites instead of ${changes.length}`);
+  return probe(file, text, (_, change) => (changes.includes(change) ? firstId + changes.indexOf(change) : -1))
+    .code;
 }
 
 /** @returns {Site[]} all sites in the source files that cite a rule. A site's number is its index. */
@@ -97,4 +101,17 @@ export function sitesOf(root) {
       const code = readFileSync(join(root, file), "utf8");
       return code.search(CITED) === -1 ? [] : probe(file, code).sites;
     });
+}
+
+/** Returns the sites of the product's files that have changed since `commit`. Those on changed lines have `isChanged`. */
+export function sitesSince(root, commit) {
+  const paths = ["packages/*/src/*.ts", ":!packages/checker", ":!packages/console"];
+  const args = ["diff", "-U0", "-M", "--no-prefix", "--no-color", commit, "--", ...paths];
+  const diff = execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: Infinity });
+  return [...diff.matchAll(/^\+{3} (packages\/.+)\n((?:[-+@\\].*\n)+)/gm)].flatMap(([, file, hunks]) => {
+    const added = [...hunks.matchAll(/^@@ \S+ \+(\d+)(?:,(\d+))?/gm)];
+    const isChanged = (line) => added.some(([, from, count = 1]) => line >= from && line - from < count);
+    const { sites } = probe(file, readFileSync(join(root, file), "utf8"));
+    return sites.map((site) => ({ ...site, isChanged: isChanged(site.line) }));
+  });
 }
