@@ -1,37 +1,11 @@
-import { X509Certificate, webcrypto } from "node:crypto";
 import { expect } from "chai";
-import { certificateEndOf } from "../../dist/settings/certificate-end.js";
-
-await import("reflect-metadata");
-const { BasicConstraintsExtension, X509CertificateGenerator } = await import("@peculiar/x509");
-
-interface Issued {
-  readonly subject: string;
-  readonly keys: webcrypto.CryptoKeyPair;
-  readonly pem: string;
-}
-
-/** Issues a certificate that expires in `year`. It is self-signed unless `by` is given. */
-async function issue(name: string, year: number, by?: Issued, oldKeys?: Issued["keys"]): Promise<Issued> {
-  const algorithm = { name: "ECDSA", namedCurve: "P-256" };
-  const keys = oldKeys ?? (await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]));
-  const subject = `CN=${name}`;
-  const { rawData } = await X509CertificateGenerator.create({
-    subject,
-    issuer: by?.subject ?? subject,
-    notBefore: new Date(0),
-    notAfter: new Date(Date.UTC(year)),
-    publicKey: keys.publicKey,
-    signingKey: (by?.keys ?? keys).privateKey,
-    extensions: [new BasicConstraintsExtension(name !== "node")],
-  });
-  return { subject, keys, pem: new X509Certificate(Buffer.from(rawData)).toString() };
-}
+import { certificateEndOf, isTrusted } from "../../dist/settings/certificate-end.js";
+import { issue, pemOf } from "../support/issue.js";
+import type { Issued } from "../support/issue.js";
 
 /** Returns which certificate expires first and in which year, as in "own 2030" or "CN=root 2030". */
 function endOf(chain: readonly Issued[], trusted: readonly Issued[] | null): string {
-  const file = (list: readonly Issued[]): Buffer => Buffer.from(list.map(({ pem }) => pem).join(""));
-  const { atMs, issuer } = certificateEndOf(file(chain), trusted && file(trusted));
+  const { atMs, issuer } = certificateEndOf(pemOf(chain), trusted && pemOf(trusted));
   return `${issuer ?? "own"} ${new Date(atMs).getUTCFullYear()}`;
 }
 
@@ -64,5 +38,17 @@ describe("certificateEndOf", () => {
     expect(endOf([node], [await issue("clients", 2030)])).to.equal("CN=clients 2030");
     const bundle = [await issue("nodes", 2040), await issue("clients", 2030), await issue("long gone", 1970)];
     expect(endOf([node], bundle)).to.equal("CN=clients 2030");
+  });
+});
+
+describe("isTrusted", () => {
+  it("needs a chain of signatures up to a trusted root, and every link to be valid now", async () => {
+    const root = await issue("root", 2120);
+    for (const years of [2120, 2020, [2110, 2120]] as const) {
+      const middle = await issue("middle", years, root);
+      const chain = pemOf([await issue("node", 2120, middle), middle, root]);
+      const verdicts = [root, middle, await issue("root", 2120)].map((ca) => isTrusted(chain, pemOf([ca])));
+      expect(verdicts, String(years)).to.deep.equal([years === 2120, false, false]);
+    }
   });
 });

@@ -1,4 +1,4 @@
-import { X509Certificate } from "node:crypto";
+import { KeyObject, X509Certificate } from "node:crypto";
 import {
   appendFileSync,
   copyFileSync,
@@ -7,15 +7,18 @@ import {
   renameSync,
   rmSync,
   unlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { mock } from "node:test";
 import { parseNodeOptions } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { pemFile } from "@raftkv/kit";
 import { LiveCertificates } from "../../dist/net/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, CLIENT_TLS } from "../support/certificates.js";
+import { issue } from "../support/issue.js";
 import { loggerInto } from "../support/plain-parts.js";
 
 const CHECK_MS = 1_000;
@@ -32,7 +35,10 @@ describe("LiveCertificates", () => {
     logged.length = 0;
     nowMs = 0;
   });
-  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+  afterEach(() => {
+    mock.restoreAll();
+    rmSync(folder, { recursive: true, force: true });
+  });
 
   /** Replaces the certificate or key file with a fixture by an atomic rename, as renewal tools do. */
   function install(name: "cert" | "key" | "ca", from: string): void {
@@ -198,5 +204,30 @@ describe("LiveCertificates", () => {
       look(live, 4);
       expect(shownBy(live).includes(renewal)).to.equal(!isKept);
       expect(logged.filter((line) => line.includes("stays"))).to.have.length(Number(isKept));
+    });
+
+  for (const [when, old, from] of [
+    ["it becomes valid", "server", 2021],
+    ["the old one expires", "expired", 2022],
+  ] as const)
+    it(`takes a certificate that is not valid yet once ${when}, although no file changes then`, async () => {
+      let wallMs = EXPIRED_MS - 1;
+      mock.method(Date, "now", () => wallMs);
+      const live = openShared(old);
+      const ca = await issue("next", 2040);
+      const { keys, pem } = await issue("node", [from, 2050], ca);
+      appendFileSync(join(folder, "ca"), ca.pem);
+      writeFileSync(join(folder, "cert"), pem);
+      writeFileSync(
+        join(folder, "key"),
+        KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" }),
+      );
+      look(live, 3);
+      expect(shownBy(live)).to.include(old);
+      expect(live.expiresAtMs, "the new CA counts at once").to.be.at.most(Date.UTC(2040));
+      expect(logged.join()).to.include("stays").and.not.include("is renewed");
+      wallMs = EXPIRED_MS;
+      look(live, 1);
+      expect([shownBy(live), live.whyKept]).to.deep.equal(["CN=node", null]);
     });
 });
