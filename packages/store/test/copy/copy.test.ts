@@ -146,6 +146,21 @@ describe("A copy of the store's files (S22)", () => {
     expect(existsSync(marker)).to.equal(false);
   });
 
+  it("keeps that marker on a damaged store that may heal, because a kill may come before its damage note", async () => {
+    const { location, source } = await filled();
+    await source.close();
+    const path = join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? "");
+    const bytes = await readFile(path);
+    // No record is read from a filter, so only the check of the blocks finds this damage.
+    const filterEnd = levelTableBlocks(bytes, path).find(({ kind }) => kind === "filter")?.to ?? 0;
+    await writeFile(path, withFlippedBit(bytes, 8 * (filterEnd - 1)));
+    await writeFile(join(location, "unverified"), "");
+    const verdicts = [];
+    for (const mayHeal of [true, true, false, false])
+      verdicts.push(await verifyIfMarked(join(location, ".."), {}, { mayHeal }).catch(({ code }) => code));
+    expect(verdicts).to.deep.equal(["STORE_CORRUPT", "STORE_CORRUPT", "STORE_CORRUPT", undefined]);
+  });
+
   it("is refused if a bit flips on the way, in any file or header, or a chunk is left out", async () => {
     const { source } = await filled();
     const chunks = await chunksOf(await source.openCopy(durableNow));

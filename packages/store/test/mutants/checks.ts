@@ -128,4 +128,17 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "void verifyLevelFiles;",
     ]),
   ),
+  ...noticedBy(
+    "copy/copy",
+    mutant(
+      "S22",
+      "a kill after a failed verification leaves a damaged store unmarked",
+      "copy/verify-copy.ts",
+      [" && !mayHeal)", " && (mayHeal || !mayHeal))"],
+    ),
+    mutant("S22", "the blocks of a marked store are not verified", "copy/verify-copy.ts", [
+      "await verifyLevelFiles(location, (blocks) => options.onOpening?.(blocks));",
+      "void verifyLevelFiles;",
+    ]),
+  ),
 ];

@@ -71,6 +71,23 @@ describe("a store that 0.9.0 has marked as unverified (S22)", () => {
         await expectWhole(cluster);
       }));
 
+  it("still heals if its node is killed between the failed verification and the damage note (S12)", () =>
+    simulate({ settings: SETTINGS }, async (cluster, { name: leader }) => {
+      const [name = ""] = cluster.others(leader);
+      await expectEqual(cluster, await putMany(cluster, 100, 1_200));
+      await cluster.stop(name);
+      mark(cluster, name);
+      flipInRecord(cluster, name);
+      const [stopped, healed] = [whoSays(cluster, /stopped serving/), whoSays(cluster, /is whole again/)];
+      cluster.launch(name);
+      await until("it has found the damage", () => stopped.length > 0, { everyMs: 1 });
+      cluster.kill(name);
+      cluster.machine(name).disk.remove(`${GROUP}/damaged.json`);
+      cluster.launch(name);
+      await until("it is ready", async () => (await cluster.page(name, "/ready")).status === 200);
+      expect(healed).to.deep.equal([name]);
+    }));
+
   it("ends a damaged node that cannot heal only once (S12)", () =>
     simulate({ nodes: 1, settings: SETTINGS }, async (cluster, { name }) => {
       await putMany(cluster, 100, 1_200);
@@ -92,6 +109,17 @@ describe("the removal of a member (S12)", () => {
       for (const name of [silent, other]) cluster.cut(name, leader, "snapshot");
       await client.members.remove(leader);
       expect((await client.members.list()).map(({ name }) => name)).to.have.members([other, silent]);
+    }));
+
+  it("asks a late member no second time if another has an intact store", () =>
+    simulate({ settings }, async (cluster, { name: leader }) => {
+      const client = await cluster.connect();
+      await cluster.settled();
+      const [silent = "", other = ""] = cluster.others(leader);
+      cluster.cut(silent, leader, "snapshot");
+      const startMs = cluster.world.nowMs;
+      await client.members.remove(other);
+      expect(cluster.world.nowMs - startMs).to.be.below(2_000);
     }));
 
   it("keeps the only intact store through a damaged leader's files, records and healing (S22)", () =>
