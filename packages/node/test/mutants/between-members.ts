@@ -146,4 +146,24 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     " || Object.values(fields).some(looksLikeChecksum)",
     "",
   ]),
+  mutantsIn("net/tls/live-certificates.ts", "settings/certificates")(
+    "C9",
+    "a certificate that was refused is looked at again only if a file changes",
+    [" || this.whyKept !== null))", "))"],
+  ),
+  mutantsIn("settings/certificate-end.ts", "settings/certificates")(
+    "C9",
+    "a certificate that is not valid yet replaces a valid one",
+    ["Date.now() < Date.parse(validFrom) || ", "validFrom === '' || "],
+  ),
+  mutantsIn("group/healing/open-replica.ts", "group/snapshot/copies")(
+    "S22",
+    "a member that can heal gives up the marker of a damaged store",
+    ["storeOptions, { mayHeal })", "storeOptions, { mayHeal: false })"],
+  ),
+  mutantsIn("group/group-parts.ts", "group/healing/short-disk")(
+    "S12",
+    "a healed member with room to spare waits for the deletion of its old store",
+    ["replica.hasSpareSpace = () => space.hasSpare;", "void space;"],
+  ),
 ];

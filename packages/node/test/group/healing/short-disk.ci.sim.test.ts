@@ -1,7 +1,7 @@
 import { until } from "@raftkv/kit";
-import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
-import type { File } from "@raftkv/kit/sim";
+import { DATA_DIR, File, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { storeOf } from "../../support/store-damage.js";
 
 const KIB = 1024;
 const VALUE = "v".repeat(16 * KIB);
@@ -44,5 +44,24 @@ describe("a member that heals on a short disk (W12, S12)", () => {
         limitMs: 60_000,
       });
       expect(await cluster.status(member)).to.include({ healing: null, keys: 1 });
+    }));
+});
+
+describe("a member that heals on a disk with room to spare (S12)", () => {
+  it("serves before its old store is deleted", () =>
+    simulate({ settings: { checkpointEntries: 1 } }, async (cluster, { name }) => {
+      const [member = ""] = cluster.others(name);
+      const { disk } = cluster.machine(member);
+      await cluster.settled();
+      await cluster.stop(member);
+      const old = storeOf(cluster, member);
+      // The deletion pauses after each file.
+      for (let at = 0; at < 500; at++) disk.link(new File(), `${old}/file-${at}`);
+      (disk.get(`${DATA_DIR}/groups/1/checkpoint`) as File).flip(100, 0);
+      cluster.launch(member);
+      await until("it is ready", async () => (await cluster.page(member, "/ready")).status === 200);
+      const hasOld = () => disk.paths(DATA_DIR).some((path) => path.startsWith(`${old}/`));
+      expect(hasOld()).to.equal(true);
+      await until("the old store is gone", () => !hasOld());
     }));
 });
