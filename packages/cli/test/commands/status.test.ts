@@ -119,6 +119,23 @@ describe("raftkv status", () => {
     ]);
   });
 
+  it("makes health fail if one of the nodes finds that the backup has diverged (B3)", async () => {
+    const endpoints = [];
+    for (const [name, failure] of [
+      ["n1", { code: "BACKUP_DIVERGED", message: "it differs" }],
+      ["n2", null],
+    ] as const) {
+      const backup = { location: "/backup", lagMs: 0, revision: null, timeMs: null, failure };
+      const node = await start((_, response) =>
+        answerJson(response, 200, statusOf({ name, serverId: name, backup })),
+      );
+      endpoints.push(node.endpoint);
+    }
+    const { code, err } = await raftkv(["health", "--endpoints", endpoints.join(), PATIENTLY]);
+    expect(code, err).to.equal(1);
+    expect(err).to.contain("the backup holds writes that the cluster lacks");
+  });
+
   it("draws a table on a terminal", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf()));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint], { isTTY: true });

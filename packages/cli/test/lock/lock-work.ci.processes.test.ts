@@ -426,6 +426,14 @@ describe("raftkv lock and what its command starts", () => {
       expect(isRunning(bystander)).to.equal(true);
     });
 
+    it("Ctrl-C also reaches work in another process group, such as `timeout` makes", async () => {
+      const run = atTerminal(`timeout 300 ${WORK}; true`);
+      const work = await run.pid("work");
+      run.child.stdin?.write("\u0003");
+      await run.printed(/ended with 130\./);
+      expect(isRunning(work)).to.equal(false);
+    });
+
     it("Ctrl-C reaches the command once, and so does kill -INT", async () => {
       const counter = `let heard = 0;
         process.on("SIGINT", () => console.log("heard " + ++heard));

@@ -62,6 +62,17 @@ describe("the commands that run a program", () => {
         expect(heard(run)).to.deep.equal(["got SIGTERM", "drained"]);
       });
 
+    it("has its guard signal only the main process too, once it is killed", async () => {
+      const stop = "kill -KILL $!; wait $!; echo ended=$?; exit";
+      const run = register(`trap '${stop}' TERM; sleep 3600 & echo worker=$!; wait`, "--grace", "1h");
+      const worker = await run.pid("worker");
+      await until("the worker runs", () => processRow(worker)?.name === "sleep");
+      await until("it is listed", isListed);
+      run.child.kill("SIGKILL");
+      await run.printed(/ended=\d+/);
+      expect(run.output, "the worker has died of its shell's SIGKILL").to.include("ended=137");
+    });
+
     for (const shell of ["sh", "bash"]) {
       const tier = shell === "sh" ? "" : " @long";
       // Docker and systemd give a service the same input as a shell gives a background command.

@@ -3,6 +3,8 @@ import type { KeyChange, Permission } from "@raftkv/protocol";
 import { expect } from "chai";
 import { formatOf } from "../../dist/command/command-kinds.js";
 import {
+  CALENDAR_FORMAT,
+  LEASE_BASE_FORMAT,
   LOG_FORMAT_BASE,
   PERMISSIONS_FORMAT,
   REVERT_FORMAT,
@@ -24,6 +26,13 @@ describe("formatOf", () => {
   it("needs the format of streams for a large delete", () => {
     expect(formatOf(delRange("a", "z"))).to.equal(LOG_FORMAT_BASE);
     expect(formatOf({ ...delRange("a", "z"), isLarge: true })).to.equal(STREAMS_FORMAT);
+  });
+
+  it("needs for a change of settings only the format of what it sets", () => {
+    const formats = [{}, { streamsMax: 1 }, { historyKeepMs: 1 }, { leaseBase: 1 }].map((settings) =>
+      formatOf({ kind: "settingsChange", settings }),
+    );
+    expect(formats).to.deep.equal([LOG_FORMAT_BASE, STREAMS_FORMAT, CALENDAR_FORMAT, LEASE_BASE_FORMAT]);
   });
 
   it("needs the format of permissions only to grant the access append", () => {

@@ -285,6 +285,17 @@ describe("a shared cluster", () => {
       expect(outcome(await step(100, job(101, 0), page(1, 4_000)))).to.equal("txn");
     });
 
+    it("lets even an overdraft pay for the key of a last step", async () => {
+      await begin(LOG_FORMAT);
+      await step(100, job(101, 5_000));
+      expect(outcome(await step(101, page(1, 4_000)))).to.equal("txn");
+    });
+
+    it("says that a step never fits if its successors alone exceed twice the quota", async () => {
+      await begin(LOG_FORMAT);
+      expect(await step(100, job(101, 5_000), job(102, 0))).to.nested.include({ "facts.neverFits": 1 });
+    });
+
     it("stops a loop whose jobs grow and multiply by turns", async () => {
       await begin(LOG_FORMAT);
       let rounds = 0;

@@ -135,6 +135,7 @@ describe("DiskSpace (W12)", () => {
     const { lines, space } = await setUp({ statfs: () => Promise.reject(new Error("not supported")) });
     await passPeriods(1);
     expect(lines).to.deep.equal(["cannot check the free space in /data: not supported"]);
-    expect(space).to.include({ admits: true, headroomBytes: Infinity });
+    space.keepForReplay(1);
+    expect(space).to.include({ admits: true, headroomBytes: Infinity, entryBytesMax: Infinity });
   });
 });

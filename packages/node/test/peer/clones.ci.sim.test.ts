@@ -75,6 +75,8 @@ describe("a clone of a member (R41)", () => {
   it("does not stop a member that n3 refuses for a moment, because it has lost its power", () =>
     simulate({}, async (cluster) => {
       await outrun(cluster);
+      // A leader's heartbeats would tell n3 at once that its old connection to n1 is dead.
+      await (await cluster.connect()).members.transferLeadership({ to: "n2" });
       cluster.launch("copy-n3");
       for (let round = 0; round < 10; round += 1) {
         await pause(DIALLED_MS);

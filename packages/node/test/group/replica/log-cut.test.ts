@@ -45,8 +45,8 @@ interface Case {
   readonly watermarks?: Readonly<Record<string, number>>;
   readonly absent?: string;
   readonly ownTail?: { bytes?: number; entries?: number };
-  /** An earlier checkpoint, this long ago, found a member receiving a snapshot. */
-  readonly earlier?: { agoMs: number; receiver?: string };
+  /** An earlier checkpoint, this long ago, found a member receiving a snapshot, or another watermark. */
+  readonly earlier?: { agoMs: number; receiver?: string; watermark?: number };
   readonly surplusBytes?: number;
   /** Receives the warnings. */
   readonly warned?: string[];
@@ -72,7 +72,7 @@ async function compactedTo(given: Case) {
     base: baseAt(2),
     progress,
   });
-  let receiver = given.earlier?.receiver;
+  let { earlier } = given;
   const logBases: unknown[] = [];
   const reportedIndexes: number[] = [];
   const compaction = new LogCompaction({
@@ -96,8 +96,8 @@ async function compactedTo(given: Case) {
     isFull: () => given.isFull === true,
     surplusBytes: () => given.surplusBytes ?? 100,
     ownTail: { bytes: Infinity, entries: Infinity, ...given.ownTail },
-    isReceiving: (id) => id === receiver,
-    watermarkOf: (id) => given.watermarks?.[id] ?? 0,
+    isReceiving: (id) => id === earlier?.receiver,
+    watermarkOf: (id) => earlier?.watermark ?? given.watermarks?.[id] ?? 0,
     reaches: (id) => id !== given.absent,
     isStranded: (id: string) => id === given.stranded,
     logger: loggerInto({ warn: warned }),
@@ -113,7 +113,7 @@ async function compactedTo(given: Case) {
     const clock = stopClock();
     await compaction.after(logIndex(0));
     clock.nowMs += given.earlier.agoMs;
-    receiver = undefined;
+    earlier = undefined;
   }
   await compaction.after(logIndex(checkpoint));
   expect(reportedIndexes).to.have.length(1);
@@ -145,6 +145,11 @@ describe("LogCompaction on a follower (R35)", () => {
 
   it("gives up a member that has been absent for long", async () => {
     expect(await compactedTo({ watermarks, absent: "b", earlier: { agoMs: 3_600_000 } })).to.equal(95);
+  });
+
+  it("counts an absence anew if the member has been back between two checkpoints", async () => {
+    const earlier = { agoMs: 3_600_000, watermark: 50 };
+    expect(await compactedTo({ watermarks, absent: "b", earlier })).to.equal(92);
   });
 
   it("keeps more for a member that catches up from a snapshot, even while it restarts", async () => {
