@@ -73,7 +73,8 @@ describe("The simulator of whole nodes", function () {
   });
 
   it("finds that deleting and compacting frees full disks of unequal size (W12, W14, W15) @ci", async () => {
-    const seeds = ["--from", from, "--seeds", byTier(1, 4), "--jobs", 1];
+    // CI's only seed runs without other faults, because they can keep the disks from filling.
+    const seeds = ["--from", from, "--seeds", ...byTier([1, "--faults", "none"], [4]), "--jobs", 1];
     const { code, output } = await run("main.js", "--whole", "--workloads", "space", ...seeds);
     expect(code, output).to.equal(0);
   });
