@@ -9,6 +9,7 @@ import {
   closeWithTest,
   codeOf,
   skipFor,
+  skipWithout,
   temporaryDirectory,
   until,
 } from "@raftkv/kit";
@@ -138,10 +139,7 @@ describe(`a cluster that is upgraded from ${RELEASE.version} under load, and the
   });
 
   it("is backed up by etcdctl, in a file that the release reads (S17)", async function () {
-    if (spawnSync("etcdctl", ["version"]).error !== undefined) {
-      process.stderr.write("skipped: etcdctl is not installed\n");
-      this.skip();
-    }
+    skipWithout(this, "etcdctl");
     const file = join(temporaryDirectory(), "etcd.snap");
     const { status, stderr } = spawnSync(
       "etcdctl",

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { skipWithout } from "@raftkv/kit";
 import { expect } from "chai";
 import { testDirectory } from "../support/test-directory.js";
 
@@ -96,9 +97,7 @@ function expectToPass(every: string, interval: string, ...tests: object[]): void
 
 describe("the shipped alerts, as Prometheus evaluates them", () => {
   before(function () {
-    if (spawnSync("promtool", ["--version"]).error === undefined) return;
-    console.warn("      skipped: promtool is not installed");
-    this.skip();
+    skipWithout(this, "promtool");
   });
 
   it("all fire for a node that has every trouble, and none for a sound one", () => {

@@ -1,8 +1,8 @@
-import { execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { PATIENTLY, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
+import { PATIENTLY, closeWithTest, skipWithout, temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
 import { expect } from "chai";
@@ -51,9 +51,7 @@ class ListWriters {
 
 describe("the guide to configuration", () => {
   before(function () {
-    if (spawnSync("curl", ["--version"]).status === 0) return;
-    console.log("      skipped: curl is not installed");
-    this.skip();
+    skipWithout(this, "curl");
   });
 
   it("releases a file to a shell program, and takes a bad release back", async () => {
@@ -79,10 +77,7 @@ describe("the guide to configuration", () => {
   });
 
   it("has nginx follow its upstreams, and curl a key, across a killed leader", async function () {
-    if (spawnSync("nginx", ["-v"]).status !== 0) {
-      console.log("      skipped: nginx is not installed");
-      this.skip();
-    }
+    skipWithout(this, "nginx");
     const cluster = await startCluster({ nodes: 3, processes: true });
     const reader = await Reader.of(cluster);
     const [proxy, a, b, c] = ["8080", "8081", "8082", "8083"].map((port) => reader.local(port));
