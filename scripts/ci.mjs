@@ -5,6 +5,7 @@ import { delimiter, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { FORWARDED, run } from "./child.mjs";
 import { inTemporaryFolder } from "./package/steps.mjs";
+import { PROGRAMS } from "./programs.mjs";
 import { TEST_COMMAND } from "./readme/readme.mjs";
 import { sumUp } from "./test.mjs";
 
@@ -91,12 +92,13 @@ async function check(command, more, folder) {
 
 try {
   await import("./node-version.mjs");
-  const isScheduled = Object.hasOwn(SCHEDULED, part) && (part !== "check" || partArgs.length > 0);
+  const isScheduled = Object.hasOwn(SCHEDULED, part);
   const named = isScheduled ? SCHEDULED[part] : PARTS[part];
-  if (part !== undefined && !isScheduled && (!Object.hasOwn(PARTS, part) || partArgs.length > 0))
-    throw new Error(
-      `name ${Object.keys(PARTS).join(", ")} or nothing for these three, or long, or check NAME`,
-    );
+  const isKnown =
+    part === "check" ? Object.hasOwn(PROGRAMS.check, partArgs[0]) : part === undefined || named !== undefined;
+  // A help text ends with 0, and would count as a pass.
+  if (!isKnown || (isScheduled ? partArgs.includes("--help") : partArgs.length > 0))
+    throw new Error("usage: .ci/run [quick | lint | tests | long [--share K/N] | check NAME]");
   await Promise.all([installPrograms(), installFromConda()]);
   // Nothing else tests the console's page, so in CI a missing browser is a failure.
   if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";

@@ -107,15 +107,22 @@ Left to npm run test:long: large sizes, fresh seeds, and more tests in ${filesOf
 
 /**
  * Runs the tests of `tiers` below `folder`. Arguments are test files (source or compiled) and mocha options, and select
- * among the tests of all tiers. `--share K/N` instead selects a part of the files. Resolves with 0 if all passed, and with 2 for a wrong argument or variable.
+ * among the tests of all tiers. `--share K/N` instead selects a part of the files. Resolves with 0 if all passed, and
+ * with 2 for a wrong argument or variable.
  */
 export async function test(tiers, args, folder = "") {
   const { SHARE_OPTION, readOptions, shareOf } = await import("../tests/kit/dist/index.js");
-  const isShare = args.some((argument) => /^--share\b/.test(argument));
-  let [given, share, seed, workers] = [null, null];
+  // Mocha would ignore a misspelt option, such as --shard, and run everything.
+  const isShare = args.some((argument) => argument.startsWith("--shar"));
+  let [given, share, files, seed, workers] = [null, null];
   try {
+    if (process.env.npm_config_share !== undefined)
+      throw new Error("npm has taken --share: put -- before it");
     if (isShare) ({ share } = readOptions({ share: SHARE_OPTION }, args).values);
     else if (args.length > 0) given = mochaArguments(args);
+    const all = given === null ? filesOf(tiers).filter((file) => file.startsWith(folder)) : [];
+    files = shareOf(all, share);
+    if (isShare && files.length === 0) throw new Error(`share ${share} of ${all.length} files is empty`);
     seed = wholeNumber("RAFTKV_SEED", tiers.includes("long") ? freshSeed() : 1);
     workers = wholeNumber(
       "RAFTKV_TEST_WORKERS",
@@ -131,11 +138,9 @@ export async function test(tiers, args, folder = "") {
     if (tiers.length < TIERS.length) delete env.RAFTKV_TEST_TIERS;
     return run(process.execPath, [MOCHA, ...given], { env });
   }
-  const files = shareOf(
-    filesOf(tiers).filter((file) => file.startsWith(folder)),
-    share,
+  console.log(
+    `${files.length} test files${isShare ? ` of share ${share}` : ""}, in ${workers} processes, the slow ones first`,
   );
-  console.log(`${files.length} test files, in ${workers} processes, the slow ones first`);
   const options = {
     args: ["--parallel", "--jobs", String(workers), "--forbid-only"],
     env,

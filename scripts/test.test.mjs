@@ -31,8 +31,14 @@ describe("npm test", () => {
     expect(await test(["quick"], ["usage"])).to.equal(2);
   });
 
-  it("ends with 2 for a share that does not exist, or that comes with a file", async () => {
-    for (const args of [["--share"], ["--share=5/4"], ["--share", "1/4", "scripts/test.test.mjs"]])
+  it("ends with 2 for a share that is misspelt, empty or impossible, or that comes with a file", async () => {
+    for (const args of [
+      ["--share"],
+      ["--share=5/4"],
+      ["--shard=1/4"],
+      ["--share=9999/9999"],
+      ["--share", "1/4", "scripts/test.test.mjs"],
+    ])
       expect(await test(["long"], args), args.join(" ")).to.equal(2);
   });
 });

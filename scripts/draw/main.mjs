@@ -1,4 +1,5 @@
 // `npm run mutants -- --draw 150`
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -57,6 +58,11 @@ function report(chosen, verdicts) {
 
 async function run(options) {
   const root = process.cwd();
+  if (
+    options.since !== null &&
+    spawnSync("git", ["cat-file", "-e", `${options.since}^{commit}`]).status !== 0
+  )
+    throw new UsageError(`--since ${options.since} names no commit`);
   const sites = options.since === null ? sitesOf(root) : sitesSince(root, options.since);
   const pool = sites.filter(({ isChanged = true }) => isChanged);
   const chosen = choose(pool, options);
