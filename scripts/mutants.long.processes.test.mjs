@@ -5,11 +5,15 @@ import { loadCore } from "../packages/raft/dist-test/sim/core.js";
 import { NO_OVERRIDES } from "../packages/raft/dist-test/sim/parameters.js";
 import { shrink } from "../packages/raft/dist-test/sim/shrink.js";
 import { simulate } from "../packages/raft/dist-test/sim/simulation.js";
+import { writeDeclarations } from "../tests/kit/dist/index.js";
 import { MutantError, inCopy, judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
 import { patchMisfits } from "./mutants-fit.mjs";
 
 /** `npm run mutants fsm` tries the whole list. */
 const SHORT_LIST = ["a batch is carried out behind one that failed"];
+
+// A mutant is compiled against the declarations of its package.
+before(writeDeclarations);
 
 describe("The mutants", () => {
   it("do not fit when their file is gone, or has their original never or twice", () => {
