@@ -1,5 +1,5 @@
 import { KeyObject, X509Certificate } from "node:crypto";
-import {
+import fs, {
   appendFileSync,
   copyFileSync,
   mkdtempSync,
@@ -9,6 +9,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mock } from "node:test";
@@ -206,6 +207,16 @@ describe("LiveCertificates", () => {
       expect(logged.filter((line) => line.includes("stays"))).to.have.length(Number(isKept));
     });
 
+  it("reads no half-written files while it keeps a certificate", () => {
+    const live = openShared("server");
+    install("cert", "expired");
+    install("key", "expired-key");
+    look(live, 2);
+    install("cert", "renewed");
+    look(live, 1);
+    expect(live.whyKept).to.not.equal(null);
+  });
+
   for (const [when, old, from] of [
     ["it becomes valid", "server", 2021],
     ["the old one expires", "expired", 2022],
@@ -214,6 +225,7 @@ describe("LiveCertificates", () => {
       let wallMs = EXPIRED_MS - 1;
       mock.method(Date, "now", () => wallMs);
       const live = openShared(old);
+      const given = mock.method(live.createServer({}), "setSecureContext").mock;
       const ca = await issue("next", 2040);
       const { keys, pem } = await issue("node", [from, 2050], ca);
       appendFileSync(join(folder, "ca"), ca.pem);
@@ -225,7 +237,17 @@ describe("LiveCertificates", () => {
       look(live, 3);
       expect(shownBy(live)).to.include(old);
       expect(live.expiresAtMs, "the new CA counts at once").to.be.at.most(Date.UTC(2040));
+      expect(String(given.calls.at(-1)?.arguments[0].ca)).to.include(ca.pem);
       expect(logged.join()).to.include("stays").and.not.include("is renewed");
+      // A read that fails once must not end the attempts.
+      const read = mock.method(fs, "readFileSync", () => {
+        throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
+      });
+      syncBuiltinESMExports();
+      look(live, 1);
+      read.mock.restore();
+      syncBuiltinESMExports();
+      expect(logged.at(-1)).to.include("is not renewed");
       wallMs = EXPIRED_MS;
       look(live, 1);
       expect([shownBy(live), live.whyKept]).to.deep.equal(["CN=node", null]);

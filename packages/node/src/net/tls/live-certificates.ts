@@ -107,14 +107,14 @@ export class LiveCertificates {
   #renew(fingerprint: string): void {
     const { ca, cert, who } = this.#files;
     const { path } = cert;
+    if (fingerprint !== this.#loadedFingerprint) this.whyKept = null;
     this.#loadedFingerprint = fingerprint;
-    this.whyKept = null;
     try {
       const renewed = readCertificates(this.#files);
       const kept = this.#hasMembersFiles ? oldIfOnlyTrusted(this.#certificates, renewed) : null;
       const certificates = kept ?? renewed;
       for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
-      if (kept !== null) this.whyKept = `no CA in ${ca?.path} accepts the new one in ${path}`;
+      this.whyKept = kept === null ? null : `no CA in ${ca?.path} accepts the new one in ${path}`;
       this.#certificates = certificates;
     } catch (error) {
       const why = (error as Error).message;
