@@ -49,6 +49,8 @@ describe("isTrusted", () => {
       const chain = pemOf([await issue("node", 2120, middle), middle, root]);
       const verdicts = [root, middle, await issue("root", 2120)].map((ca) => isTrusted(chain, pemOf([ca])));
       expect(verdicts, String(years)).to.deep.equal([years === 2120, false, false]);
+      const dated = await issue("root", years);
+      expect(isTrusted(pemOf([await issue("node", 2120, dated)]), pemOf([dated]))).to.equal(years === 2120);
     }
   });
 });

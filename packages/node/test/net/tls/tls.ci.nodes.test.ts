@@ -173,6 +173,27 @@ describe("a node with TLS for clients", () => {
     }
   });
 
+  it("goes on showing its peers a certificate that their CA accepts, and says so in its status", async () => {
+    const [peerCertFile, peerKeyFile] = [join(folder, "peer-cert"), join(folder, "peer-key")];
+    const install = (name: string): void => {
+      copyFileSync(pemFile(name), peerCertFile);
+      copyFileSync(pemFile(`${name}-key`), peerKeyFile);
+    };
+    install("server");
+    const node = await startCluster({
+      nodes: 1,
+      settings: { ...PEER_TLS, peerCertFile, peerKeyFile, certCheckMs: "250" },
+    });
+    install("stranger");
+    expect(
+      await until("it is kept", async () => (await node.status("n1")).certificateKept ?? null),
+    ).to.include(peerCertFile);
+    const { host, port } = node.option("n1").listenPeer;
+    expect((await getSecurely(`${host}:${port}`, "/", clientTls("server"))).server).to.equal(
+      "raftkv test server",
+    );
+  });
+
   it("hangs up on a client without TLS, whose error suggests TLS", async () => {
     const error = await until("the node has answered before the deadline", async () => {
       const refusal = await refusalOf({ endpoints: [nodes.endpoint("n1")], timeoutMs: 500 });
