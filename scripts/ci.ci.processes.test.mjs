@@ -45,7 +45,13 @@ describe(".ci/run", () => {
       calls: "run test:long -- --share 2/4\n",
     });
     expect(await ciWith("", "check", "crash")).to.include({ calls: "run check -- crash\n" });
-    for (const wrong of [["lnit"], ["lint", "tests"], ["check"], ["check", "crash", "--help"]])
+    for (const wrong of [
+      ["lnit"],
+      ["lint", "tests"],
+      ["long", "-h"],
+      ["check"],
+      ["check", "crash", "--help"],
+    ])
       expect(await ciWith("", ...wrong)).to.include({ status: 1, calls: "" });
   });
 

@@ -97,7 +97,9 @@ try {
   const isKnown =
     part === "check" ? Object.hasOwn(PROGRAMS.check, partArgs[0]) : part === undefined || named !== undefined;
   // A help text ends with 0, and would count as a pass.
-  if (!isKnown || (isScheduled ? partArgs.includes("--help") : partArgs.length > 0))
+  const isShare = part === "long" && partArgs[0]?.startsWith("--share") === true;
+  const areArgsRight = part === "check" ? !partArgs.includes("--help") : isShare || partArgs.length === 0;
+  if (!isKnown || !areArgsRight)
     throw new Error("usage: .ci/run [quick | lint | tests | long [--share K/N] | check NAME]");
   await Promise.all([installPrograms(), installFromConda()]);
   // Nothing else tests the console's page, so in CI a missing browser is a failure.

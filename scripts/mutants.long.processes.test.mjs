@@ -12,10 +12,10 @@ import { patchMisfits } from "./mutants-fit.mjs";
 /** `npm run mutants fsm` tries the whole list. */
 const SHORT_LIST = ["a batch is carried out behind one that failed"];
 
-// A mutant is compiled against the declarations of its package.
-before(writeDeclarations);
-
 describe("The mutants", () => {
+  // A mutant is compiled against the declarations of its package.
+  before(writeDeclarations);
+
   it("do not fit when their file is gone, or has their original never or twice", () => {
     const changes = [
       { says: "gone", file: "gone.ts", original: "export" },
@@ -88,6 +88,8 @@ describe("The known killer of a mutant", () => {
 });
 
 describe("The tests of the state machine", () => {
+  before(writeDeclarations);
+
   it("notice a rule that is broken, and so do the histories", async () => {
     const chosen = (await mutantsOf("fsm")).filter(({ says }) => SHORT_LIST.includes(says));
     const verdicts = await judge("fsm", chosen, { jobs: 1, allHistories: true });
@@ -99,6 +101,8 @@ describe("The tests of the state machine", () => {
 });
 
 describe("The simulator of the core", () => {
+  before(writeDeclarations);
+
   const OLD_ENTRIES = "entries of earlier terms are committed by counting (figure 8)";
   const mutantThat = async (says) => (await mutantsOf("raft")).find((mutant) => mutant.says === says);
 

@@ -85,7 +85,7 @@ function runNamed(group, args) {
   }
   if (group === "mutants" && args.join(" ") === "--fit")
     return buildAndRun(group, async () => (await import("./mutants-fit.mjs")).fit(), []);
-  if (group === "mutants" && !hasName && args.some((flag) => /^--(?:draw|at)\b/.test(flag)))
+  if (group === "mutants" && !hasName && args.some((flag) => /^--(?:draw|at|since)\b/.test(flag)))
     return buildAndRun(group, "scripts/draw/main.mjs", args);
   if (group === "mutants" && !hasName && args.some((flag) => /^--share\b/.test(flag))) {
     const runList = (name, own) => runNamed(group, [name, ...own]);

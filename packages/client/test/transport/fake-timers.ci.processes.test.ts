@@ -40,9 +40,9 @@ describe("a client in a program that fakes its timers", () => {
   // Jest, Vitest and sinon all fake by @sinonjs/fake-timers.
   for (const faker of ["@sinonjs/fake-timers", "node:test"]) {
     for (const moment of ["before", "after"]) {
-      it(`connects, serves, dials again, times out and closes: ${faker}, ${moment} the import`, async () => {
+      it(`connects, serves, dials again, times out and closes: ${faker}, ${moment} the import`, async function () {
         const words = [PROGRAM, faker, moment, await awkwardNode(), String(PATIENCE_MS)];
-        const { stdout } = await promisify(execFile)(process.execPath, words);
+        const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: this.timeout() });
         // The program prints the stages that it has passed.
         expect(stdout.trim()).to.equal("faked before connect, restored, faked after connect, closed");
       });
