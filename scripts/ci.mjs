@@ -96,8 +96,8 @@ try {
   const named = isScheduled ? SCHEDULED[part] : PARTS[part];
   const isKnown =
     part === "check" ? Object.hasOwn(PROGRAMS.check, partArgs[0]) : part === undefined || named !== undefined;
-  // A help text ends with 0, and would count as a pass.
-  const isShare = part === "long" && partArgs[0]?.startsWith("--share") === true;
+  const isShare = part === "long" && partArgs[0]?.startsWith("--share");
+  // Other arguments could print a help text, which ends with 0 and would count as a pass.
   const areArgsRight = part === "check" ? !partArgs.includes("--help") : isShare || partArgs.length === 0;
   if (!isKnown || !areArgsRight)
     throw new Error("usage: .ci/run [quick | lint | tests | long [--share K/N] | check NAME]");
