@@ -26,5 +26,7 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly onStanding: (peer: string, standing: Standing) => void;
   /** Called when a member reports that this server was removed. */
   readonly onRemoved: () => void;
+  /** Called when `whyCopy` has changed. */
+  readonly onCopyChanged?: () => void;
   readonly onFailed: (error: unknown) => void;
 }

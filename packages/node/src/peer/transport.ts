@@ -84,6 +84,7 @@ export class PeerTransport {
   #standingPings: readonly Buffer[] = [];
   #watermarkTickMs = 0;
   #hasLeft = false;
+  #whyCopy: string | null = null;
   #closing: Promise<unknown> | null = null;
 
   constructor(transportOptions: TransportOptions) {
@@ -279,6 +280,11 @@ export class PeerTransport {
         : (this.#links.get(formation.member(id)?.name ?? "")?.lanes.control.tripMs ?? []),
     );
     return trips.length < needed ? null : (trips.sort((a, b) => a - b)[voters.length >> 1] ?? null);
+  }
+
+  /** A sentence for the operator while this run knows that another run is the member, otherwise null (R41). */
+  get whyCopy(): string | null {
+    return this.#whyCopy;
   }
 
   /** The figures of the peer address, for the metrics. */
@@ -529,7 +535,11 @@ export class PeerTransport {
         this.#refusedBy(member.name, member.peer, message);
         if (code === "REMOVED") onRemoved();
         // Clones must not find each other later, or they would write to the backup as a second cluster (R41).
-        if (message.includes(IS_COPY) && address === this.#links.get(member.name)?.address) this.leave();
+        if (!message.includes(IS_COPY) || address !== this.#links.get(member.name)?.address) return;
+        this.leave();
+        if (this.#whyCopy !== null) return;
+        this.#whyCopy = message;
+        this.#options.onCopyChanged?.();
       },
     };
   }
