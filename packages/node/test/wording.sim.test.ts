@@ -2,13 +2,8 @@
 import { expect } from "chai";
 import { failure } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
-import { STILL_HELD } from "../dist/peer/formation/founding-hold.js";
 
 describe("the wording that released versions match", () => {
-  it("is in the refusal of a founder that has not checked its backup yet", () => {
-    expect(STILL_HELD).to.equal("founds no cluster before it has settled what its backup holds");
-  });
-
   it("is in the refusals of the state machine and the store", () =>
     simulate({ nodes: 1, settings: { maxRangeDeleteKeys: 1, maxTtlMs: 600_000 } }, async (cluster) => {
       const client = await cluster.connect();

@@ -1,10 +1,15 @@
 /**
- * Parts of a node's messages by which clients recognize a cause that has no code or field of its own. Released versions
+ * Parts of a node's messages by which clients and peers recognize a cause that has no code or field of its own. Released versions
  * send and match the same words, so they must never change.
  */
 export const WORDING = {
   tooManyClients: "too many clients",
   witness: "it is a witness",
+  // These four are in a peer's refusal of a hello.
+  otherRun: "has answered at its recorded address",
+  runsFromCopy: "so this one runs from a copy",
+  backupHold: "founds no cluster before it has settled what its backup holds",
+  otherCluster: /^\S+ belongs to cluster ([\da-f]{32}), but /,
   // The state machine and the store write these three without loading the protocol. Tests pin both sides.
   rangeDeleteLimit: "rangeDeleteKeysMax",
   ttlLimit: "(ttlMsMax)",

@@ -7,6 +7,10 @@ describe("WORDING", () => {
     expect(WORDING).to.deep.equal({
       tooManyClients: "too many clients",
       witness: "it is a witness",
+      otherRun: "has answered at its recorded address",
+      runsFromCopy: "so this one runs from a copy",
+      backupHold: "founds no cluster before it has settled what its backup holds",
+      otherCluster: /^\S+ belongs to cluster ([\da-f]{32}), but /,
       rangeDeleteLimit: "rangeDeleteKeysMax",
       ttlLimit: "(ttlMsMax)",
       compactedRevision: /^revision \d+ is compacted/,

@@ -18,7 +18,14 @@ export type RunSeed = (seed: number, overrides: Overrides, onLine?: (line: Line)
 
 export function patchesOf(mutant: Mutant | null): Patch[] {
   const own = mutant === null ? MARK_PATCHES : withBug({ ...mutant, file: `packages/${mutant.file}` });
-  return [...own, ...PROBE_PATCHES, ...THRESHOLD_PATCHES, ...LAG_PATCHES, ...sim.POSITION_PATCHES];
+  return [
+    ...own,
+    ...PROBE_PATCHES,
+    ...THRESHOLD_PATCHES,
+    ...LAG_PATCHES,
+    ...sim.POSITION_PATCHES,
+    ...sim.RUN_PATCHES,
+  ];
 }
 
 /** Bundles the product with the workloads and faults. */

@@ -20,23 +20,3 @@ export interface RoomReport {
   /** The size of the store. It is measured only while some member may lack room, and is NaN otherwise. */
   readonly storeBytes: number;
 }
-
-/**
- * A report travels in a ping between members: the level (1 byte), then `headroomBytes` and `storeBytes` as doubles. The
- * length tells it from the 16-byte ping that carries a log position (R27). Earlier releases ignore other lengths.
- */
-const PING_BYTES = 17;
-
-export function encodeRoomPing({ headroomBytes, room, storeBytes }: RoomReport): Buffer {
-  const bytes = Buffer.alloc(PING_BYTES, room);
-  bytes.writeDoubleBE(headroomBytes, 1);
-  bytes.writeDoubleBE(storeBytes, 9);
-  return bytes;
-}
-
-/** Returns null if the ping carries no report. */
-export function decodeRoomPing(bytes: Buffer): RoomReport | null {
-  if (bytes.length !== PING_BYTES) return null;
-  const room = Math.min(bytes.readUInt8(0), ROOM.writes) as Room;
-  return { room, headroomBytes: bytes.readDoubleBE(1), storeBytes: bytes.readDoubleBE(9) };
-}

@@ -22,6 +22,8 @@ import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../net/tls/dial-errors.js";
 import type { LiveCertificates } from "../net/tls/live-certificates.js";
 import { hostNameIn } from "./member-names.js";
+import { decodeReason } from "./reason.js";
+import type { Reason } from "./reason.js";
 
 const HANDSHAKE_MS = 3_000;
 /** RFC 6455 gives this code to a connection that ends without a close frame. */
@@ -53,7 +55,7 @@ export interface LaneOptions {
   readonly identity: () => PeerIdentity;
   /** Checks the peer's welcome. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity) => string | null;
-  readonly onRefused: (code: string, message: string, address: string) => void;
+  readonly onRefused: (reason: Reason, address: string) => void;
   readonly onUp: (peer: PeerAcceptance) => void;
   /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
   readonly onFrame?: (bytes: Buffer) => void;
@@ -82,6 +84,8 @@ function zeroMask(mask: Buffer): void {
 export class LaneConnection {
   /** Whether an attempt has failed although something listens at the address. */
   wasReached = false;
+  /** The cause of the peer's refusal, if that is the `lastError`. */
+  lastCause: Reason["cause"] = null;
   readonly #options: LaneOptions;
   readonly #hostName: string | null;
   /** The host name's addresses in the current attempt. */
@@ -290,8 +294,9 @@ export class LaneConnection {
         `another server has its last known address, and no lookup of ${this.#hostName} confirms that`,
       );
     if (!welcome.accepted) {
-      this.#refused(socket, welcome.message);
-      this.#options.onRefused(welcome.code, welcome.message, this.address);
+      const reason = decodeReason(welcome);
+      this.#refused(socket, reason.message, reason.cause);
+      this.#options.onRefused(reason, this.address);
       return;
     }
     const refusal = this.#options.meet(welcome);
@@ -303,6 +308,7 @@ export class LaneConnection {
     if (this.#closed) return;
     this.#up = true;
     this.#lastWarning = null;
+    this.lastCause = null;
     const reached = this.#rawSocket?.remoteAddress;
     if (this.#hostName !== null && reached !== undefined) this.#options.names.worked(this.#hostName, reached);
     this.#options.onUp(welcome);
@@ -316,15 +322,17 @@ export class LaneConnection {
     return identity().members.find(({ name }) => name === peerName)?.serverId !== welcome.serverId;
   }
 
-  #refused(socket: WebSocket, message: string): void {
-    this.#retryMs = RETRY_MS_MAX;
+  #refused(socket: WebSocket, message: string, cause: Reason["cause"] = null): void {
+    // The peer knows within a round trip whether the other run lives, and a copy serves clients until it is told (R41).
+    if (cause !== "otherRun") this.#retryMs = RETRY_MS_MAX;
     this.#wasRefused = true;
     this.wasReached = true;
-    this.#warn(message);
+    this.#warn(message, cause);
     socket.terminate();
   }
 
-  #warn(message: string): void {
+  #warn(message: string, cause: Reason["cause"] = null): void {
+    this.lastCause = cause;
     if (message === this.#lastWarning || this.#closed) return;
     this.#lastWarning = message;
     const { address, lane, logger, peerName } = this.#options;

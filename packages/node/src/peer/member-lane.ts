@@ -1,4 +1,5 @@
 import type { PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
+import type { Presence } from "./judge.js";
 import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";
 
@@ -40,9 +41,16 @@ export class MemberLane {
     return this.#serving !== null;
   }
 
-  /** The server that answers at the member's recorded address, or null. */
-  get resident(): PeerIdentity | null {
-    return this.#serving?.address === this.#address ? this.#lastWelcome : null;
+  get presence(): Presence {
+    const run = this.#lastWelcome;
+    if (this.#serving === null || run === null) return { state: "outOfReach" };
+    return { state: this.#serving.address === this.#address ? "atRecordedAddress" : "elsewhere", run };
+  }
+
+  /** Whether the member has refused this run in favour of another, as it does for a moment after a power loss here. */
+  get prefersOtherRun(): boolean {
+    const cause = this.#connections.get(this.#address)?.lastCause;
+    return cause === "otherRun" || cause === "copy";
   }
 
   /** Whether the very first attempt has yet to succeed or fail. */
@@ -83,6 +91,14 @@ export class MemberLane {
     this.#formerAddress = former === address ? null : former;
     this.#address = address;
     this.dial();
+  }
+
+  /** Dials the recorded address, although a connection to another may be up. That one serves until this one answers. */
+  dialRecordedAddress(): void {
+    if (this.#serving !== null && this.#serving.address !== this.#address)
+      this.#formerAddress = this.#serving.address;
+    this.dial();
+    this.hurry();
   }
 
   /** Sets alternative addresses, which are dialled whenever no connection is up. */

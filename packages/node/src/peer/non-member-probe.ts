@@ -5,7 +5,7 @@ import { ASK_LISTED_MS } from "./formation/foreign-members.js";
 import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";
 
-type Greeting = Pick<LaneOptions, "name" | "frameBytesMax" | "certificates" | "names" | "identity">;
+export type Greeting = Pick<LaneOptions, "name" | "frameBytesMax" | "certificates" | "names" | "identity">;
 
 /**
  * Periodically attempts a handshake with the nodes that `--initial-cluster` lists but that are not members. Their
@@ -14,10 +14,13 @@ type Greeting = Pick<LaneOptions, "name" | "frameBytesMax" | "certificates" | "n
  */
 export class NonMemberProbe {
   readonly #greeting: Greeting;
-  readonly #onRefused: (name: string, address: string, message: string) => void;
+  readonly #onRefused: (name: string, address: string, clusterId: string | null) => void;
   readonly #connections = new Map<string, LaneConnection>();
 
-  constructor(greeting: Greeting, onRefused: (name: string, address: string, message: string) => void) {
+  constructor(
+    greeting: Greeting,
+    onRefused: (name: string, address: string, clusterId: string | null) => void,
+  ) {
     this.#greeting = greeting;
     this.#onRefused = onRefused;
   }
@@ -41,7 +44,7 @@ export class NonMemberProbe {
       address,
       logger: { warn: () => undefined },
       meet: () => "it is no member",
-      onRefused: (_code, message) => this.#onRefused(node.name, address, message),
+      onRefused: ({ otherClusterId }) => this.#onRefused(node.name, address, otherClusterId),
       onUp: () => undefined,
       onDown: () => undefined,
       retryAfter: (dial) => setTimeout(dial, ASK_LISTED_MS),

@@ -11,11 +11,14 @@ import { createLogger } from "../log-lines/logger.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { LaneConnection } from "./lane.js";
+import type { Reason } from "./reason.js";
 
 const ROLL_CALL_MS = 5_000;
 
 /** A member's identity, or else its refusal. The code is null if nothing answers at its address. */
-export type Answer = PeerIdentity | { readonly code: string | null; readonly message: string };
+export type Answer =
+  | PeerIdentity
+  | (Pick<Reason, "message" | "otherClusterId"> & { readonly code: string | null });
 export type Answers = ReadonlyMap<string, Answer>;
 
 /** Returns each member's answer by name, once they are enough or the time is up. It writes nothing to the disk. */
@@ -49,7 +52,7 @@ export async function rollCall(
       logger,
       identity: () => identity,
       meet: hear,
-      onRefused: (code, message) => void hear({ code, message }),
+      onRefused: hear,
       onUp: ignore,
       onDown: ignore,
     });
@@ -61,7 +64,8 @@ export async function rollCall(
   for (const [at, { name }] of others.entries()) {
     const connection = connections[at] as LaneConnection;
     const code = connection.wasReached ? "NO_HANDSHAKE" : null;
-    if (!answers.has(name)) answers.set(name, { code, message: connection.lastError ?? "no reply" });
+    if (!answers.has(name))
+      answers.set(name, { code, message: connection.lastError ?? "no reply", otherClusterId: null });
     connection.close();
   }
   return answers;

@@ -1,40 +1,25 @@
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
-import {
-  LANES,
-  decodeDataMessage,
-  decodeFloorPing,
-  decodePeerFrame,
-  encodeFloorPing,
-} from "@raftkv/protocol";
+import { LANES, decodeDataMessage, decodePeerFrame, encodeFloorPing } from "@raftkv/protocol";
 import type { Lane, LogFloor, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
-import { Watermarks } from "./watermarks.js";
-import type { TransportOptions } from "./transport-options.js";
-import type { PeerRefusal } from "./formation/peer-refusals.js";
-import { decodeRoomPing, encodeRoomPing } from "../base/room.js";
 import type { RoomReport } from "../base/room.js";
-import { decodeStandingPing, encodeStandingPings } from "../base/standing.js";
 import type { Standing } from "../base/standing.js";
 import type { MemberRecord } from "../data-dir/node-record.js";
-import { OlderCopyError } from "../data-dir/older-copy.js";
-import { recoveredError, saveRecovered } from "../data-dir/recovered-file.js";
-import { formatHostPort } from "../settings/host-port.js";
-import type { HostPort } from "../settings/host-port.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
+import type { HostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { PeerAcceptor } from "./acceptor.js";
-import { Clones, IS_COPY, isOtherRun, isTakenForClone } from "./clones.js";
-import { checkPeer, clusterIn } from "./formation/check-peer.js";
-import { foreignWarning } from "./formation/foreign-members.js";
-import type { ForeignMember } from "./formation/foreign-members.js";
-import { hasMissedRemoval } from "./formation/member-lists.js";
 import { misdialled } from "./formation/strangers.js";
-import { NonMemberProbe } from "./non-member-probe.js";
-import { ForwardLane } from "./forward-lane.js";
-import { MemberLane } from "./member-lane.js";
-import type { Dialling } from "./member-lane.js";
+import type { ForwardLane } from "./forward-lane.js";
+import { FrontDoor } from "./front-door.js";
+import { Link } from "./link.js";
 import { MemberNames } from "./member-names.js";
+import { NonMemberProbe } from "./non-member-probe.js";
+import type { Greeting } from "./non-member-probe.js";
+import { decodePing, encodeRoomPing, encodeStandingPings } from "./pings.js";
+import type { TransportOptions } from "./transport-options.js";
+import { Watermarks } from "./watermarks.js";
 
 /** The shortest interval at which this server reports its log's progress to the other members (see `Watermarks`). */
 const SEND_WATERMARK_MS = 250;
@@ -46,22 +31,10 @@ function peerFrameBytesMax(options: NodeOptions): number {
 
 export type AcceptedPeers = Pick<PeerAcceptor, "certificateExpiresAtMs" | "waiting" | "cutCount" | "refused">;
 
-interface Link {
-  /** The member's address in the current configuration, which may be uncommitted. */
-  address: string;
-  /** The member's committed server id. When it changes, the lanes repeat their handshakes. */
-  serverId: string | null;
-  readonly lanes: Readonly<Record<Lane, MemberLane>>;
-  readonly forward: ForwardLane;
-}
-
 /**
- * The connections between members. This node dials every other member once per kind of traffic, or "lane": control
- * (heartbeats and votes), bulk (entries) and snapshot. Each member dials this node in the same way.
- *
- * A fourth lane forwards clients' requests. `formation` knows this node's identity and the members, and judges each
- * handshake in `meet`. Pings carry three kinds of report: "room" is free disk space, "standing" is the fitness to lead,
- * and a watermark, or "floor", is a term and index that a member has synced and must never fall below (R27).
+ * Carries frames and pings between this node and the other members. It dials each once per kind of traffic, or "lane":
+ * control (heartbeats and votes), bulk (entries), snapshot, and forward (clients' requests). Each member dials this
+ * node in the same way. `FrontDoor` says whose messages count.
  */
 export class PeerTransport {
   /** Holds each connected server's last report on its disk, by server id (W14). */
@@ -74,9 +47,7 @@ export class PeerTransport {
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
-  readonly #clones = new Clones();
-  /** These hellos stop this node, unless another run answers at their member's address. It hears no Raft meanwhile. */
-  readonly #accusers = new Map<string, { peer: PeerIdentity; evidence: string | null }>();
+  readonly #door: FrontDoor;
   readonly #nonMembers: NonMemberProbe;
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
@@ -84,7 +55,6 @@ export class PeerTransport {
   #standingPings: readonly Buffer[] = [];
   #watermarkTickMs = 0;
   #hasLeft = false;
-  #whyCopy: string | null = null;
   #closing: Promise<unknown> | null = null;
 
   constructor(transportOptions: TransportOptions) {
@@ -100,7 +70,14 @@ export class PeerTransport {
       onNotSaved: ({ message }) =>
         logger.debug({ error: message }, `floors.json was not written: ${message}`),
     });
-    this.#nonMembers = new NonMemberProbe(this.#greeting, (...refusal) => this.#refusedBy(...refusal));
+    this.#door = new FrontDoor({
+      ...transportOptions,
+      links: this.#links,
+      watermarks: this.#watermarks,
+      cut: (isCut) => this.#acceptor.cut(isCut),
+      onRoleChanged: () => this.connect(),
+    });
+    this.#nonMembers = new NonMemberProbe(this.#greeting, (...node) => this.#door.noteCluster(...node));
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
       certificates: this.certificates,
@@ -114,17 +91,16 @@ export class PeerTransport {
       identity: () => this.#identity(),
       meet: (peer) =>
         (this.certificates === null ? misdialled(formation.identity(), peer) : null) ??
-        this.#meet(peer, null),
-      onMisdirected: (peer) => {
-        const control = this.#laneToCheck(peer, null);
-        if (control === null || this.#clones.check(peer, control) === null) formation.overhear(peer);
-      },
+        this.#door.meet(peer, null),
+      onMisdirected: (peer) => this.#door.overhear(peer),
       onGreeted: ({ lane, name }) => {
+        if (lane === "control" && this.#isCalled) this.#door.step("called");
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
       onFrame: (peer, bytes, back) => {
         // Frames are ignored if the handshake named another cluster, or happened before the cluster formed (R25).
         if (peer.clusterId === null || peer.clusterId !== formation.record.clusterId) return;
+        if (this.#door.role !== "member" || !this.#door.counts(peer)) return;
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
       },
@@ -138,6 +114,7 @@ export class PeerTransport {
   /** A drill neither listens nor dials, so no node of the real cluster ever meets it (R40). */
   async listen(): Promise<HostPort> {
     const { formation, logger, options } = this.#options;
+    if (this.whyCopy !== null) logger.warn(this.whyCopy);
     if (formation.record.isDrill !== true) return this.#acceptor.listen();
     this.#hasLeft = true;
     logger.warn(
@@ -150,6 +127,7 @@ export class PeerTransport {
   /** Dials all other members and disconnects former ones. Call it at startup and whenever the members change. */
   connect(): void {
     if (this.#hasLeft) return;
+    if (this.#door.role === "copy") return this.#disconnect();
     const { formation } = this.#options;
     const { members, record } = formation;
     const otherMembers = new Map(members.map((member) => [member.name, member]));
@@ -161,37 +139,23 @@ export class PeerTransport {
     this.#nonMembers.greet(
       initialCluster.filter(({ name }) => name !== record.name && !otherMembers.has(name)),
     );
-    for (const member of otherMembers.values()) this.#lookElsewhere(member);
+    for (const link of this.#links.values()) link.lookElsewhere();
     const isUnwelcome = (peer: PeerHello): boolean =>
       formation.member(peer.serverId) === null || peer.logFormat < formation.logFormat;
     this.#acceptor.cut((peer) => peer.clusterId === record.clusterId && isUnwelcome(peer));
   }
 
-  /** Only the operator's addresses may compete with the first dial of the recorded one, or a near clone would win (R41). */
-  #lookElsewhere(member: MemberRecord): void {
-    const { formation, options } = this.#options;
-    const listed = options.initialCluster.map(formatHostPort);
-    const elsewhere = formation
-      .elsewhere(member)
-      .filter((one) => !this.#isUntried(member) || listed.includes(one));
-    const lanes = this.#links.get(member.name)?.lanes;
-    // A member that refuses this node as a clone has not moved.
-    for (const lane of LANES) lanes?.[lane].alsoAt(isTakenForClone(lanes.control) ? [] : elsewhere);
+  /** Closes all connections, so that the members dial the recorded address afresh (R41). */
+  #disconnect(): void {
+    for (const [name, link] of this.#links) this.#moveOrDropLink(name, link, undefined);
+    this.#nonMembers.greet([]);
+    this.#acceptor.cut(() => true);
   }
 
-  /** Acts once the member's control lane is up, or has failed at the recorded address. */
-  #dialled(name: string): void {
-    const { formation } = this.#options;
-    const member = formation.members.find((one) => one.name === name);
-    if (member !== undefined && formation.formed) this.#lookElsewhere(member);
-    const control = this.#links.get(name)?.lanes.control;
-    if (control === undefined || isTakenForClone(control)) return;
-    const { resident } = control;
-    if (resident !== null) {
-      this.#clones.acquit(resident);
-      this.#acceptor.cut((peer) => isOtherRun(peer, resident));
-    }
-    this.#hearAccuser(name, resident);
+  get #isCalled(): boolean {
+    return this.#options.formation.members.some(({ serverId: id }) =>
+      this.#acceptor.has(id ?? "", "control"),
+    );
   }
 
   /** A server that moved keeps its old connection until the new one is up. A different server needs a new link. */
@@ -207,7 +171,7 @@ export class PeerTransport {
     for (const lane of LANES) link.lanes[lane].close();
     link.forward.close();
     this.#links.delete(name);
-    this.#accusers.delete(name);
+    this.#door.forget(name);
   }
 
   #ensureLink(member: MemberRecord): void {
@@ -215,14 +179,10 @@ export class PeerTransport {
     const serverId = this.#committedIdOf(member.name);
     const link = this.#links.get(member.name);
     if (link === undefined) {
-      const lanes = {
-        control: this.#createLane(member, "control"),
-        bulk: this.#createLane(member, "bulk"),
-        snapshot: this.#createLane(member, "snapshot"),
-      };
-      const forward = new ForwardLane(this.#dialling(member), this.#options.forwarding);
-      this.#links.set(member.name, { address: member.peer, serverId, lanes, forward });
-      for (const lane of LANES) lanes[lane].dial();
+      const parts = { greeting: this.#greeting, door: this.#door, onLaneUp: this.#repeatReports.bind(this) };
+      const added = new Link(member, serverId, { ...this.#options, ...parts });
+      this.#links.set(member.name, added);
+      for (const lane of LANES) added.lanes[lane].dial();
       return;
     }
     if (link.serverId === serverId || !formation.formed) return;
@@ -284,7 +244,7 @@ export class PeerTransport {
 
   /** A sentence for the operator while this run knows that another run is the member, otherwise null (R41). */
   get whyCopy(): string | null {
-    return this.#whyCopy;
+    return this.#door.whyCopy;
   }
 
   /** The figures of the peer address, for the metrics. */
@@ -326,7 +286,8 @@ export class PeerTransport {
   /** Drops the frame if there is no connection. Raft retransmits what it needs. */
   send(peer: ServerId, lane: Lane, frame: PackedFrame): void {
     const member = this.#options.formation.member(peer);
-    if (member !== null) this.#links.get(member.name)?.lanes[lane].send(frame);
+    if (member !== null && this.#door.role === "member")
+      this.#links.get(member.name)?.lanes[lane].send(frame);
   }
 
   watermarkOf(member: ServerId): number {
@@ -362,105 +323,8 @@ export class PeerTransport {
   #identity(): PeerIdentity {
     const status = this.#options.status();
     const end = status && { logEnd: { term: status.lastTerm, index: status.lastIndex } };
-    const runId = this.#clones.ownRunId;
+    const { runId } = this.#door;
     return { ...this.#options.formation.identity(), floors: this.#watermarks.all(), runId, ...end };
-  }
-
-  /** Returns the control lane of the member whose id the peer has, unless the peer was dialled at that one's address. */
-  #laneToCheck({ clusterId, name, serverId: id }: PeerIdentity, address: string | null): MemberLane | null {
-    const link = this.#links.get(name);
-    const isOfCluster = clusterId !== null && clusterId === this.#options.formation.record.clusterId;
-    return isOfCluster && link?.serverId === id && address !== link.address ? link.lanes.control : null;
-  }
-
-  /** Keeps clones out (R41), and judges any other peer. `address` is null if the peer has dialled. */
-  #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
-    const { formation } = this.#options;
-    const control = this.#laneToCheck(peer, address);
-    const refusal = control && this.#clones.check(peer, control);
-    // A roll call, as by `recover`, has no watermarks. It only asks, so it gets its answer, and nothing is noted.
-    if (refusal !== null) return peer.floors?.length ? refusal : checkPeer(formation, peer);
-    // The evidence is kept, because this node's log may outgrow it.
-    const evidence = this.#watermarks.evidenceOf(peer);
-    const accuses = hasMissedRemoval(formation.record, peer) || evidence !== null;
-    if (control === null || control.up || !accuses) return this.#judge(peer, address, evidence);
-    this.#accusers.set(peer.name, { peer, evidence });
-    control.hurry();
-    return { code: "WRONG_NODE", message: `it first asks who answers at the address of ${peer.name}` };
-  }
-
-  #hearAccuser(name: string, resident: PeerIdentity | null): void {
-    const { evidence = null, peer } = this.#accusers.get(name) ?? {};
-    this.#accusers.delete(name);
-    if (peer === undefined || (resident !== null && isOtherRun(peer, resident))) return;
-    try {
-      this.#judge(peer, null, evidence);
-    } catch (error) {
-      this.#options.onFailed(error);
-    }
-  }
-
-  /** Until this node has tried a member's address, a caller of that name may be a clone. */
-  #isUntried({ name }: Pick<PeerIdentity, "name">): boolean {
-    return this.#links.get(name)?.lanes.control.isUntried === true;
-  }
-
-  /** Checks a peer. If the peer proves this data directory outdated, the node fails before it can vote (R27). */
-  #judge(peer: PeerIdentity, address: string | null, evidence: string | null): PeerRefusal | null {
-    const { formation, onFailed, options } = this.#options;
-    const refusal = formation.meet(peer, address);
-    const { advertisePeer, clusterId, name } = peer;
-    if (refusal !== null) {
-      if (clusterId !== null) this.#metForeign({ name, peer: address ?? advertisePeer, clusterId });
-      return refusal;
-    }
-    formation.foreign.forget(name);
-    if (address !== null || !this.#isUntried(peer)) this.#watermarks.meet(peer);
-    if (evidence === null) return null;
-    try {
-      formation.foundOlder(evidence);
-    } finally {
-      onFailed(new OlderCopyError(options.dataDir, formation.record, evidence));
-    }
-    return {
-      code: "OLDER_COPY",
-      message: `the data directory of ${options.name} is an older copy: ${evidence}`,
-    };
-  }
-
-  /** Checks whether a peer's refusal reveals that the peer belongs to another cluster. */
-  #refusedBy(name: string, peer: string, message: string): void {
-    const clusterId = clusterIn(message);
-    if (clusterId !== null) this.#metForeign({ name, peer, clusterId });
-  }
-
-  /** A copy of a member can call this node and advertise any address, so only the committed address is believed (R38). */
-  #stopIfRecovered(name: string, address: string, clusterId: string | null): void {
-    const { formation, onFailed, options } = this.#options;
-    const member = formation.record.members.find((one) => one.name === name);
-    if (clusterId === null || member?.peer !== address || member.serverId === null) return;
-    try {
-      saveRecovered(options.dataDir, formation.record, clusterId);
-    } finally {
-      onFailed(recoveredError(options, clusterId));
-    }
-  }
-
-  #metForeign(member: ForeignMember): void {
-    const { formation, logger } = this.#options;
-    if (!formation.formed || member.clusterId === formation.record.clusterId) return;
-    const isReplaced = formation.record.replaces?.includes(member.clusterId) === true;
-    if (formation.foreign.met(member, isReplaced)) logger.error(member, foreignWarning([member]) ?? "");
-  }
-
-  #warnIfMoved(name: string, address: string): void {
-    const configured = this.#links.get(name)?.address ?? address;
-    if (configured === address) return;
-    this.#options.logger.warn(
-      { peer: name, address, configured },
-      `${name} answers at ${address}, but its configured address is ${configured}: ` +
-        `if it stays there, run \`raftkv member update ${name} --peer ${address}\``,
-    );
   }
 
   #committedIdOf(name: string): string | null {
@@ -471,29 +335,34 @@ export class PeerTransport {
     const { formation, onDataMessage, onFrame } = this.#options;
     const from = serverId(peer.serverId);
     if (peer.lane === "snapshot") onDataMessage(from, decodeDataMessage(bytes));
-    else if (this.#accusers.size === 0 && !this.#isUntried(peer))
+    else if (this.#door.hearsRaftFrom(peer))
       onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
   }
 
   #pinged(peer: PeerHello, data: Buffer): void {
-    const watermark = decodeFloorPing(peer.serverId, data);
-    if (
-      watermark !== null &&
-      this.#options.formation.member(peer.serverId) !== null &&
-      !this.#isUntried(peer)
-    )
-      this.#watermarks.heard(watermark);
-    if (peer.lane !== "control") return;
-    this.#clones.pinged(data, this.#links.get(peer.name)?.lanes.control);
-    const standing = decodeStandingPing(data);
-    if (standing !== null) {
-      this.standings.set(peer.serverId, { ...this.standings.get(peer.serverId), ...standing });
-      this.#options.onStanding(peer.serverId, standing);
+    const { formation, onRoom, onStanding } = this.#options;
+    const { lane, name, serverId: id } = peer;
+    const ping = decodePing(id, data);
+    if (ping === null || lane !== "control" || !this.#door.counts(peer)) return;
+    switch (ping.kind) {
+      case "watermark":
+        if (formation.member(id) !== null && this.#door.hasTried(peer))
+          this.#watermarks.heard(ping.watermark);
+        return;
+      case "shortStanding":
+      case "standing":
+        this.standings.set(id, { ...this.standings.get(id), ...ping.standing });
+        return onStanding(id, ping.standing);
+      case "room":
+        this.rooms.set(id, ping.report);
+        return onRoom();
+      case "echoRequest":
+        return this.#links
+          .get(name)
+          ?.lanes.control.ping(Buffer.from(this.#door.runId + ping.runId, "latin1"));
+      case "echo":
+        return this.#door.echoed(ping.runId);
     }
-    const report = decodeRoomPing(data);
-    if (report === null) return;
-    this.rooms.set(peer.serverId, report);
-    this.#options.onRoom();
   }
 
   /**
@@ -503,6 +372,7 @@ export class PeerTransport {
   #incomingLost(peer: PeerHello): void {
     const isLate = peer.lane === "bulk" && !this.#acceptor.has(peer.serverId, "control");
     if (peer.lane !== "control" && !isLate) return;
+    if (!this.#isCalled) this.#door.step("callersGone");
     this.rooms.delete(peer.serverId);
     this.standings.delete(peer.serverId);
     if (this.#closing === null) void this.#watermarks.save();
@@ -510,7 +380,7 @@ export class PeerTransport {
   }
 
   /** The options that all outgoing connections share, including the probes of non-members. */
-  get #greeting() {
+  get #greeting(): Greeting {
     const { options } = this.#options;
     return {
       name: options.name,
@@ -521,69 +391,9 @@ export class PeerTransport {
     };
   }
 
-  /** Returns the options that all lanes to one member share. */
-  #dialling(member: MemberRecord): Dialling {
-    const { formation, logger, onRemoved } = this.#options;
-    return {
-      ...this.#greeting,
-      peerName: member.name,
-      logger,
-      meet: (peer, address) => this.#meet(peer, address)?.message ?? null,
-      onRefused: (code, message, address) => {
-        if (code === "RECOVERED") this.#stopIfRecovered(member.name, address, clusterIn(message));
-        formation.refusals.refusedBy(member.name, { code, message });
-        this.#refusedBy(member.name, member.peer, message);
-        if (code === "REMOVED") onRemoved();
-        // Clones must not find each other later, or they would write to the backup as a second cluster (R41).
-        if (!message.includes(IS_COPY) || address !== this.#links.get(member.name)?.address) return;
-        this.leave();
-        if (this.#whyCopy !== null) return;
-        this.#whyCopy = message;
-        this.#options.onCopyChanged?.();
-      },
-    };
-  }
-
-  #createLane(member: MemberRecord, lane: Lane): MemberLane {
-    return new MemberLane({
-      ...this.#dialling(member),
-      lane,
-      address: member.peer,
-      onUp: ({ version }, address) => this.#laneUp(member.name, lane, address, version),
-      onDown: () => this.#laneDown(member.name, lane),
-      onMissed: (address) => {
-        if (lane === "control" && address === this.#links.get(member.name)?.address)
-          this.#dialled(member.name);
-      },
-    });
-  }
-
-  /** The forward lane follows the control lane: it gets its address from it, and closes with it. */
-  #laneUp(name: string, lane: Lane, address: string, version: number): void {
-    this.#options.logger.debug({ peer: name, lane }, `connected to ${name}`);
-    if (lane === "control") {
-      this.#dialled(name);
-      this.#warnIfMoved(name, address);
-      this.forwardLane(name)?.found(address, version);
-    }
-    // A new member is refused until it is added. Its snapshot would otherwise wait for the slowest lane's next attempt.
-    for (const other of LANES) if (other !== lane) this.#links.get(name)?.lanes[other].hurry(true);
-    // The watermark may have risen since the hello was sent, so it is sent again.
+  /** Sends the reports again once a lane is up. The watermark, too, may have risen since the hello was sent. */
+  #repeatReports({ lanes }: Link): void {
     this.#sentWatermark = null;
-    for (const ping of [this.#roomPing, ...this.#standingPings])
-      if (ping !== null) this.#links.get(name)?.lanes.control.ping(ping);
-  }
-
-  /** A member that drops the control lane may be dead, and lanes that skip their pings would notice that late (R34). */
-  #laneDown(name: string, lane: Lane): void {
-    const { formation, logger, onUnreachable } = this.#options;
-    logger.info({ peer: name, lane }, `lost the connection to ${name}`);
-    if (lane === "control") {
-      this.forwardLane(name)?.close();
-      const lanes = this.#links.get(name)?.lanes;
-      for (const other of LANES) lanes?.[other].redialIfResting();
-    }
-    const id = formation.serverIdOf(name);
-    if (lane === "bulk" && id !== null) onUnreachable(serverId(id));
+    for (const ping of [this.#roomPing, ...this.#standingPings]) if (ping !== null) lanes.control.ping(ping);
   }
 }

@@ -3,7 +3,6 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { majority } from "raft-ts";
 import type { ClusterBackup } from "../backup/replay/catalog.js";
 import type { NodeRecord } from "../data-dir/node-record.js";
-import { clusterIn } from "../peer/formation/check-peer.js";
 import type { Answers } from "../peer/roll-call.js";
 import { isNewer } from "./survivor-log.js";
 import type { Position, SurvivorLog } from "./survivor-log.js";
@@ -55,7 +54,7 @@ export function whyNotAllowed({ answers, end, logs, record }: Evidence): Recover
       if (answer.clusterId === record.clusterId) survivors.push(answer);
       continue;
     }
-    const other = clusterIn(answer.message);
+    const other = answer.otherClusterId;
     if (other !== null)
       return lives(
         `${name} runs in cluster ${other}. If that is the recovered one, give --rejoin ${other} here. Otherwise stop ${name}`,

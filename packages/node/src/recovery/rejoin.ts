@@ -19,7 +19,6 @@ import {
   requireNonePutBack,
   setAside,
 } from "../offline/replace-data.js";
-import { clusterIn } from "../peer/formation/check-peer.js";
 import { identityOf } from "../peer/formation/member-lists.js";
 import { rollCall } from "../peer/roll-call.js";
 import type { Answer, Answers } from "../peer/roll-call.js";
@@ -105,7 +104,7 @@ async function requireReplacement(options: NodeOptions, old: NodeRecord, empty: 
   const { name, rejoins } = empty;
   // A refusal of an empty server does not say which cluster refuses, but one of the node's present server does.
   const isOfCluster = (answer: Answer): boolean =>
-    ("code" in answer ? clusterIn(answer.message) : answer.clusterId) === rejoins;
+    ("code" in answer ? answer.otherClusterId : answer.clusterId) === rejoins;
   const asOld = await rollCall(options, { ...identityOf(old, options, LOG_FORMAT), members: empty.members });
   const members = empty.members.filter(
     (one) => one.name === name || isOfCluster(asOld.get(one.name) as Answer),

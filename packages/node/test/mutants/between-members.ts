@@ -7,8 +7,8 @@ const asking = mutantsIn("service/forward/forward-connection.ts", "service/servi
 const answered = mutantsIn("service/forward/answered-writes.ts", "service/service");
 const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
 const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
-const clones = mutantsIn("peer/clones.ts", "peer/clones");
-const transport = mutantsIn("peer/transport.ts", "peer/clones");
+const judge = mutantsIn("peer/judge.ts", "peer/judge");
+const door = mutantsIn("peer/front-door.ts", "peer/clones");
 const pace = mutantsIn("group/raft-options.ts", "pace/quiet");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
@@ -22,7 +22,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "!isVouchedFor && !hasCalled",
     "!isVouchedFor && hasCalled",
   ]),
-  mutantsIn("peer/transport.ts", "recovery/returning")("R38", "a copy is believed at any address", [
+  mutantsIn("peer/front-door.ts", "recovery/returning")("R38", "a copy is believed at any address", [
     "member?.peer !== address",
     "member === undefined",
   ]),
@@ -34,25 +34,29 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "backupTo: _location, ",
     "",
   ]),
-  clones("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
-  clones("R41", "a clone is never told that it is one", [
-    "isProven && resident",
-    "isProven === null && resident",
+  judge("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
+  judge("R41", "a clone is never told that it is one", ['? "refuseAsCopy"', '? "refuseAndProve"']),
+  judge("R41", "a clone that calls first is believed", ['? "defer"', '? "stop"']),
+  door("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
+  door("R41", "a restarted copy takes itself for the member", ['"member" : "copy"', '"member" : "member"']),
+  door("R41", "a power loss makes a member a copy", ['reason.cause === "copy"', "reason.cause !== null"]),
+  mutantsIn("peer/judge.ts", "peer/second-runs")("R41", "a copy stays out for good", [
+    'welcomed: "member", ',
+    "",
   ]),
-  transport("R41", "a clone that calls first is believed", [
-    "control.up || !accuses",
-    "control.up || accuses !== null",
+  mutantsIn("peer/transport.ts", "peer/second-runs")("R41", "a copy hears Raft", [
+    'this.#door.role !== "member" || ',
+    "",
   ]),
-  transport("R41", "an accused node goes on voting", ["this.#accusers.size === 0 && ", ""]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),
   pace("R34", "a leader with a lease is quiet", [
     "(configuration.lease ?? null) === null",
     "configuration !== null",
   ]),
   pace("R34", "a quiet leader sleeps through an expiry", ["ms === 0 || quiet.hasWorkWithin(ms)", "ms === 0"]),
-  mutantsIn("peer/transport.ts", "pace/quiet")("R34", "a resting lane outlives its peer", [
-    "lanes?.[other].redialIfResting()",
-    "void lanes?.[other]",
+  mutantsIn("peer/link.ts", "pace/quiet")("R34", "a resting lane outlives its peer", [
+    "this.lanes[other].redialIfResting()",
+    "void this.lanes[other]",
   ]),
   mutantsIn("peer/lane.ts", "pace/quiet")("R34", "a lane in use rests", [
     "this.#unusedPeriods = 0;\n    // Write",

@@ -1,6 +1,6 @@
 // Copies of the members' disks run on other machines, while production goes on. A node that stops fails the run.
 import { failure, until } from "@raftkv/kit";
-import { pause, simulate } from "@raftkv/kit/sim";
+import { BACKUP, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { SLOWLY } from "../support/auto-cluster.js";
@@ -113,6 +113,43 @@ describe("a clone of a member (R41)", () => {
       for (const name of MEMBERS) expect(await put(cluster, `copy-${name}`, "forked")).to.equal(false);
     }));
 
+  it("stops nobody if a supervisor restarts it while its member is down", () =>
+    simulate({}, async (cluster) => {
+      await outrun(cluster);
+      cluster.launch("copy-n3");
+      await pause(DIALLED_MS);
+      await cluster.stop("n3");
+      for (const name of ["n1", "n2"]) {
+        reboot(cluster, name);
+        reboot(cluster, "copy-n3");
+        await pause(DIALLED_MS);
+      }
+      cluster.launch("n3");
+      await expectOwnData(cluster);
+    }));
+
+  for (const restarts of [false, true])
+    it(`writes nothing to the backup${restarts ? ", although all clones restart" : ""} while production is down`, () =>
+      simulate({ settings: BACKUP }, async (cluster) => {
+        await writes(cluster, "n1", "real");
+        await pause(2_000);
+        const copies = MEMBERS.map((name) => planCopy(cluster, name));
+        const initialCluster = MEMBERS.map((name) => `${name}=${cluster.peer(`copy-${name}`)}`).join();
+        for (const copy of copies) {
+          cluster.configure(copy, { initialCluster });
+          await pause(100).then(() => cluster.launch(copy));
+        }
+        await pause(DIALLED_MS);
+        for (const name of MEMBERS) cluster.kill(name);
+        const objects = [...cluster.world.bucket.objects.keys()];
+        if (restarts) for (const copy of copies) reboot(cluster, copy);
+        await pause(DIALLED_MS);
+        for (const copy of copies) await put(cluster, copy, "forked");
+        await pause(DIALLED_MS);
+        expect(objects).not.to.deep.equal([]);
+        expect([...cluster.world.bucket.objects.keys()]).to.deep.equal(objects);
+      }));
+
   it("is told by `recover` that the cluster lives", () =>
     simulate({}, async (cluster) => {
       await outrun(cluster);
@@ -129,6 +166,17 @@ describe("a member that is no clone (R41)", () => {
       cluster.machine("n3").losePower();
       cluster.launch(planCopy(cluster, "n3"));
       await writes(cluster, "copy-n3", "moved");
+    }));
+
+  it("restarts at once after a power loss, while the others still hold its old connections", () =>
+    simulate({}, async (cluster) => {
+      for (const name of MEMBERS) {
+        cluster.machine(name).losePower();
+        cluster.launch(name);
+        await writes(cluster, name, "back");
+        await pause(2_000);
+      }
+      expect(cluster.world.lines.filter(({ text }) => text.includes("runs from a copy"))).to.deep.equal([]);
     }));
 
   it("returns from power losses behind a proxy, with another advertised address each time", () =>
@@ -158,7 +206,7 @@ describe("a member that is no clone (R41)", () => {
       expect(await cluster.failureOf("n3")).to.include({ code: "OLDER_COPY" });
     }));
 
-  it("casts no vote as an older copy while it asks for its accuser, and stops although that one dies (R27)", () =>
+  it("casts no vote as an older copy while it dials the member that says so, and stops although that one dies (R27)", () =>
     simulate({}, async (cluster) => {
       for (const name of ["n2", "n3"]) await cluster.stop(name);
       const image = cluster.machine("n2").disk.copy();

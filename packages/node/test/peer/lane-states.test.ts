@@ -78,7 +78,7 @@ describe("LaneConnection's states", () => {
       logger: SILENT,
       identity: () => IDENTITY,
       meet: () => null,
-      onRefused: (code) => events.push(code),
+      onRefused: ({ code }) => events.push(code),
       onUp: () => events.push("up"),
       onDown: () => events.push("down"),
       onFrame: (bytes) => events.push(bytes.toString()),

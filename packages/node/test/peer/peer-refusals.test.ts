@@ -1,6 +1,6 @@
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { STILL_HELD } from "../../dist/peer/formation/founding-hold.js";
+import { decodeReason } from "../../dist/peer/reason.js";
 import { PeerRefusals } from "../../dist/peer/formation/peer-refusals.js";
 import { member, peer, record, three } from "../support/founders.js";
 
@@ -30,7 +30,8 @@ describe("PeerRefusals", () => {
 
   function setUp({ isAuto = false, own = record() } = {}) {
     const refusals = new PeerRefusals(isAuto);
-    const refuse = (name: string, code: string, message = "") => refusals.refusedBy(name, { code, message });
+    const refuse = (name: string, code: string, message = "") =>
+      refusals.refusedBy(name, decodeReason({ code, message }));
     return { refusals, refuse, reported: () => refusals.of(own, { kind: "admission" }) };
   }
 
@@ -90,7 +91,7 @@ describe("PeerRefusals", () => {
     const { refusals, refuse, reported } = setUp();
     refuse("n2", "WRONG_CLUSTER");
     expect(refusals.of(record(), { kind: "backup", reason: "it restores" })?.isWaiting).to.equal(true);
-    refuse("n2", "WRONG_CLUSTER", `n2 ${STILL_HELD}`);
+    refuse("n2", "WRONG_CLUSTER", "n2 founds no cluster before it has settled what its backup holds");
     expect(reported()?.isWaiting).to.equal(true);
   });
 

@@ -11,10 +11,11 @@ import {
 import type { AnyLane, PeerIdentity } from "@raftkv/protocol";
 import { expect } from "chai";
 import { serverId } from "raft-ts";
-import { ROOM, decodeRoomPing, encodeRoomPing } from "../../dist/base/room.js";
+import { ROOM } from "../../dist/base/room.js";
 import { FIRST_GROUP } from "../../dist/group/open-group.js";
 import { ForeignMembers } from "../../dist/peer/formation/foreign-members.js";
 import type { PeerRefusal } from "../../dist/peer/formation/peer-refusals.js";
+import { decodePing, encodeRoomPing } from "../../dist/peer/pings.js";
 import { PeerTransport } from "../../dist/peer/transport.js";
 import type { InitialMember } from "../../dist/settings/node-options.js";
 import { parseNodeOptions } from "../../dist/settings/options.js";
@@ -220,7 +221,10 @@ describe("PeerTransport", () => {
       transport.reportRoom(FULL_DISK);
       await connect();
       await n2.hasLane("control");
-      expect(n2.pings.map(decodeRoomPing)).to.deep.include(FULL_DISK);
+      expect(n2.pings.map((ping) => decodePing("N1", ping))).to.deep.include({
+        kind: "room",
+        report: FULL_DISK,
+      });
     });
 
     for (const { lane, told } of [

@@ -10,6 +10,7 @@ export { WebSocket as SimulatedWebSocket } from "./modules/ws.js";
 export { POSITION_PATCHES } from "./positions.js";
 export { loadProduct } from "./product.js";
 export type { Product } from "./product.js";
+export { RUN_PATCHES } from "./runs.js";
 export { formatLine, simulate } from "./simulate.js";
 export type { BucketRequest, Trouble } from "./system/bucket.js";
 export { ROOMY_BYTES } from "./system/disk.js";

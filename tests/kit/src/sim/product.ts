@@ -22,6 +22,7 @@ import { collectDefaultMetrics, random, workerThreads } from "./modules/others.j
 import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
 import { brokenRelation } from "./positions.js";
 import type { Positions } from "./positions.js";
+import { runChecks } from "./runs.js";
 import type { Bucket } from "./system/bucket.js";
 import { currentProcess, runningWorld } from "./system/world.js";
 
@@ -93,6 +94,7 @@ export function loadProduct<Guest>(
     bucket: (): Bucket => currentProcess().world.bucket,
     levelFile,
     checkPositions,
+    runChecks,
     lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
     mark: (name: string): void => runningWorld()?.mark(name),
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),

@@ -9,6 +9,7 @@ import type { SimulatedClusterOptions } from "./cluster.js";
 import { POSITION_PATCHES } from "./positions.js";
 import { loadProduct } from "./product.js";
 import type { Product } from "./product.js";
+import { RUN_PATCHES } from "./runs.js";
 import { World } from "./system/world.js";
 import type { Line } from "./system/world.js";
 
@@ -39,7 +40,9 @@ export async function simulate(options: Options, test: Test): Promise<void> {
   const planted = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
   const loading =
     products.get(options.patches) ??
-    bundle({ patches: [...planted, ...(options.patches ?? []), ...POSITION_PATCHES] }).then(loadProduct);
+    bundle({ patches: [...planted, ...(options.patches ?? []), ...POSITION_PATCHES, ...RUN_PATCHES] }).then(
+      loadProduct,
+    );
   products.set(options.patches, loading);
   const product = await loading;
   const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";

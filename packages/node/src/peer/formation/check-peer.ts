@@ -1,10 +1,10 @@
 // The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
+import { WORDING } from "@raftkv/protocol/internal";
 import type { NodeRecord } from "../../data-dir/node-record.js";
 import type { Callers } from "./callers.js";
 import type { PeerRefusal } from "./peer-refusals.js";
 import type { Roster } from "./roster.js";
-import { STILL_HELD } from "./founding-hold.js";
 import { lists } from "./member-lists.js";
 import { isEmptyWithAuto } from "./successors.js";
 
@@ -33,7 +33,7 @@ export function otherCluster(formation: OwnState, peer: PeerIdentity): PeerRefus
   const { callers, formed, hold, lostCluster, record, wantedClusterId } = formation;
   if (formed) return null;
   const refusal = (message: string): PeerRefusal => ({ code: "WRONG_CLUSTER", message });
-  if (hold.reason !== null && peer.clusterId === null) return refusal(`${record.name} ${STILL_HELD}`);
+  if (hold.reason !== null && peer.clusterId === null) return refusal(`${record.name} ${WORDING.backupHold}`);
   if (lostCluster !== null && peer.clusterId === null)
     return refusal(
       `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster, formation)}`,
@@ -69,11 +69,6 @@ export function afterLoss(clusterFile: string, { restoreCommand }: OwnState): st
     `start the members that have data. If none has any, stop the nodes and run \`${restoreCommand}\` for each. ` +
     `To begin an empty cluster instead, delete ${clusterFile} and the other nodes' such files, and restart the nodes`
   );
-}
-
-/** Extracts the peer's cluster id from a refusal's message, or returns null. All releases use this wording. */
-export function clusterIn(refusal: string): string | null {
-  return /^\S+ belongs to cluster ([\da-f]{32}), but /.exec(refusal)?.[1] ?? null;
 }
 
 /** Checks a peer's identity against what this node knows (R25). Returns the reason to reject the peer, or null. */

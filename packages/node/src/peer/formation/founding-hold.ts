@@ -4,11 +4,6 @@ import type { NodeRecord } from "../../data-dir/node-record.js";
 
 /** How long a peer's statement that it has no cluster counts. A rejected peer repeats its handshake within 1.5 s. */
 const HEARD_MS = 5_000;
-/**
- * The refusal from a node that is blocked by its `FoundingHold` ends with these words, by which the other founders know
- * that they only have to wait.
- */
-export const STILL_HELD = "founds no cluster before it has settled what its backup holds";
 
 /**
  * Keeps an empty node from founding a cluster while a backup may exist (B10). `EmptyFounder`, which checks the backup

@@ -1,7 +1,7 @@
 import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { NodeRecord } from "../../data-dir/node-record.js";
-import { STILL_HELD } from "./founding-hold.js";
+import type { Reason as PeersReason } from "../reason.js";
 import type { Wait } from "./wait.js";
 
 /** A refused connection is dialled again within 1.5 s, so a refusal that has not been repeated by then is over. */
@@ -17,13 +17,9 @@ export interface PeerRefusal {
   readonly message: string;
 }
 
-/** A peer's reason to reject this node. A newer peer may send a code that this version does not know. */
-interface Reason {
-  readonly code: string;
-  readonly message: string;
-}
+type Reason = Pick<PeersReason, "code" | "message"> & Partial<Pick<PeersReason, "cause">>;
 
-export interface Refused extends Reason {
+export interface Refused extends Pick<Reason, "code" | "message"> {
   /** Whether the cluster is expected to accept this node without anybody's help. */
   readonly isWaiting: boolean;
 }
@@ -55,11 +51,11 @@ export class PeerRefusals {
     else this.#emptyMembers.delete(name);
   }
 
-  refusedBy(name: string, { code, message }: Reason): void {
+  refusedBy(name: string, { cause = null, code, message }: Reason): void {
     const atMs = performance.now();
     const willBeAdmitted = code === "REPLACING" && !this.#refusesEveryCluster();
     if (willBeAdmitted || this.#freshRefusals().length === 0) this.#graceUntilMs = atMs + GRACE_MS;
-    this.#refusals.set(name, { code, message, atMs });
+    this.#refusals.set(name, { cause, code, message, atMs });
   }
 
   /** Notes that this node, which has no cluster yet, has itself refused a member of a cluster. */
@@ -89,7 +85,7 @@ export class PeerRefusals {
     const refusal = this.#mostTelling(refusals);
     if (refusal === undefined) return null;
     // Founders refuse each other for as long as a restore takes, and a liveness probe must not make it start over (B11).
-    const awaitsBackup = wait.kind === "backup" || refusal.message.endsWith(STILL_HELD);
+    const awaitsBackup = wait.kind === "backup" || refusal.cause === "backupHold";
     const isWaiting = awaitsBackup || (this.#isAuto && performance.now() < this.#graceUntilMs);
     return { code: refusal.code, message: refusal.message, isWaiting };
   }

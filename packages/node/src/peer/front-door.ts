@@ -1,0 +1,237 @@
+import { randomBytes } from "node:crypto";
+import { LANES } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol";
+import { WORDING } from "@raftkv/protocol/internal";
+import { copyAdvice, forgetCopy, readCopy, saveCopy } from "../data-dir/copy-file.js";
+import { OlderCopyError } from "../data-dir/older-copy.js";
+import { recoveredError, saveRecovered } from "../data-dir/recovered-file.js";
+import { formatHostPort } from "../settings/host-port.js";
+import { checkPeer } from "./formation/check-peer.js";
+import { foreignWarning } from "./formation/foreign-members.js";
+import { hasMissedRemoval } from "./formation/member-lists.js";
+import type { PeerRefusal } from "./formation/peer-refusals.js";
+import { isOtherRun, judge, nextRole } from "./judge.js";
+import type { Presence, Role, RoleEvent, Run, Verdict } from "./judge.js";
+import type { Link } from "./link.js";
+import { RUN_ID_DIGITS } from "./pings.js";
+import type { Reason } from "./reason.js";
+import type { TransportOptions } from "./transport-options.js";
+import type { Watermarks } from "./watermarks.js";
+
+/** A clone that keeps restarting must not fill the memory. */
+const PROVEN_COPIES_MAX = 64;
+
+interface FrontDoorOptions extends TransportOptions {
+  readonly links: ReadonlyMap<string, Link>;
+  readonly watermarks: Watermarks;
+  /** Closes the matching incoming connections. */
+  readonly cut: (isCut: (peer: PeerIdentity) => boolean) => void;
+  readonly onRoleChanged: () => void;
+}
+
+/** Acts on handshakes: it gathers the facts for `judge`, carries out its verdicts, and heeds the peers' refusals. */
+export class FrontDoor {
+  readonly runId: string;
+  readonly #options: FrontDoorOptions;
+  readonly #copyAdvice: string;
+  #role: Role;
+  #provenCopies: readonly string[] = [];
+  /** The run that was last admitted, by its member's name. */
+  readonly #countedRuns = new Map<string, Run>();
+  /** Each hello is kept with its evidence against this node, because this node's log may outgrow that. */
+  readonly #deferredHellos = new Map<string, { peer: PeerIdentity; evidence: string | null }>();
+
+  constructor(options: FrontDoorOptions) {
+    this.#options = options;
+    const { advertisePeer, dataDir, name } = options.options;
+    const copyRunId = readCopy(dataDir, options.formation.record);
+    this.runId = copyRunId ?? randomBytes(RUN_ID_DIGITS / 2).toString("hex");
+    this.#role = copyRunId === null ? "member" : "copy";
+    this.#copyAdvice = copyAdvice(dataDir, name, formatHostPort(advertisePeer));
+  }
+
+  get role(): Role {
+    return this.#role;
+  }
+
+  get whyCopy(): string | null {
+    return this.#role === "member" ? null : this.#copyAdvice;
+  }
+
+  /** Returns whether a connected peer is the run that counts as its member. Version 0.1.0 looks like a roll call. */
+  counts(peer: PeerIdentity): boolean {
+    return isRollCall(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
+  }
+
+  hearsRaftFrom(peer: PeerIdentity): boolean {
+    return this.#deferredHellos.size === 0 && this.hasTried(peer);
+  }
+
+  /** Returns whether this node has tried a member's address. Until then, a caller of that name may be a clone. */
+  hasTried({ name }: Pick<PeerIdentity, "name">): boolean {
+    return this.#options.links.get(name)?.lanes.control.isUntried !== true;
+  }
+
+  /** Returns the reason to refuse a peer, or null. `address` is the one that was dialled, or null if the peer has called. */
+  meet(peer: PeerIdentity, address: string | null, isFromRecordedAddress = false): PeerRefusal | null {
+    const { formation, links, watermarks } = this.#options;
+    const { name, runId = "" } = peer;
+    const lanes = links.get(name)?.lanes;
+    const evidence = watermarks.evidenceOf(peer);
+    const notYet = refusal(`another ${name} counts until this one ${WORDING.otherRun}`);
+    switch (this.#judge(peer, evidence, isFromRecordedAddress)) {
+      case "admit":
+      case "stop":
+        return this.#believe(peer, address, evidence);
+      case "defer":
+        this.#deferredHellos.set(name, { peer, evidence });
+        lanes?.control.hurry();
+        return refusal(`it first asks who answers at the address of ${name}`);
+      case "answerOnly":
+        return address === null ? checkPeer(formation, peer) : notYet;
+      case "refuseAndProve":
+        // This ping also ends a connection that a power loss has left dead.
+        if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
+        return refusal(`another ${name} ${WORDING.otherRun}`);
+      case "refuseAsCopy":
+        return refusal(`another ${name} ${WORDING.otherRun}, ${WORDING.runsFromCopy}: stop one of them`);
+      case "refuseAndDial":
+        for (const lane of LANES) lanes?.[lane].dialRecordedAddress();
+        return notYet;
+    }
+  }
+
+  /** Learns addresses from a peer that has meant to call another member, unless another run counts in its place. */
+  overhear(peer: PeerIdentity): void {
+    if (this.#judge(peer, null, false) === "admit") this.#options.formation.overhear(peer);
+  }
+
+  echoed(runId: string): void {
+    this.#provenCopies = [...this.#provenCopies.slice(1 - PROVEN_COPIES_MAX), runId];
+  }
+
+  /** Acts once a member's control lane is up, or has failed at the recorded address. */
+  dialled({ lanes: { control }, name }: Link): void {
+    // A member that refuses this run is not out of reach, so a deferred hello goes on waiting.
+    if (control.prefersOtherRun) return;
+    const { presence } = control;
+    if (presence.state === "atRecordedAddress")
+      this.#provenCopies = this.#provenCopies.filter((runId) => runId !== presence.run.runId);
+    this.#judgeDeferredHello(name, presence);
+    const all = [...this.#options.links.values()].map(({ lanes }) => lanes.control);
+    if (all.some(({ up }) => up) && !all.some((one) => one.isUntried || one.prefersOtherRun))
+      this.step("welcomed");
+  }
+
+  forget(name: string): void {
+    this.#deferredHellos.delete(name);
+    this.#countedRuns.delete(name);
+  }
+
+  /** Acts on the refusal that a member has given at `address`. */
+  refusedBy({ address: recorded, name }: Link, reason: Reason, address: string): void {
+    if (reason.code === "RECOVERED") this.#stopIfRecovered(name, address, reason.otherClusterId);
+    this.#options.formation.refusals.refusedBy(name, reason);
+    this.noteCluster(name, recorded, reason.otherClusterId);
+    if (reason.code === "REMOVED") this.#options.onRemoved();
+    if (reason.cause === "copy" && address === recorded) this.step("toldCopy");
+  }
+
+  /** Reports a node that runs in another cluster than this one (R33). */
+  noteCluster(name: string, peer: string, clusterId: string | null): void {
+    const { formation, logger } = this.#options;
+    if (!formation.formed || clusterId === null || clusterId === formation.record.clusterId) return;
+    const member = { name, peer, clusterId };
+    const isReplaced = formation.record.replaces?.includes(clusterId) === true;
+    if (formation.foreign.met(member, isReplaced)) logger.error(member, foreignWarning([member]) ?? "");
+  }
+
+  step(event: RoleEvent): void {
+    const { formation, logger, onCopyChanged, onFailed, onRoleChanged, options } = this.#options;
+    const before = this.#role;
+    this.#role = nextRole(before, event);
+    if (this.#role === before) return;
+    onRoleChanged();
+    if (before !== "member" && this.#role !== "member") return;
+    logger.warn(this.whyCopy ?? `the members now count this ${options.name}, so it is no longer a copy`);
+    onCopyChanged?.();
+    try {
+      if (this.#role === "member") forgetCopy(options.dataDir);
+      else saveCopy(options.dataDir, formation.record, this.runId);
+    } catch (error) {
+      onFailed(error);
+    }
+  }
+
+  #judge(peer: PeerIdentity, evidence: string | null, isFromRecordedAddress: boolean): Verdict {
+    const { formation, links, watermarks } = this.#options;
+    const link = links.get(peer.name);
+    const isMember =
+      formation.formed && peer.clusterId === formation.record.clusterId && link?.serverId === peer.serverId;
+    return judge(this.#role, isMember ? link.lanes.control.presence : { state: "notAMember" }, {
+      run: peer,
+      isFromRecordedAddress,
+      isRollCall: isRollCall(peer),
+      isProvenCopy: this.#provenCopies.includes(peer.runId ?? ""),
+      isBelowItsWatermark: (peer.logEnd?.index ?? Infinity) < watermarks.indexOf(peer.serverId),
+      wouldStopThisNode: evidence !== null || hasMissedRemoval(formation.record, peer),
+    });
+  }
+
+  #judgeDeferredHello(name: string, member: Presence): void {
+    const { evidence = null, peer } = this.#deferredHellos.get(name) ?? {};
+    this.#deferredHellos.delete(name);
+    if (peer === undefined || (member.state === "atRecordedAddress" && isOtherRun(peer, member.run))) return;
+    try {
+      this.#believe(peer, null, evidence);
+    } catch (error) {
+      this.#options.onFailed(error);
+    }
+  }
+
+  /** Lets `formation` check and store a peer. With evidence of lost data, this node fails before it can vote (R27). */
+  #believe(peer: PeerIdentity, address: string | null, evidence: string | null): PeerRefusal | null {
+    const { cut, formation, onFailed, options, watermarks } = this.#options;
+    const refused = formation.meet(peer, address);
+    if (refused !== null) {
+      this.noteCluster(peer.name, address ?? peer.advertisePeer, peer.clusterId);
+      return refused;
+    }
+    formation.foreign.forget(peer.name);
+    if (address !== null || this.hasTried(peer)) watermarks.meet(peer);
+    if (!isRollCall(peer) && peer.clusterId !== null) {
+      this.#countedRuns.set(peer.name, peer);
+      cut((other) => other.name === peer.name && !this.counts(other));
+    }
+    if (evidence === null) return null;
+    try {
+      formation.foundOlder(evidence);
+    } finally {
+      onFailed(new OlderCopyError(options.dataDir, formation.record, evidence));
+    }
+    const message = `the data directory of ${options.name} is an older copy: ${evidence}`;
+    return { code: "OLDER_COPY", message };
+  }
+
+  /** A copy of a member can call this node and advertise any address, so only the committed address is believed (R38). */
+  #stopIfRecovered(name: string, address: string, clusterId: string | null): void {
+    const { formation, onFailed, options } = this.#options;
+    const member = formation.record.members.find((one) => one.name === name);
+    if (clusterId === null || member?.peer !== address || member.serverId === null) return;
+    try {
+      saveRecovered(options.dataDir, formation.record, clusterId);
+    } finally {
+      onFailed(recoveredError(options, clusterId));
+    }
+  }
+}
+
+/** A command sends no watermarks. */
+function isRollCall({ floors = [] }: PeerIdentity): boolean {
+  return floors.length === 0;
+}
+
+/** No version fails its liveness probe for this code alone. */
+function refusal(message: string): PeerRefusal {
+  return { code: "WRONG_NODE", message };
+}

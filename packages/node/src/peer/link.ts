@@ -1,0 +1,118 @@
+import { LANES } from "@raftkv/protocol";
+import type { AnyLane, Lane } from "@raftkv/protocol";
+import { serverId } from "raft-ts";
+import type { MemberRecord } from "../data-dir/node-record.js";
+import { formatHostPort } from "../settings/host-port.js";
+import { ForwardLane } from "./forward-lane.js";
+import type { FrontDoor } from "./front-door.js";
+import { isOtherRun } from "./judge.js";
+import type { Run } from "./judge.js";
+import { MemberLane } from "./member-lane.js";
+import type { Dialling } from "./member-lane.js";
+import type { Greeting } from "./non-member-probe.js";
+import type { TransportOptions } from "./transport-options.js";
+
+interface LinkOptions extends TransportOptions {
+  readonly greeting: Greeting;
+  readonly door: FrontDoor;
+  readonly onLaneUp: (link: Link) => void;
+}
+
+/** Holds the lanes that this node dials to one member. The control lane finds the member, and the others follow it. */
+export class Link {
+  readonly name: string;
+  /** The member's recorded address. It comes from the current configuration, which may be uncommitted. */
+  address: string;
+  /** The member's committed server id. When it changes, the lanes repeat their handshakes. */
+  serverId: string | null;
+  readonly lanes: Readonly<Record<Lane, MemberLane>>;
+  readonly forward: ForwardLane;
+  readonly #options: LinkOptions;
+
+  constructor({ name, peer }: MemberRecord, committedId: string | null, options: LinkOptions) {
+    this.name = name;
+    this.address = peer;
+    this.serverId = committedId;
+    this.#options = options;
+    this.lanes = {
+      control: this.#lane("control"),
+      bulk: this.#lane("bulk"),
+      snapshot: this.#lane("snapshot"),
+    };
+    this.forward = new ForwardLane(this.#dialling("forward"), options.forwarding);
+  }
+
+  /** Dials the member's other addresses. Learned ones wait until its recorded address was tried (R41). */
+  lookElsewhere(): void {
+    const { door, formation, options } = this.#options;
+    const member = formation.members.find(({ name }) => name === this.name);
+    if (member === undefined || !formation.formed) return;
+    const { isUntried, prefersOtherRun } = this.lanes.control;
+    const listed = options.initialCluster.map(formatHostPort);
+    // A member that refuses this run has not moved, and a copy must not find other copies.
+    const known = prefersOtherRun || door.role !== "member" ? [] : formation.elsewhere(member);
+    for (const lane of LANES)
+      this.lanes[lane].alsoAt(known.filter((one) => !isUntried || listed.includes(one)));
+  }
+
+  #dialling(lane: AnyLane): Dialling {
+    const { door, greeting, logger } = this.#options;
+    return {
+      ...greeting,
+      peerName: this.name,
+      logger,
+      meet: (peer, at) => door.meet(peer, at, lane === "control" && at === this.address)?.message ?? null,
+      onRefused: (reason, at) => door.refusedBy(this, reason, at),
+    };
+  }
+
+  #lane(lane: Lane): MemberLane {
+    return new MemberLane({
+      ...this.#dialling(lane),
+      lane,
+      address: this.address,
+      onUp: (peer, address) => {
+        this.#options.logger.debug({ peer: this.name, lane }, `connected to ${this.name}`);
+        if (lane === "control") this.#found(peer, address, peer.version);
+        // A new member is refused until it is added. Its snapshot would otherwise wait for the slowest lane's next attempt.
+        for (const other of LANES) if (other !== lane) this.lanes[other].hurry(true);
+        this.#options.onLaneUp(this);
+      },
+      onDown: () => this.#laneDown(lane),
+      onMissed: (address) => {
+        if (lane === "control" && address === this.address) this.#dialled();
+      },
+    });
+  }
+
+  #dialled(): void {
+    this.#options.door.dialled(this);
+    this.lookElsewhere();
+  }
+
+  #found(run: Run, address: string, version: number): void {
+    const { address: configured, name } = this;
+    this.#dialled();
+    this.forward.found(address, version);
+    for (const lane of Object.values(this.lanes))
+      if ("run" in lane.presence && isOtherRun(lane.presence.run, run)) lane.redial();
+    if (configured === address) return;
+    this.#options.logger.warn(
+      { peer: name, address, configured },
+      `${name} answers at ${address}, but its configured address is ${configured}: ` +
+        `if it stays there, run \`raftkv member update ${name} --peer ${address}\``,
+    );
+  }
+
+  /** A member that drops the control lane may be dead, and lanes that skip their pings would notice that late (R34). */
+  #laneDown(lane: Lane): void {
+    const { formation, logger, onUnreachable } = this.#options;
+    logger.info({ peer: this.name, lane }, `lost the connection to ${this.name}`);
+    if (lane === "control") {
+      this.forward.close();
+      for (const other of LANES) this.lanes[other].redialIfResting();
+    }
+    const id = formation.serverIdOf(this.name);
+    if (lane === "bulk" && id !== null) onUnreachable(serverId(id));
+  }
+}

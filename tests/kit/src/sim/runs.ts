@@ -1,0 +1,92 @@
+// Every simulated node is held to the invariants of R41. A *run* is one process of a server. The checks watch what
+// reaches Raft, and know which processes really live, so they do not repeat the node's own reasoning.
+import type { Patch } from "./bundle.js";
+import type { Process } from "./system/process.js";
+import { currentProcess } from "./system/world.js";
+import type { World } from "./system/world.js";
+
+/** A connection is known by the object that holds its hello. */
+interface Hello {
+  readonly serverId: string;
+  readonly runId: string;
+}
+
+interface Run {
+  readonly serverId: string;
+  /** Whether another process of this server has lived at the same time. */
+  hasOverlapped: boolean;
+  isCopy: boolean;
+  /** The connections from the run that was last heard, by server id. */
+  readonly heard: Map<string, Hello[]>;
+  readonly superseded: WeakSet<Hello>;
+}
+
+const worlds = new WeakMap<World, Map<Process, Run>>();
+
+function ownRun(): Run {
+  const process = currentProcess();
+  return worlds.get(process.world)?.get(process) as Run;
+}
+
+/** A violation ends the whole simulation, because a test may expect a node to fail for another reason. */
+function invariant(holds: boolean, name: string): void {
+  const { machine, world } = currentProcess();
+  if (!holds) world.fail(new Error(`${machine.name} breaks "${name}" (R41)`));
+}
+
+export const runChecks = {
+  started(serverId: string, isCopy: boolean): void {
+    const process = currentProcess();
+    const runs = worlds.get(process.world) ?? new Map<Process, Run>();
+    for (const other of runs.keys()) if (!other.isAlive) runs.delete(other);
+    runs.set(process, {
+      serverId,
+      hasOverlapped: false,
+      isCopy,
+      heard: new Map(),
+      superseded: new WeakSet(),
+    });
+    worlds.set(process.world, runs);
+    const twins = [...runs.values()].filter((run) => run.serverId === serverId);
+    for (const run of twins) run.hasOverlapped ||= twins.length > 1;
+  },
+
+  copyChanged(isCopy: boolean): void {
+    const run = ownRun();
+    run.isCopy = isCopy;
+    invariant(!isCopy || run.hasOverlapped, "only a run that has lived beside another becomes a copy");
+  },
+
+  sent(): void {
+    invariant(!ownRun().isCopy, "a copy sends no frame");
+  },
+
+  /** `dialled` is the run at the other end of this node's control lane to the sender's member, if that is up. */
+  heard(hello: Hello, dialled: Hello | undefined): void {
+    const { heard, isCopy, superseded } = ownRun();
+    invariant(!isCopy, "a copy hears no frame");
+    invariant(!superseded.has(hello), "one run counts for each server id");
+    if (dialled?.serverId === hello.serverId)
+      invariant(dialled.runId === hello.runId, "a node hears the run to which it speaks");
+    const known = heard.get(hello.serverId) ?? [];
+    if (known.includes(hello)) return;
+    for (const other of known) if (other.runId !== hello.runId) superseded.add(other);
+    heard.set(hello.serverId, [...known.filter((other) => !superseded.has(other)), hello]);
+  },
+};
+
+function before(file: string, original: string, call: string): Patch {
+  const replacement = `__simulator.runChecks.${call}; ${original}`;
+  return { file: `packages/node/src/peer/${file}`, original, replacement };
+}
+
+export const RUN_PATCHES: readonly Patch[] = [
+  before("transport.ts", "this.#acceptor = new", "started(formation.record.serverId, this.whyCopy !== null)"),
+  before("front-door.ts", "onCopyChanged?.();", "copyChanged(this.whyCopy !== null)"),
+  before("member-lane.ts", "return this.#serving?.send(frame)", "sent()"),
+  before(
+    "transport.ts",
+    "const from = serverId(peer.serverId);",
+    "heard(peer, this.#links.get(peer.name)?.lanes.control.presence.run)",
+  ),
+];
