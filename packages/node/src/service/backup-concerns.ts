@@ -92,7 +92,11 @@ function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generato
       advice: isOlderRelease ? "Upgrade it, and give it the same backup-to." : SAME_SETTINGS_ADVICE,
     };
   if (!backup) return;
-  if (backup.failure !== null)
+  // Every member knows of a divergence, so only the one whose view stands for the cluster reports it.
+  const isRepeated =
+    backup.failure !== clusterView.failure &&
+    [backup, clusterView].every(({ failure }) => failure?.code === "BACKUP_DIVERGED");
+  if (backup.failure !== null && !isRepeated)
     yield {
       ...headline(name, "cannot use the backup"),
       reason: `${backup.failure.message} (${backup.failure.code})`,
@@ -119,7 +123,7 @@ function* memberConcerns(status: NodeStatus, clusterView: ClusterView): Generato
 function afterRollback({ location }: BackupStatus): string {
   return (
     `To bring the backup's writes back, stop all nodes, and run \`${restoreCommand(location)}\` for each. That gives up ` +
-    `the writes since the rollback. To keep this cluster's data instead, give every member another backup-to, and run ${ACCEPT}.`
+    `the writes since the rollback. To keep this cluster's data instead, give every member another backup-to, wait for \`raftkv health --ignore-backup\` between their restarts, and run ${ACCEPT}.`
   );
 }
 

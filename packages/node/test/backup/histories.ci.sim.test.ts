@@ -72,14 +72,59 @@ describe("machines that were rolled back (B3)", () => {
           .to.include({ revision: null })
           .and.not.include({ lagMs: 0 });
 
-        // Once the new history has passed the backup's end, the entries themselves differ.
+        // Once the new history has passed the backup's end, the finding stays.
         await putHistory(cluster, "second", { times: 60 });
         await pause(3_000);
         const { backup } = await cluster.leader();
-        expect(backup?.failure?.message).to.match(/its entry \d+ differs/);
+        expect(backup?.failure?.code).to.equal("BACKUP_DIVERGED");
         expect(backup?.lagMs).to.be.above(2_000);
         expect(bucket.names()).to.deep.equal(namesAtRollback);
         expect(await restoredValue(cluster, null, "history")).to.equal("first");
+      }));
+});
+
+describe("machines that were rolled back, and have compacted their logs since (B3)", () => {
+  const SHORT_LOG = {
+    logKeepEntries: 1,
+    logKeepBytes: 1 << 20,
+    logKeepActiveBytes: 1 << 20,
+    logKeepSnapshotBytes: 1 << 20,
+  };
+  const codes = async (cluster: SimulatedCluster) =>
+    (await cluster.statuses()).map(({ backup }) => backup?.failure?.code);
+
+  for (const isAway of [false, true])
+    it(`report BACKUP_DIVERGED after a restart, ${isAway ? "though the backup was away" : "as before it"}, until that history is gone`, () =>
+      simulate({ settings: { ...SHORT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
+        const { bucket } = cluster.backup;
+        await backedUp(cluster);
+        await until("the backup is recorded", async () => (await cluster.settled()).backupPromise);
+        // The copies are of the term in which the lost writes are made.
+        const disks = cluster.names.map((name) => [name, cluster.machine(name).disk.copy()] as const);
+        await putHistory(cluster, "first", { times: 30 });
+        await backedUp(cluster);
+        killAll(cluster);
+        for (const [name, disk] of disks) cluster.machine(name).disk = disk;
+        await lastRequestsArrive(cluster);
+        const names = bucket.names();
+        const comeBack = isAway ? bucket.impair({ kind: "fails" }) : null;
+        await cluster.start();
+        await until("the leader has looked", async () => (await cluster.leader()).backup?.failure);
+        await putHistory(cluster, "second", { times: 60 });
+        await putHistory(cluster, "x".repeat(500_000), { times: 5 });
+        for (const name of cluster.names) await cluster.post(name, "/v1/admin/checkpoint");
+        await pause(3_000);
+        killAll(cluster);
+        comeBack?.();
+        await cluster.start();
+        await pause(60_000);
+        expect(await codes(cluster)).to.deep.equal(cluster.names.map(() => "BACKUP_DIVERGED"));
+        expect(bucket.names()).to.deep.equal(names);
+
+        for (const name of names) bucket.objects.delete(name);
+        await backedUp(cluster);
+        await cluster.settled();
+        expect(await codes(cluster)).not.to.include("BACKUP_DIVERGED");
       }));
 });
 

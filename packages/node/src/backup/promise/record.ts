@@ -52,6 +52,8 @@ export interface BackupRecord {
   readonly loss: string | null;
   /** The last snapshot that was taken because the log before it was gone unshipped, which is then the loss's cause. */
   readonly gapBeforeIndex?: number;
+  /** The evidence for the next comparison of the backup with the log, until a leader has continued the backup (B3). */
+  readonly doubt?: Doubt | undefined;
   /** The last index of each other cluster in the location at the first listing, or null before that listing. */
   readonly neighbours: Readonly<Record<string, number>> | null;
   /** The other clusters that have written to the location since that listing. */
@@ -65,6 +67,16 @@ export interface BackupRecord {
   readonly sourcePeers: readonly string[];
   /** The clusters from which this one descends by restores, nearest first. */
   readonly ancestors?: readonly string[];
+}
+
+/** A leader that cannot continue the backup records what it knows, because the log that proves it will be compacted. */
+export interface Doubt {
+  readonly location: string;
+  /** The cluster's entries from `index` on have at least this term. */
+  readonly index: number;
+  readonly term: number;
+  /** The backup was found to hold another history, which ended at `endIndex`. */
+  readonly diverged?: { readonly endIndex: number; readonly message: string };
 }
 
 /** One member's settings. */

@@ -3,7 +3,7 @@ import type { Stored } from "../format/names.js";
 import type { BackupHost } from "../ship/host.js";
 import type { View } from "../ship/view.js";
 import { beginningAt, damageIn, newRecord, withKey, withRetention } from "./record.js";
-import type { BackupRecord, OwnSettings } from "./record.js";
+import type { BackupRecord, Doubt, OwnSettings } from "./record.js";
 
 /**
  * Keeps the cluster's replicated record of its backup (record.ts) up to date. Every member with data enters its
@@ -38,6 +38,11 @@ export class Recorder {
     return value?.location === this.own.location ? value : null;
   }
 
+  get doubt(): Doubt | null {
+    const doubt = this.#host.record.value?.doubt;
+    return doubt?.location === this.own.location ? doubt : null;
+  }
+
   get keepMs(): number {
     return Math.max(this.own.keepMs, this.#host.record.value?.keepMs ?? 0);
   }
@@ -61,8 +66,8 @@ export class Recorder {
   }
 
   /**
-   * Records this member's encryption key. A leader uploads nothing until this has succeeded, so that no object has a
-   * key which the cluster does not know.
+   * Records this member's encryption key, and ends the doubt about its location. A leader uploads nothing until this has
+   * succeeded, so that no object has a key which the cluster does not know.
    */
   async enterKey(): Promise<boolean> {
     const { record, serving } = this.#host;
@@ -70,9 +75,31 @@ export class Recorder {
     return (
       recordAtStart === null ||
       record.update(recordAtStart, (current) =>
-        withKey(current, this.own.keyIds[0], serving.group.appliedIndex),
+        withKey(
+          this.doubt === null ? current : { ...current, doubt: undefined },
+          this.own.keyIds[0],
+          serving.group.appliedIndex,
+        ),
       )
     );
+  }
+
+  /** Records why this leader cannot continue the backup. The first divergence stays, and else the first doubt (B3). */
+  async enterDoubt(facts: Omit<Doubt, "location">): Promise<void> {
+    if (!this.#host.record.isWritable) return;
+    await this.#host.record.replace((current) => {
+      const isNews = facts.diverged
+        ? !this.doubt?.diverged
+        : current !== null && !this.doubt && !current.doubt?.diverged;
+      return isNews
+        ? { ...(current ?? this.#newRecord()), doubt: { ...facts, location: this.own.location } }
+        : current;
+    });
+  }
+
+  #newRecord(): BackupRecord {
+    const { record, serving } = this.#host;
+    return newRecord(record.clusterId, this.own, Math.round(serving.group.time.nowMs()), record.stored);
   }
 
   /** Records that the entries between the backup's end and a new snapshot were never stored, unless some were. */
@@ -99,14 +126,13 @@ export class Recorder {
 
   /** Returns the record with this member's updates applied. */
   #withUpdates(current: BackupRecord | null, nowMs: number, view: View | null): BackupRecord | null {
-    const { rareMs, record: replicated, serving, slowMs } = this.#host;
+    const { rareMs, serving, slowMs } = this.#host;
     const { group } = serving;
     const members = group.members.list();
     const dataMembers = members.filter(({ witness }) => !witness).map(({ name }) => name);
     if (!dataMembers.includes(this.own.name)) return current;
     if (view === null || !group.leads) return current && withRetention(current, this.own, dataMembers);
-    const baseRecord =
-      current ?? newRecord(replicated.clusterId, this.own, Math.round(group.time.nowMs()), replicated.stored);
+    const baseRecord = current ?? this.#newRecord();
     const record = {
       ...withRetention(withKey(baseRecord, this.own.keyIds[0], group.appliedIndex), this.own, dataMembers),
       standbys: members.filter(({ role, willVote }) => role !== "voter" && !willVote).map(({ name }) => name),

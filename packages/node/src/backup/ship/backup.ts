@@ -114,7 +114,8 @@ export class Backup {
     const nowMs = performance.now();
     const isStuck = running !== null && nowMs - startedMs > this.#host.slowMs;
     const asOfMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
-    const { record } = this.recorder;
+    const { doubt, record } = this.recorder;
+    const divergence = doubt?.diverged && { code: "BACKUP_DIVERGED", message: doubt.diverged.message };
     const checkFailure = record && this.inspector.failure(record);
     const loss = this.#isLossReported(nowMs) ? LOSS : null;
     const snapshotFailure = serving.group.leads ? this.#snapshotTask.failure : null;
@@ -123,7 +124,7 @@ export class Backup {
       lagMs: Math.max(0, Math.round(asOfMs - (this.#backlog.sinceMs ?? Infinity))),
       revision: this.#view?.end?.revision ?? null,
       timeMs: this.#view?.end?.timeMs ?? null,
-      failure: failure ?? snapshotFailure ?? loss ?? checkFailure,
+      failure: divergence ?? failure ?? snapshotFailure ?? loss ?? checkFailure,
     };
   }
 
@@ -256,18 +257,23 @@ export class Backup {
     const shipper = this.#shipper ?? new Shipper(folder, serving);
     if (shipper.term !== this.#listedTerm) this.#last.wholeLook = -Infinity;
     const damage = stateOf(this.recorder.record);
-    const view = await this.#look();
+    const position = { index: serving.group.termStartIndex, term: serving.group.term };
+    const view = await this.#look().catch(async (error: unknown) => {
+      if (shipper.term !== this.#listedTerm) await this.recorder.enterDoubt(position);
+      throw error;
+    });
     let isAdopted: boolean;
     try {
-      isAdopted = await shipper.adopt(view).catch(this.#rethrowOrStopNode);
+      isAdopted = await shipper.adopt(view, this.recorder.doubt).catch(this.#rethrowOrStopNode);
     } catch (error) {
       // A failure ends the shipping and the snapshots, until a later listing is adopted.
       this.#shipper = null;
+      const { code, message } = error as BackupError;
+      if (code !== "BACKUP_DIVERGED") throw error;
       // The view describes another history, so it must not count as restoring this member's changes (B6).
-      if ((error as BackupError).code === "BACKUP_DIVERGED" && this.#view !== null) {
-        this.#view = null;
-        this.#backlog.setBack();
-      }
+      if (this.#view !== null) this.#backlog.setBack();
+      this.#view = null;
+      await this.recorder.enterDoubt({ ...position, diverged: { endIndex: view.highestIndex, message } });
       throw error;
     }
     if (!isAdopted) return false;

@@ -1,4 +1,5 @@
 import { performance } from "@raftkv/protocol/timers";
+import { readFrames } from "raft-ts";
 import { VERSION } from "../../base/version.js";
 import { readableData } from "../../group/serving.js";
 import type { Serving } from "../../group/serving.js";
@@ -6,6 +7,7 @@ import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { named, newId } from "../format/names.js";
 import type { Stored } from "../format/names.js";
+import type { Doubt } from "../promise/record.js";
 import { firstDifference, readEntries } from "./log-objects.js";
 import type { View } from "./view.js";
 
@@ -69,7 +71,7 @@ export class Shipper {
    * Continues where the backup ends. Returns false if the leadership could not be confirmed.
    * @throws {BackupError} BACKUP_DIVERGED if the backup holds another history than this log (B3).
    */
-  async adopt(view: View): Promise<boolean> {
+  async adopt(view: View, doubt: Doubt | null = null): Promise<boolean> {
     const { highestIndex, lastLog } = view;
     const { group } = this.#serving;
     if (highestIndex === 0) await this.#requireOwnLocation();
@@ -78,12 +80,15 @@ export class Shipper {
     );
     // A follower's read is granted too, even while it lacks entries (R29).
     if (!isConfirmed || !group.leads || group.term !== this.term) return false;
+    // A divergence lasts while the other history is there, even if the log has nothing left to compare with it.
+    if (doubt?.diverged && highestIndex >= doubt.diverged.endIndex)
+      throw new BackupError("BACKUP_DIVERGED", doubt.diverged.message);
     const { commitIndex } = group.status;
     if (highestIndex > commitIndex)
       throw diverged(`it reaches index ${highestIndex}, but the cluster only ${commitIndex}`);
     // Only applied entries are compared.
     if (highestIndex > group.appliedIndex) return false;
-    if (lastLog !== null && lastLog.name !== this.#lastCheckedObject) await this.#compare(lastLog);
+    if (lastLog !== null && lastLog.name !== this.#lastCheckedObject) await this.#compare(lastLog, doubt);
     this.#resumeFrom(view);
     this.lackingLooks = this.lacksLogFor(view) ? this.lackingLooks + 1 : 0;
     return true;
@@ -119,12 +124,14 @@ export class Shipper {
   }
 
   /** Throws BACKUP_DIVERGED if a log object's entries differ from this member's log. */
-  async #compare({ index, name }: Stored): Promise<void> {
+  async #compare({ index, name }: Stored, doubt: Doubt | null): Promise<void> {
     const { group, log } = this.#serving;
     try {
       const object = await this.#folder.read(name);
       const at = await firstDifference(log, object, { first: this.#baseIndex + 1, last: group.appliedIndex });
       if (at !== null) throw diverged(`its entry ${at} differs from the cluster's`);
+      if (doubt && readFrames(object).some((entry) => entry.index >= doubt.index && entry.term < doubt.term))
+        throw diverged(`its entries from ${doubt.index} on are of an older term than the cluster's`);
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.#damagedIndex = index;
