@@ -17,7 +17,7 @@ import { figuresOf } from "../top/figures.js";
 import { Sampler } from "../top/sample.js";
 import type { NodeSample } from "../top/sample.js";
 import { Screen } from "../top/screen.js";
-import { emphasized, viewLines } from "../top/view.js";
+import { viewLines } from "../top/view.js";
 import type { ViewSize } from "../top/view.js";
 import { clusterOptions, flagOption, timeoutOption } from "../input/shared-options.js";
 
@@ -117,10 +117,9 @@ async function showLive<Figures>(
     const lines =
       latestFigures === null
         ? ["asking the nodes …"]
-        : view.linesOf(latestFigures, { columns, rows: rows - 1 });
+        : view.linesOf(latestFigures, { columns, rows: rows - 1, hasStyles: true });
     const blankRows = Math.max(0, rows - 1 - lines.length);
-    const body = lines.map((line) => emphasized(line, columns));
-    screen.draw([...body, ...Array.from({ length: blankRows }, () => ""), footer]);
+    screen.draw([...lines, ...Array.from({ length: blankRows }, () => ""), footer]);
   };
   const screen = new Screen(context.out, process.stdin.isTTY ? process.stdin : null, {
     onQuit: () => quit.abort(),

@@ -46,7 +46,10 @@ export async function readPassword(context: Context, setting: string, path: stri
 /** Prompts for a password without echo. `instead` names the option that the error suggests if there is no terminal. */
 export async function askPassword(context: Context, question: string, instead: string): Promise<string> {
   const terminal = await openTerminal(context);
-  if (terminal === null) throw usageError(`there is no terminal to ask for a password: give ${instead}`);
+  if (terminal === null)
+    throw Object.assign(usageError(`there is no terminal to ask for a password: give ${instead}`), {
+      lacksPassword: true,
+    });
   const { createInterface } = await import("node:readline");
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   // Creating the interface turns echo off, so it must happen before the prompt is printed.

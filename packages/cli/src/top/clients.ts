@@ -4,7 +4,7 @@ import { visible } from "@raftkv/node/visible-text";
 import { HELD_KINDS, holdersTogether, loadBetween } from "@raftkv/node/internal/light";
 import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";
 import type { NodeSample } from "./sample.js";
-import { shownCount, shownSize, table } from "./view.js";
+import { shownCount, shownSize, styled, table } from "./view.js";
 import type { Column, ViewSize } from "./view.js";
 
 const MISSED_SAMPLE = "it did not answer when this interval began";
@@ -76,8 +76,9 @@ function shownName(name: string | null): string {
 
 export function clientLines(
   { clients, holders, missing, uncounted }: ClientFigures,
-  { columns, rows }: ViewSize,
+  size: ViewSize,
 ): readonly string[] {
+  const { columns, rows } = size;
   const cut = (name: string): string =>
     columns === Infinity || name.length <= NAME_WIDTH_MAX ? name : `${name.slice(0, NAME_WIDTH_MAX - 1)}…`;
   const tableColumns: readonly Column<ClientRates>[] = [
@@ -109,13 +110,12 @@ export function clientLines(
     },
     ...HELD_KINDS.map((kind) => ({ head: kind, cell: (row: HolderRow) => String(row[kind]) })),
   ];
-  const holderLines =
-    holders.length === 0 ? [] : ["", ...table(holderColumns, holders.slice(0, rows), columns)];
+  const holderLines = holders.length === 0 ? [] : ["", ...table(holderColumns, holders.slice(0, rows), size)];
   // The holders get up to half of a screen that is too small for both tables.
   const clientRows = Math.max(1, rows - notes.length - 1 - Math.min(holderLines.length, rows / 2));
   const lines =
     clients.length === 0
-      ? ["no client is active"]
-      : table(tableColumns, clients.slice(0, clientRows), columns);
-  return [...notes, ...lines, ...holderLines].slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
+      ? [styled("no client is active", size)]
+      : table(tableColumns, clients.slice(0, clientRows), size);
+  return [...notes.map((note) => styled(note, size)), ...lines, ...holderLines].slice(0, rows);
 }

@@ -63,22 +63,25 @@ const COLUMNS: readonly Column<NodeFigures>[] = [
 ];
 const GAP = "  ";
 
-/** Lays out a header line and one line for each row, with as many of the columns as fit into `width`. */
+/** Lays out a header line and one line for each row, with as many of the columns as fit the screen. */
 export function table<Row>(
   columns: readonly Column<Row>[],
   rows: readonly Row[],
-  width: number,
+  size: ViewSize,
+  isBold = (_row: Row): boolean => false,
 ): readonly string[] {
   const lines = [""].concat(rows.map(() => ""));
   for (const [at, { cell, head, isText }] of columns.entries()) {
     const texts = [head.toUpperCase(), ...rows.map(cell)];
     const columnWidth = Math.max(...texts.map((text) => text.length));
     const gap = at === 0 ? "" : GAP;
-    if ((lines[0]?.length ?? 0) + gap.length + columnWidth > width) break;
+    if ((lines[0]?.length ?? 0) + gap.length + columnWidth > size.columns) break;
     for (const [row, text] of texts.entries())
       lines[row] += gap + (isText === true ? text.padEnd(columnWidth) : text.padStart(columnWidth));
   }
-  return lines;
+  return lines.map((line, at) =>
+    styled(line, size, at === 0 ? "heading" : isBold(rows[at - 1] as Row) ? "bold" : null),
+  );
 }
 
 function latency(p50: number | null, p99: number | null): string {
@@ -108,27 +111,36 @@ function streamLines({ recordsPerSecond, streamBytes, streams }: ClusterFigures)
 export interface ViewSize {
   readonly columns: number;
   readonly rows: number;
+  readonly hasStyles?: boolean;
 }
 
 /** Returns the view, clipped to the screen size. The reasons why nodes are down come last and are clipped first. */
-export function viewLines(figures: ClusterFigures, { columns, rows }: ViewSize): readonly string[] {
-  const down = figures.nodes.filter(({ reachable }) => !reachable);
-  const reasons = down.map(
-    ({ endpoint, name, reason }) => `${name ?? endpoint} is down: ${reason ?? "unknown"}`,
+export function viewLines(figures: ClusterFigures, size: ViewSize): readonly string[] {
+  const { leader, missing, nodes } = figures;
+  const reasons = nodes
+    .filter(({ reachable }) => !reachable)
+    .map(({ endpoint, name, reason }) =>
+      styled(`${name ?? endpoint} is down: ${reason ?? "unknown"}`, size, "bold"),
+    );
+  if (missing.length > 0)
+    reasons.push(
+      styled(`the rates leave out ${missing.join(", ")}, for lack of metrics in this interval`, size),
+    );
+  const head = summary(figures).map((line, at) =>
+    styled(line, size, at === 0 && leader === null ? "bold" : null),
   );
-  if (figures.missing.length > 0)
-    reasons.push(`the rates leave out ${figures.missing.join(", ")}, for lack of metrics in this interval`);
-  const lines = [...summary(figures), "", ...table(COLUMNS, figures.nodes, columns)];
+  const lines = [...head, "", ...table(COLUMNS, nodes, size, ({ reachable }) => !reachable)];
   if (reasons.length > 0) lines.push("", ...reasons);
-  return lines.slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
+  return lines.slice(0, size.rows);
 }
 
-const REVERSE = "\u001b[7m";
-const BOLD = "\u001b[1m";
-const PLAIN = "\u001b[0m";
-
-export function emphasized(line: string, columns: number): string {
-  if (/^NODE +ROLE|^CLIENT +WRITES|^HOLDER +CONN/.test(line))
-    return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
-  return / DOWN | is down: |no leader/.test(line) ? `${BOLD}${line}${PLAIN}` : line;
+/** Clips a line to the screen's width, and gives it a style if the view has any. */
+export function styled(
+  line: string,
+  { columns, hasStyles }: ViewSize,
+  style: "bold" | "heading" | null = null,
+): string {
+  const text = line.trimEnd().slice(0, columns);
+  if (style === null || hasStyles !== true) return text;
+  return style === "bold" ? `\u001b[1m${text}\u001b[0m` : `\u001b[7m${text.padEnd(columns)}\u001b[0m`;
 }

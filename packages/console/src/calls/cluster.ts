@@ -17,8 +17,7 @@ const cluster = defineCall({
     overviews.set(service, overview);
     const state = await overview.since(since);
     // All users share the overview, so it names no holders. Root's copy gets them here (A10).
-    if (!user.isRoot || !state.findings.some(({ title }) => title.includes(" is running out of ")))
-      return state;
+    if (!user.isRoot || !state.findings.some(({ hasHolder }) => hasHolder)) return state;
     const named = limitFindings((await holdersOf(service)).map(({ answer, name }) => ({ name, ...answer })));
     const findings = state.findings.map((finding) => {
       const reason = named.find(({ title }) => title === finding.title)?.reason;

@@ -42,7 +42,7 @@ async function replaceMember(context: Context, { directory, limitMs, name }: Sta
     } catch (error) {
       const { code, message } = reportOf(error);
       // The usual advice names options that this command does not have.
-      if (["UNAUTHENTICATED", "PERMISSION_DENIED"].includes(code) || message.includes("--password-file"))
+      if (["UNAUTHENTICATED", "PERMISSION_DENIED"].includes(code) || "lacksPassword" in (error as Error))
         throw failed("users are on, so set RAFTKV_USER=root and RAFTKV_PASSWORD_FILE");
       // The leader refuses until it has noticed that the old process is gone.
       if (code !== "MEMBER_EXISTS" || performance.now() > endMs) throw failed(message);

@@ -67,7 +67,8 @@ export function limitFindings(
         level: used < limit ? "warn" : "bad",
         about: isOwn ? { name, word: "crowded" } : null,
         title,
-        label: title.replace(/^it /, "the cluster "),
+        label: `${isOwn ? name : "the cluster"} is running out of ${things}`,
+        hasHolder: true,
         reason: `${used} of ${limit} are taken (${KINDS[kind].flag})${largest}${old}${refused}`,
         advice: kind === "leases" && unowned > held ? UNOWNED_LEASES_REMEDY : KINDS[kind].remedy,
       });
