@@ -37,11 +37,11 @@ export function etcdApi(node: Service): Protocol & Borrower {
     ...concurrencyRoutes(member),
     ...authRoutes(member),
   ];
-  const early = new EarlyConnections(node.options);
+  const early = new EarlyConnections(node.options.requestTimeoutMs);
   const server = new EtcdServer({
     early,
     // A call passes the gate's leader and learner checks, and then the login check. gRPC health calls skip both.
-    routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
+    routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes(member)],
     versions: () => VERSIONS,
     health: (query) => healthProbe.whyUnhealthy(query),
     probe: (path, query) => kubernetesProbes.answer(path, query),
@@ -56,7 +56,7 @@ export function etcdApi(node: Service): Protocol & Borrower {
       gate.tick(nowMs);
       healthProbe.tick(nowMs);
       watches.tick(nowMs);
-      early.tick(nowMs, node);
+      if (member.condition.calls !== "later") early.release();
     },
     // The node calls this after each batch of applied entries, so that their responses and events are sent together.
     flush() {

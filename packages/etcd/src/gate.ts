@@ -1,3 +1,4 @@
+import { servesData } from "@raftkv/node/internal/light";
 import { isLearnerToEtcd } from "./cluster/cluster-service.js";
 import type { Call, DuplexHandler, Handler, RequestListener, Route } from "./calls/call.js";
 import type { Status } from "./wire/status.js";
@@ -91,6 +92,7 @@ export class Gate {
   }
 
   #handle(handle: Handler<unknown, unknown>, method: Method, request: unknown, call: Call<unknown>): void {
+    if (!this.#isAllowedNow(method)) return call.fail(this.#member.unavailable);
     const isStream = method.kind !== "unary";
     const isVoterWithLeader = this.#hasLeader && !this.#isLearner;
     const refusal = isVoterWithLeader ? null : this.#refusalOf(call, method, request);
@@ -100,6 +102,14 @@ export class Gate {
     const mustWait = isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call);
     if (mustWait) this.#streamsAwaitingLeader.set(call, () => handle(request, call));
     else handle(request, call);
+  }
+
+  /** State that is not loaded must not pass for an empty one. Once it is loaded, the reads of a starting node wait (C30). */
+  #isAllowedNow(method: Method): boolean {
+    const { condition, node } = this.#member;
+    if (servesData(condition.calls) || method === Maintenance.Status || method === Maintenance.Defragment)
+      return true;
+    return condition.calls === "later" && node.members().length > 0;
   }
 
   #open(

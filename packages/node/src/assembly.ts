@@ -24,7 +24,8 @@ import { Formation } from "./peer/formation/formation.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { writeAsMember } from "./service/forward/member-write.js";
-import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
+import { NodeCondition } from "./service/node-condition.js";
+import { forAnybody, nodeStatus } from "./service/status.js";
 import { ClusterSpace } from "./service/writes/cluster-space.js";
 import { earlier } from "./settings/certificate-end.js";
 import type { CertificateEnd } from "./settings/certificate-end.js";
@@ -44,8 +45,6 @@ import type { NodeOptions } from "./settings/node-options.js";
 interface NodeCallbacks {
   /** Returns the open Raft group with its log and store, or null before it is open. */
   readonly serving: () => Serving | null;
-  /** Like `serving`, but also returns null while the node must not serve requests. */
-  readonly servingNow: () => Serving | null;
   readonly ticker: () => Ticker | null;
   readonly failure: () => Error | null;
   readonly isStopping: () => boolean;
@@ -71,7 +70,7 @@ export function assemble(
   { logger, log, timings }: { readonly logger: Logger; readonly log: LogWriter; readonly timings: Timings },
   callbacks: NodeCallbacks,
 ) {
-  const { failure, onFailed, onFormed, onMembers, onRemoved, serving, ticker } = callbacks;
+  const { onFailed, onFormed, onMembers, onRemoved, serving, ticker } = callbacks;
   const recovered = log.recovered(FIRST_GROUP);
   const formation: Formation = new Formation(options, openRecord(options, log.groups().length > 0), {
     logFormat: parts.logFormat ?? LOG_FORMAT,
@@ -111,6 +110,7 @@ export function assemble(
       if (serving()?.group.leads === false) ticker()?.wake();
       serving()?.group.happened({ kind: "connectionLost", peer });
     },
+    onCopyChanged: () => (condition.calls === "elsewhere" ? frontend.address.disconnect() : undefined),
     onRoom: () => clusterSpace.count(serving()?.group),
     onStanding: (peer, standing) => preferredLeader.heard(peer, standing),
     onUnreachable: (peer) => serving()?.group.happened({ kind: "unreachable", peer }),
@@ -119,6 +119,26 @@ export function assemble(
     recovered: { currentTerm: recovered?.hardState.currentTerm ?? 0, lastIndex: recovered?.lastIndex ?? 0 },
     onFailed,
   });
+  const condition: NodeCondition = new NodeCondition({
+    ...callbacks,
+    options,
+    formation,
+    whyCopy: () => transport.whyCopy,
+    forAnybody: (report) => authority.forAnybody(report),
+    linkTo: (name) => transport.linkTo(name),
+    service: () => frontend.service,
+  });
+  /** Like `serving`, but also returns null while the node must not serve requests (W1, S12, R41). */
+  const servingNow = (): Serving | null => {
+    const { calls } = condition;
+    return calls === "none" || calls === "elsewhere" ? null : serving();
+  };
+  /** The status and the metrics report a copy as a failure, which older commands and existing alerts understand. */
+  const failure = (): Error | null => {
+    if (condition.calls !== "elsewhere") return callbacks.failure();
+    const { code, reason } = condition.now();
+    return Object.assign(new Error(reason), { code });
+  };
   const nameOf = (id: string): string => formation.member(id)?.name ?? id;
   const fileSystems = fileSystemsOf(options.dataDir, FIRST_GROUP);
   const hungDisks = new HungDisks(options.dataDir, fileSystems);
@@ -200,13 +220,13 @@ export function assemble(
     lookupTroubles: () => transport.names.troubles,
     nearLimits: (): NearLimit[] => nearLimits(frontend.holders),
   };
-  const whyNot = (): string => whyNotServing(source, authority);
+  const whyNot = (): string => condition.whyNot;
   const authority: Authority = new Authority({
     options,
     logger,
     clusterId: () => formation.record.clusterId ?? "",
     users: () => serving()?.data?.replica.users ?? null,
-    serving: callbacks.servingNow,
+    serving: servingNow,
     whyNot,
   });
   const frontend: Frontend = new Frontend({
@@ -219,7 +239,8 @@ export function assemble(
     space,
     clusterSpace,
     group: () => serving()?.group ?? null,
-    serving: callbacks.servingNow,
+    serving: servingNow,
+    condition,
     whyNot,
     status: async (hash) => forAnybody(await nodeStatus(source, hash), authority),
     machine: () => {
@@ -235,8 +256,7 @@ export function assemble(
       holderFigures,
       holders: () => holdersReport(frontend.holders).holders,
       service: () => frontend.service,
-      isStopping: callbacks.isStopping,
-      linkTo: (name) => transport.linkTo(name),
+      condition,
     }),
     onFailed,
   });
@@ -257,6 +277,7 @@ export function assemble(
     authority,
     frontend,
     source,
-    whyNot,
+    condition,
+    servingNow,
   };
 }

@@ -53,6 +53,7 @@ import { answerMemoryBytes } from "./settings/memory-limit.js";
 
 type ServiceOptionsFromNode =
   | "authority"
+  | "condition"
   | "formation"
   | "logger"
   | "options"
@@ -110,6 +111,7 @@ export class Frontend {
       limits: addressLimits(options),
       commitMs: () => Math.max(timings.write.quickestMs, tripMs),
       hasOverdueWork: () => (serving()?.group.overdue.names.size ?? 0) > 0,
+      sendsElsewhere: () => frontend.condition.calls === "elsewhere",
       kept,
       logRepeatMs: options.logRepeatMs,
       logger,
@@ -294,6 +296,7 @@ export class Frontend {
 
   /** `hasSpare` is true while the disk has room to keep compacted history for slow readers. */
   tick(nowMs: number, hasSpare: boolean): void {
+    this.#options.condition.tick(nowMs);
     this.holders.look();
     this.admission.tick(nowMs);
     this.watches.tick(nowMs, hasSpare);

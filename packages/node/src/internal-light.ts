@@ -5,6 +5,8 @@ export { changedSettings, openConfigFile } from "./settings/config-file.js";
 export { PEER_NAME_HEADER } from "@raftkv/protocol";
 export { HELD_KINDS, holdersTogether, loadBetween, opNamesOf } from "@raftkv/protocol/internal";
 export type { ClientLoad, HolderRow } from "@raftkv/protocol/internal";
+export { CONDITIONS, servesData } from "./base/conditions.js";
+export type { Answers } from "./base/conditions.js";
 export { findingLine, findingsOf } from "./service/findings.js";
 export { limitFindings } from "./service/holders/limit-findings.js";
 export type { Finding } from "./service/finding.js";

@@ -4,7 +4,7 @@ export { answerMemoryBytes } from "./settings/memory-limit.js";
 export { JsonError, JsonReader } from "./net/json-reader.js";
 export { withFullestUse } from "./service/holders/report.js";
 export { hasEnded } from "./service/time-left.js";
-export { bodiesOf, clientsOf, holdersOf, whenReplayed } from "./service/node-service.js";
+export { bodiesOf, clientsOf, conditionOf, holdersOf } from "./service/node-service.js";
 export { formerClusterOf, membersToRestore, requireStopped, restoreNode } from "./offline/restore-node.js";
 export { Destination } from "./backup/destination.js";
 export { openLocation } from "./backup/location/open-location.js";

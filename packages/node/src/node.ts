@@ -29,7 +29,7 @@ import { startTicks } from "./ticks.js";
  *
  * Four fields show how far it has come. Each is null at first, and is never cleared:
  * - `#opening`: the cluster has formed, and the group has begun to open.
- * - `#serving`: the group has opened. Whether it may serve now is up to `#servingNow`.
+ * - `#serving`: the group has opened. Whether it may serve now is up to its condition (base/conditions.ts).
  * - `#failure`: the node has failed, diverged, or been removed or killed. This can happen in any phase.
  * - `#closing`: the shutdown has begun.
  */
@@ -69,7 +69,6 @@ export class Node implements RunningNode {
       { logger, log, timings },
       {
         serving: () => this.#serving,
-        servingNow: () => this.#servingNow(),
         ticker: () => this.#ticker,
         failure: () => this.#failure,
         isStopping: () => this.#closing !== null,
@@ -109,7 +108,7 @@ export class Node implements RunningNode {
       this.#formation.start(listensFirst);
       if (!this.#formation.formed) {
         const known = this.#formation.members.filter(({ serverId }) => serverId !== null).length;
-        this.#logger.info({ known }, this.#assembly.whyNot());
+        this.#logger.info({ known }, this.#assembly.condition.whyNot);
       }
     }
     this.#transport.connect();
@@ -147,11 +146,6 @@ export class Node implements RunningNode {
       void this.#transport.close();
     }
     return this.close();
-  }
-
-  /** Returns null if the node has failed or is healing its store, because it must not serve then (W1, S12). */
-  #servingNow(): Serving | null {
-    return this.#failure === null && this.#serving?.group.healing?.isUnderWay !== true ? this.#serving : null;
   }
 
   /** Opens the Raft group once all members know each other. Only then may this node vote and store entries (R25). */
@@ -222,9 +216,13 @@ export class Node implements RunningNode {
       onDiffers: (error) => this.#quarantine(error),
     });
     this.#formation.begun();
+    const { condition } = this.#assembly;
     this.#serving = {
       ...openedGroup,
       log: this.#log,
+      get calls() {
+        return condition.calls;
+      },
       get store() {
         return openedGroup.data?.replica.store ?? null;
       },
@@ -242,7 +240,7 @@ export class Node implements RunningNode {
 
   #applied(): void {
     this.#frontend.applied();
-    const logFormat = this.#servingNow()?.data?.logFormat ?? this.#formation.logFormat;
+    const logFormat = this.#assembly.servingNow()?.data?.logFormat ?? this.#formation.logFormat;
     if (logFormat === this.#formation.logFormat) return;
     this.#formation.logFormatRaised(logFormat);
     this.#logger.info({ logFormat }, `the log has format ${logFormat}`);

@@ -1,6 +1,9 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { CONDITIONS } from "@raftkv/node/internal/light";
+import type { Answers } from "@raftkv/node/internal/light";
 import type { Argv } from "yargs";
-import { httpRequest, probeOk, probeReason } from "../connect/probe.js";
-import type { Probe } from "../connect/probe.js";
+import { fieldsOf, httpRequest, probeOk, probeReason } from "../connect/probe.js";
+import type { Probe, Question } from "../connect/probe.js";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
@@ -17,6 +20,9 @@ import type { Tls } from "../connect/tls.js";
 import { clusterOptions } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 
+/** Members that have just started connect to each other within this time. */
+const CONNECT_MS = 1_000;
+
 /** A node's own report. `healthy` means only that it is alive, and `ready` that it serves linearizable reads. */
 interface Health {
   readonly name: string | null;
@@ -24,6 +30,7 @@ interface Health {
   readonly reachable: boolean;
   readonly healthy: boolean;
   readonly ready: boolean;
+  /** Why the command fails for this node, or null. */
   readonly reason: string | null;
 }
 
@@ -39,6 +46,17 @@ function verdictOf(answer: Probe<{ status: number; body: string }>): {
   return { fault: statedReason ?? `HTTP ${status}`, remark: null };
 }
 
+/** Returns why a ready node's condition fails the command, or null. A node before 0.11.0 names no condition. */
+async function whyUnsettled(row: NodeRow, question: Question, mayWait = true): Promise<string | null> {
+  const answer = await httpRequest(row.route, "/reached", question);
+  if (!answer.ok) return answer.reason;
+  const { condition, reason } = fieldsOf(answer.value.body);
+  if (typeof condition !== "string" || (CONDITIONS as Record<string, Answers>)[condition]?.command)
+    return null;
+  if (condition !== "unreached" || !mayWait) return String(reason);
+  return whyUnsettled(row, question, await sleep(CONNECT_MS, false));
+}
+
 /** Returns the node's row, and a warning or null. */
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<[Health, string | null]> {
   const { denial, endpoint, name, reason, route } = row;
@@ -50,7 +68,7 @@ async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promi
     probeOk(route, "/ready", { timeoutMs, tls }),
   ]);
   const { fault, remark } = verdictOf(health);
-  const whyNot = fault ?? (ready.ok ? null : ready.reason);
+  const whyNot = ready.ok ? await whyUnsettled(row, { timeoutMs, tls }) : (fault ?? ready.reason);
   const warning = remark === null || remark === whyNot ? null : `${name ?? endpoint} says: ${remark}`;
   return [{ name, endpoint, reachable, healthy: fault === null, ready: ready.ok, reason: whyNot }, warning];
 }
@@ -65,7 +83,10 @@ function detours(nodes: readonly NodeRow[]): string[] {
   });
 }
 
-async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
+async function run(
+  context: Context,
+  argv: ClusterOptions & { readonly ignoreBackup: boolean },
+): Promise<ExitCode> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const wanted = namedCluster(argv, context.env);
@@ -82,14 +103,19 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const warnings = reports.flatMap(([, warning]) => warning ?? []);
   for (const line of [...detours(nodes), ...warnings, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
   requireOneCluster(nodes, wanted);
-  if (rows.every((row) => row.ready)) {
-    if (!nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED")) return EXIT.done;
+  // A member that has not started has no row, so the newest log names it.
+  const [newest] = nodes
+    .flatMap(({ status }) => (status?.awaitedVoters ? status : []))
+    .sort((a, b) => b.lastIndex - a.lastIndex);
+  const failing = rows.flatMap((row) => (row.ready && row.reason === null ? [] : (row.name ?? row.endpoint)));
+  const bad = [...new Set([...failing, ...(newest?.awaitedVoters ?? [])])];
+  if (bad.length === 0) {
+    const hasDiverged = nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED");
+    if (!hasDiverged || argv.ignoreBackup) return EXIT.done;
     throw new CliError("BACKUP_DIVERGED", EXIT.negative, "the backup holds writes that the cluster lacks");
   }
-  if (rows.some((row) => row.reachable)) {
-    const bad = rows.filter((row) => !row.ready).map((row) => row.name ?? row.endpoint);
+  if (rows.some((row) => row.reachable))
     throw new CliError("NOT_READY", EXIT.negative, `not ready: ${bad.join(", ")}`);
-  }
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
   throw new CliError("UNAVAILABLE", EXIT.unavailable, `no node answers${hint === null ? "" : `; ${hint}`}`);
 }
@@ -100,8 +126,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.describe,
     (command) =>
       clusterOptions(command, "how long to wait for each node")
+        .option("ignore-backup", {
+          type: "boolean",
+          default: false,
+          describe: "judge only the members, as between two restarts",
+        })
         .epilogue(
-          "Exits with 0 if every member and every given endpoint is ready, 1 if some are not or the backup holds writes that the cluster lacks, and 3 if no node answers.",
+          "Exits with 0 if every member and every given endpoint is ready and every member that is meant to vote does, 1 if not or if the backup holds writes that the cluster lacks, and 3 if no node answers.",
         )
         .example("$0 health", "one row per node")
         .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),

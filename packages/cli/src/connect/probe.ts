@@ -89,7 +89,7 @@ async function answerOf(response: IncomingMessage, body: string): Promise<Probe<
 /** Returns the code of an authentication or authorization failure, or null for any other response. */
 export function denialOf({ statusCode }: IncomingMessage, body: string): Denial | null {
   if (statusCode !== 401 && statusCode !== 403) return null;
-  return DENIALS.find((code) => body.includes(`"code":"${code}"`)) ?? null;
+  return DENIALS.find((code) => code === fieldsOf(body)["code"]) ?? null;
 }
 
 /** Recognizes the 503 responses of an overloaded node, which have no JSON body. */
@@ -146,12 +146,8 @@ export async function statusAlong(
     const statedReason = status === 503 ? probeReason(body) : null;
     return { ok: false, reason: statedReason ?? `it answered HTTP ${status}` };
   }
-  try {
-    const content: unknown = JSON.parse(body);
-    if (looksLikeStatus(content)) return { ok: true, value: content };
-  } catch {
-    // A body that is not JSON is reported below.
-  }
+  const content = fieldsOf(body);
+  if (looksLikeStatus(content)) return { ok: true, value: content };
   return { ok: false, reason: `the server at ${route.address} is not a raftkv node` };
 }
 
@@ -219,23 +215,23 @@ export async function postCheckpoint(
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
   if (status !== 200) return { ok: false, reason: probeReason(body) ?? `HTTP ${status}` };
-  try {
-    const { index, tookMs } = JSON.parse(body) as Partial<CheckpointMade>;
-    if (typeof index === "number" && typeof tookMs === "number")
-      return { ok: true, value: { index, tookMs } };
-  } catch {
-    // A body that is not JSON is reported below.
-  }
+  const { index, tookMs } = fieldsOf(body);
+  if (typeof index === "number" && typeof tookMs === "number") return { ok: true, value: { index, tookMs } };
   return { ok: false, reason: `the server at ${route.address} is not a raftkv node` };
 }
 
 /** Returns the `reason` or `error` text of a JSON response, or null if it has none. */
 export function probeReason(body: string): string | null {
+  const { error, reason } = fieldsOf(body);
+  const statedReason = reason ?? error;
+  return typeof statedReason === "string" ? statedReason : null;
+}
+
+/** Returns the fields of a JSON response, and none for any other. */
+export function fieldsOf(body: string): Readonly<Record<string, unknown>> {
   try {
-    const { error, reason } = JSON.parse(body) as { error?: unknown; reason?: unknown };
-    const statedReason = reason ?? error;
-    return typeof statedReason === "string" ? statedReason : null;
+    return (JSON.parse(body) as Record<string, unknown> | null) ?? {};
   } catch {
-    return null;
+    return {};
   }
 }

@@ -1,6 +1,6 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { ServiceConnection, Service, Read, RequestRefusal } from "@raftkv/node";
-import { ElectionWait } from "@raftkv/node/internal";
+import { ElectionWait, conditionOf } from "@raftkv/node/internal";
 import { setTimeout } from "@raftkv/protocol/timers";
 import { Identities } from "./identities.js";
 import type { Identity } from "./identities.js";
@@ -21,6 +21,7 @@ export const requiresLeader = (call: ClientCall): boolean => call.metadata("hasl
 /** This node as etcd's clients see it. It also holds the state that all the etcd services share. */
 export class LocalMember {
   readonly node: Service;
+  readonly condition: ReturnType<typeof conditionOf>;
   readonly #election: ElectionWait;
   #ownLink: ServiceConnection | null = null;
   #machine: StateMachine | null = null;
@@ -30,6 +31,7 @@ export class LocalMember {
 
   constructor(node: Service) {
     this.node = node;
+    this.condition = conditionOf(node);
     this.#election = new ElectionWait(node);
   }
 
@@ -94,6 +96,11 @@ export class LocalMember {
       return !requiresLeader(call) && this.#election.willRetry(read, refusal, again);
     setTimeout(again, READ_RETRY_MS);
     return true;
+  }
+
+  /** The status of a call that the node's condition does not allow. */
+  get unavailable(): Status {
+    return this.statusOf({ code: "UNAVAILABLE", message: this.condition.whyNot });
   }
 
   statusOf(refusal: { readonly code: string; readonly message: string }): Status {

@@ -1,25 +1,18 @@
 import type { Socket } from "node:net";
-import type { ResolvedNodeOptions } from "@raftkv/node";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 
-/** Connections wait for a leader for at most this many election timeouts, since calls like Status need none. */
-const ELECTIONS_MAX = 3;
-
-type Times = Pick<ResolvedNodeOptions, "electionTimeoutMs" | "requestTimeoutMs">;
-
 /**
- * Holds new gRPC connections until the node has loaded its data and found a leader, as etcd does. Clients see the node
+ * Holds new gRPC connections until the node has started, as etcd does. Clients see the node
  * as still connecting, so they wait or use another member. If the node returned an error instead, clientv3 would pass
  * the error to the application and permanently close its watches.
  */
 export class EarlyConnections {
-  readonly #times: Times;
+  readonly #waitMs: number;
   readonly #waiting = new Set<() => void>();
   #hasStarted = false;
-  #firstTickMs: number | null = null;
 
-  constructor(times: Times) {
-    this.#times = times;
+  constructor(requestTimeoutMs: number) {
+    this.#waitMs = requestTimeoutMs;
   }
 
   /** Calls `serve` once the node has started or the request timeout has passed, unless the socket is closed by then. */
@@ -34,17 +27,9 @@ export class EarlyConnections {
       socket.off("close", proceed);
       if (!socket.destroyed) serve();
     };
-    const timer = setTimeout(proceed, this.#times.requestTimeoutMs);
+    const timer = setTimeout(proceed, this.#waitMs);
     this.#waiting.add(proceed);
     socket.on("close", proceed);
-  }
-
-  /** Releases the connections once a leader is known. Ticks begin only after the node has loaded its data. */
-  tick(nowMs: number, node: { readonly leader: object | null }): void {
-    if (this.#hasStarted) return;
-    this.#firstTickMs ??= nowMs;
-    const isLate = nowMs - this.#firstTickMs >= ELECTIONS_MAX * this.#times.electionTimeoutMs;
-    if (node.leader !== null || isLate) this.release();
   }
 
   release(): void {

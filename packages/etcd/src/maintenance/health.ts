@@ -1,3 +1,4 @@
+import { CONDITIONS } from "@raftkv/node/internal/light";
 import type { LocalMember } from "../api/local-member.js";
 import { route } from "../calls/call.js";
 import type { Route } from "../calls/call.js";
@@ -9,14 +10,16 @@ import type { FoundAlarms } from "../api/alarms.js";
 const CHECK_INTERVAL_MS = 1_000;
 
 /** The gRPC health service. As in etcd, it reports on this server only, under the empty service name. */
-export function healthRoutes(): Route[] {
+export function healthRoutes({ condition }: LocalMember): Route[] {
+  const status = (): number =>
+    SERVING_STATUS[CONDITIONS[condition.now().name].health ? "SERVING" : "NOT_SERVING"];
   return [
     route(Health.Check, ({ service }, call) => {
-      if (service === "") call.reply({ status: SERVING_STATUS.SERVING });
+      if (service === "") call.reply({ status: status() });
       else call.fail({ code: STATUS.notFound, message: "unknown service" });
     }),
     route(Health.Watch, ({ service }, call) => {
-      call.send({ status: service === "" ? SERVING_STATUS.SERVING : SERVING_STATUS.SERVICE_UNKNOWN });
+      call.send({ status: service === "" ? status() : SERVING_STATUS.SERVICE_UNKNOWN });
     }),
   ];
 }
@@ -47,6 +50,8 @@ export class HealthProbe {
 
   /** Returns etcd's reason text, or null if the member is healthy. Supports `exclude` and `serializable`. */
   whyUnhealthy(query: URLSearchParams): string | null {
+    const { name: condition, reason } = this.#member.condition.now();
+    if (!CONDITIONS[condition].health) return reason;
     for (const { alarm } of alarmsOf(this.#member, this.#found)) {
       const name = alarm === ALARM_TYPE.NOSPACE ? "NOSPACE" : "CORRUPT";
       if (!query.getAll("exclude").includes(name)) return `ALARM ${name}`;

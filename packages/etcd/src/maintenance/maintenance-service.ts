@@ -1,5 +1,4 @@
 import { EtcdTrailer } from "@raftkv/node";
-import { whenReplayed } from "@raftkv/node/internal";
 import { Op, leaderTransferRequest } from "@raftkv/protocol";
 import { asyncRoute, runCall } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -69,7 +68,8 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
 async function status(member: LocalMember): Promise<Init<StatusResponse>> {
   const { node } = member;
   // A restart sets the store back to its checkpoint, but the revision of an etcd member never goes back.
-  await whenReplayed(node);
+  await member.condition.whenReplayed();
+  if (member.condition.calls === "later") refuse(member.unavailable);
   // The read fails if a snapshot replaces the store meanwhile. The status is then returned without the size.
   const sizes = await node
     .data()

@@ -1,11 +1,9 @@
-import type { ServiceConnection } from "@raftkv/node";
+import { CONDITIONS, servesData } from "@raftkv/node/internal/light";
 import type { LocalMember } from "../api/local-member.js";
 import { isLearnerToEtcd } from "../cluster/cluster-service.js";
 import type { ProbeAnswer } from "../grpc/server.js";
 import type { HealthProbe } from "./health.js";
 
-/** The read deadline, which equals the default probe timeout of Kubernetes. */
-const READ_MS = 1_000;
 const PATH = /^\/(livez|readyz)(?:\/(\w+))?$/;
 
 /** Returns the reason for a failure, or null if the check passes. */
@@ -15,16 +13,14 @@ type Check = (query: URLSearchParams) => string | null | Promise<string | null>;
 export class Probes {
   readonly #member: LocalMember;
   readonly #checks: Readonly<Record<string, ReadonlyMap<string, Check>>>;
-  /** Probes use their own service connection, so that they never queue behind a client. */
-  #link: ServiceConnection | null = null;
 
   constructor(member: LocalMember, health: HealthProbe) {
-    const { node } = member;
+    const { condition, node } = member;
     this.#member = member;
     this.#checks = {
-      // Liveness always passes. A restart would not help a node that is starting, repairing or under an alarm, and a
-      // node exits by itself if its store fails.
-      livez: new Map([["serializable_read", () => null]]),
+      livez: new Map([
+        ["serializable_read", () => (CONDITIONS[condition.now().name].livez ? null : condition.whyNot)],
+      ]),
       readyz: new Map<string, Check>([
         [
           "data_corruption",
@@ -35,7 +31,10 @@ export class Probes {
         ],
         [
           "serializable_read",
-          () => (node.options.witness || node.data() !== null ? null : "this node has no data to serve now"),
+          () =>
+            servesData(condition.calls) && (node.options.witness || node.data() !== null)
+              ? null
+              : "this node has no data to serve now",
         ],
         ["linearizable_read", (query) => (query.get("serializable") === "true" ? null : this.#whyNoRead())],
         [
@@ -61,25 +60,10 @@ export class Probes {
     );
   }
 
-  #whyNoRead(): ReturnType<Check> {
-    const { node } = this.#member;
+  async #whyNoRead(): Promise<string | null> {
+    const { condition, node } = this.#member;
     if (node.leader === null) return "RAFT NO LEADER";
-    if (node.options.witness) return null;
-    const link = (this.#link ??= node.connect({ name: "probes", unsentBytes: 0, onFull: () => undefined }));
-    return new Promise((resolve) => {
-      link.query({
-        needs: "anybody",
-        linearizable: true,
-        isLarge: false,
-        deadlineMs: READ_MS,
-        run: () => null,
-        send: () => {
-          resolve(null);
-          return 0;
-        },
-        refused: () => resolve("no leader confirmed a read"),
-      });
-    });
+    return CONDITIONS[(await condition.probe()).name].ready ? null : "no leader confirmed a read";
   }
 }
 

@@ -1,10 +1,8 @@
-import { Socket } from "node:net";
 import { expect } from "chai";
 import type { GrpcClient } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { EarlyConnections } from "../../dist/grpc/early-connections.js";
 import { bytes, etcdOf, failureOf, simulatedClient } from "../support/served.js";
 
 /** Empties the disks, starts only n1, and returns a client of it. */
@@ -59,37 +57,69 @@ describe("etcd's Status at a member that has just restarted (S3)", () => {
     }));
 });
 
-describe("EarlyConnections, given a connection that arrived while the node was starting", () => {
-  /** Runs the ticks, and returns after each one whether the connection has been served. */
-  function servedAfter(ticks: readonly (readonly [nowMs: number, leader: object | null])[]): boolean[] {
-    const early = new EarlyConnections({ electionTimeoutMs: 100, requestTimeoutMs: 50_000 });
-    const socket = new Socket();
-    let isServed = false;
-    early.whenStarted(socket, () => (isServed = true));
-    const seen = ticks.map(([nowMs, leader]) => {
-      early.tick(nowMs, { leader });
-      return isServed;
-    });
-    socket.destroy();
-    return seen;
-  }
+describe("a node that restarts (C30)", () => {
+  const RANGE = JSON.stringify({ key: btoa("k"), serializable: true });
+  const ask = (cluster: SimulatedCluster, line: string, body?: string) =>
+    cluster.request("n1", line, {}, body).catch(() => ({ status: 503, text: "" }));
 
-  it("serves it once a leader is known", () => {
-    expect(
-      servedAfter([
-        [1_000, null],
-        [1_010, {}],
-      ]),
-    ).to.deep.equal([false, true]);
-  });
+  for (const nodes of [1, 3])
+    it(`shows its own write and its members in every answer, as one of ${nodes}`, () =>
+      simulate({ nodes }, async (cluster) => {
+        const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
+        const { revision } = await client.put("k", "v");
+        for (const name of cluster.names) cluster.kill(name);
+        for (const name of cluster.names) cluster.launch(name);
+        const firstAnswer = async (line: string, body?: string): Promise<string> => {
+          for (; ; await pause(0.1)) {
+            const { status, text } = await ask(cluster, line, body);
+            if (status !== 503) return text;
+          }
+        };
+        const [range, members, status, page, native] = await Promise.all([
+          firstAnswer("POST /v3/kv/range", RANGE),
+          firstAnswer("POST /v3/cluster/member/list", "{}"),
+          firstAnswer("POST /v3/maintenance/status", "{}"),
+          firstAnswer("GET /kv/k?consistency=serializable"),
+          client.get("k", { consistency: "serializable" }),
+        ]);
+        expect(JSON.parse(range).kvs).to.have.length(1);
+        expect(JSON.parse(members).members).to.have.length(nodes);
+        expect(JSON.parse(status).header.revision).to.equal(`${revision}`);
+        expect([page, native?.text()]).to.deep.equal(["v", "v"]);
+      }));
 
-  it("serves it without a leader after three election timeouts", () => {
-    expect(
-      servedAfter([
-        [1_000, null],
-        [1_299, null],
-        [1_300, null],
-      ]),
-    ).to.deep.equal([false, false, true]);
-  });
+  it("serves serializable reads without a majority, before and after the restart", () =>
+    simulate({}, async (cluster) => {
+      const client = await cluster.connect();
+      await client.put("k", "v");
+      await cluster.settled();
+      for (const name of cluster.others("n1")) cluster.kill(name);
+      const expectValues = async (): Promise<void> => {
+        const [native, grpc, json, page] = await Promise.all([
+          client.get("k", { consistency: "serializable" }),
+          simulatedClient(cluster, "n1").call(etcdOf(cluster).KV.Range, {
+            key: bytes("k"),
+            serializable: true,
+          }),
+          ask(cluster, "POST /v3/kv/range", RANGE),
+          ask(cluster, "GET /kv/k?consistency=serializable"),
+        ]);
+        expect([native?.text(), grpc.kvs.length, JSON.parse(json.text).count, page.text]).to.deep.equal([
+          "v",
+          1,
+          "1",
+          "v",
+        ]);
+      };
+      await until("n1 has no leader", async () => (await cluster.status("n1")).leader === null);
+      await expectValues();
+      await cluster.post("n1", "/v1/admin/checkpoint");
+      cluster.kill("n1");
+      cluster.launch("n1");
+      await until(
+        "n1 has opened its store",
+        async () => cluster.running.includes("n1") && (await cluster.status("n1")).keys === 1,
+      );
+      await expectValues();
+    }));
 });

@@ -5,6 +5,8 @@ import type { RejectionReason } from "raft-ts";
 export interface RequestRefusal extends ReplyFacts {
   readonly code: WireRefusal["code"];
   readonly message: string;
+  /** @internal A read has lacked only a leader's confirmation. */
+  readonly lacksLeader?: true;
 }
 
 /** The retry delay after OVERLOADED. A healthy disk stores the maximum backlog of writes within this time. */
@@ -77,6 +79,9 @@ export const NOT_SHOWN: RequestRefusal = {
   code: "TIMEOUT",
   message: "the deadline passed before this node had caught up with the latest writes",
 };
+
+/** A restart sets the store back to its checkpoint, so it may lack writes that this node has shown before (S3). */
+export const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
 /** The write was not appended, so the client can retry on another node at once (C4). */
 export const STOPPING: RequestRefusal = unavailable("this node stops");

@@ -3,6 +3,7 @@ import type { Store } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
 import type { OpenedGroup } from "./open-group.js";
 import type { Group } from "./group.js";
+import type { Calls } from "../base/conditions.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import { unavailable } from "../base/refusals.js";
 
@@ -12,12 +13,14 @@ import { unavailable } from "../base/refusals.js";
 /** The parts that a node has once its group is open. */
 export interface Serving extends OpenedGroup {
   readonly log: LogWriter;
+  readonly calls: Calls;
   /** Null on a witness, and while a snapshot is replacing the store (S10). */
   readonly store: Store | null;
 }
 
 export interface ServingGroup {
   readonly group: Group;
+  readonly calls: Calls;
   readonly store: Store | null;
   /** Null on a witness (R24). */
   readonly data: {
@@ -42,8 +45,9 @@ export function readableData(serving: ServingGroup | null): ServingData | null {
 export function readRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal {
   if (serving === null) return unavailable(whyNot());
   const { group, store } = serving;
-  const message = whyReceiving(group) ?? whyNoRead(group.hasData, store === null);
-  return { code: "UNAVAILABLE", message, leader: group.leader };
+  const obstacle = whyReceiving(group) ?? whyNoData(group.hasData, store === null);
+  const refusal = { code: "UNAVAILABLE", message: obstacle ?? NOT_CONFIRMED, leader: group.leader } as const;
+  return obstacle === null ? { ...refusal, lacksLeader: true } : refusal;
 }
 
 /** Returns why a read or a probe should not wait for this node to catch up: a long transfer, or a full disk. */
@@ -63,9 +67,9 @@ export function watchRefusal(serving: ServingGroup | null, whyNot: () => string)
   return serving.group.hasData ? null : unavailable("this node is a witness: it has no data");
 }
 
-export const NOT_CONFIRMED = "no leader confirmed the read: none is known, or it has just changed";
+const NOT_CONFIRMED = "no leader confirmed the read: none is known, or it has just changed";
 
-function whyNoRead(hasData: boolean, noStore: boolean): string {
+function whyNoData(hasData: boolean, noStore: boolean): string | null {
   if (!hasData) return "this node is a witness: it has no data";
-  return noStore ? "this node is installing a snapshot" : NOT_CONFIRMED;
+  return noStore ? "this node is installing a snapshot" : null;
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { performance } from "@raftkv/protocol/timers";
 import { WORDING } from "@raftkv/protocol/internal";
 import type { HolderRow } from "@raftkv/protocol/internal";
 import type { Authority } from "../auth/authority.js";
@@ -11,22 +11,17 @@ import {
   httpStatusOf,
   maySeeHolders,
 } from "../auth/http-guard.js";
-import { whyNotFormed, whyRefused } from "../peer/formation/why-not-formed.js";
+import { CONDITIONS, servesData } from "../base/conditions.js";
 import type { CombinedHandler } from "../net/protocol-handler.js";
-import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
-import { whyReceiving } from "../group/serving.js";
-import type { Group } from "../group/group.js";
+import type { NodeCondition } from "../service/node-condition.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { NodeService } from "../service/node-service.js";
-import { codeOf, forAnybody, nodeStatus, reportsDamage } from "../service/status.js";
+import { forAnybody, nodeStatus, reportsDamage } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
 import { foreignWarning } from "../peer/formation/foreign-members.js";
-import { Reached } from "./reached.js";
-import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
 import type { TakePiece } from "../group/snapshot/save.js";
 import { hasOwnBandwidth } from "../settings/operator-limits.js";
-import { lagText } from "../base/lag.js";
 import { ResumableSaves } from "./resumable-saves.js";
 import { sendSaved } from "./snapshot-response.js";
 import { announceSize } from "./snapshot-size.js";
@@ -34,8 +29,6 @@ import { setHistoryLimit } from "./history-route.js";
 import { exposition } from "../metrics/exposition.js";
 import { withHolderNames } from "../metrics/holder-metrics.js";
 import type { HolderFigures } from "../metrics/holder-metrics.js";
-
-const READY_TIMEOUT_MS = 1_000;
 
 /** The methods that each path allows. All other paths allow GET and HEAD. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
@@ -46,7 +39,8 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/snapshot": ["GET"],
 };
 
-export interface HttpRoutesOptions extends StatusSource, ReachedSource {
+export interface HttpRoutesOptions extends StatusSource {
+  readonly condition: NodeCondition;
   readonly authority: Authority;
   readonly metrics: () => Registry;
   readonly holderFigures: HolderFigures;
@@ -56,7 +50,6 @@ export interface HttpRoutesOptions extends StatusSource, ReachedSource {
 
 interface RouteState {
   readonly enqueue: ReturnType<typeof serialQueue>;
-  readonly reached: Reached;
   readonly saves: ResumableSaves;
 }
 
@@ -68,10 +61,9 @@ export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
   const enqueue = serialQueue();
-  const reached = new Reached(options);
   const saves = new ResumableSaves(options.options.snapshotIdleMs);
   return (request, response, protocols) => {
-    answer(options, { enqueue, reached, saves }, request, response, protocols).catch((error: unknown) => {
+    answer(options, { enqueue, saves }, request, response, protocols).catch((error: unknown) => {
       sendJson(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
@@ -79,7 +71,7 @@ export function httpRoutes(
 
 async function answer(
   options: HttpRoutesOptions,
-  { enqueue, reached, saves }: RouteState,
+  { enqueue, saves }: RouteState,
   request: IncomingMessage,
   response: ServerResponse,
   protocols: CombinedHandler,
@@ -108,11 +100,9 @@ async function answer(
       health(options, protocols, response, url.searchParams);
       return;
     case "/ready":
-      await ready(options, response);
-      return;
     case "/voting":
     case "/reached":
-      await voterProbe(options, reached, response, url.pathname.slice(1));
+      await readiness(options, response, url.pathname.slice(1) as Readiness);
       return;
     case "/v1/status":
       await status(options, enqueue, request, response, url.searchParams);
@@ -163,63 +153,30 @@ function targetOf({ url = "/" }: IncomingMessage): URL | null {
   return URL.canParse(target, "http://node") ? new URL(target, "http://node") : null;
 }
 
-function failureOf(options: HttpRoutesOptions): { readonly code: string; readonly reason: string } | null {
-  const failure = options.failure();
-  return failure && { code: codeOf(failure), reason: options.authority.forAnybody(failure.message) };
-}
-
-function healingOf({ authority, serving }: HttpRoutesOptions): string | null {
-  const reason = serving()?.group.healing?.reason ?? null;
-  return reason && authority.forAnybody(reason);
-}
-
-/**
- * The liveness probe, whose failure restarts the node. Two kinds of node pass although they do not serve. One that
- * waits for its replacement must keep answering the leader. One that is replacing its damaged store with a snapshot
- * ("healing") would have to start the transfer over.
- */
+/** Answers the liveness probe. It asks no other node, so that the loss of a majority restarts nobody. */
 function health(
-  options: HttpRoutesOptions,
+  { condition, formation }: HttpRoutesOptions,
   protocols: CombinedHandler,
   response: ServerResponse,
   query: URLSearchParams,
 ): void {
-  const { formation } = options;
-  const healing = healingOf(options);
-  const failure = failureOf(options);
-  const warning = foreignWarning(formation.foreign.all);
-  const extraFields = { ...protocols.health(query), ...(warning === null ? {} : { warning }) };
-  const send = (httpStatus: number, state: string, details: object): void =>
-    sendJson(response, httpStatus, { status: state, ...extraFields, ...details });
-  const { refusal } = formation;
-  if (failure !== null) send(503, "failed", failure);
-  else if (refusal?.isWaiting === true) send(200, "waiting", { reason: refusal.message });
-  else if (refusal !== null)
-    send(503, "refused", { code: refusal.code, reason: whyRefused(formation, refusal) });
-  else if (healing !== null) send(200, "healing", { reason: healing });
-  else send(200, "ok", {});
+  const { name, ...cause } = condition.now();
+  const { health: passes, word } = CONDITIONS[name];
+  const warning = foreignWarning(formation.foreign.all) ?? undefined;
+  const body = { status: word, ...protocols.health(query), warning, ...(word === "ok" ? {} : cause) };
+  sendJson(response, passes ? 200 : 503, body);
 }
 
-async function ready(options: HttpRoutesOptions, response: ServerResponse): Promise<void> {
-  const failure = failureOf(options);
-  const reason = failure === null ? await unreadyReason(options) : null;
-  if (failure !== null) sendJson(response, 503, { status: "not ready", ...failure });
-  else if (reason !== null) sendJson(response, 503, { status: "not ready", reason });
-  else sendJson(response, 200, { status: "ready" });
-}
+type Readiness = "ready" | "voting" | "reached";
 
-/** The probe "voting" requires a ready voter. The probe "reached" also requires that `Reached` has no objection. */
-async function voterProbe(
+async function readiness(
   options: HttpRoutesOptions,
-  reached: Reached,
   response: ServerResponse,
-  probe: string,
+  probe: Readiness,
 ): Promise<void> {
-  let reason = failureOf(options)?.reason ?? (await unreadyReason(options));
-  if (reason === null && !options.formation.isVoter) reason = "this member is not a voter";
-  if (reason === null && probe === "reached") reason = await reached.whyNot();
-  if (reason === null) sendJson(response, 200, { status: probe });
-  else sendJson(response, 503, { status: `not ${probe}`, reason });
+  const { name, ...cause } = await options.condition.probe(probe === "reached");
+  if (CONDITIONS[name][probe]) sendJson(response, 200, { status: probe });
+  else sendJson(response, 503, { status: `not ${probe}`, ...cause, condition: name });
 }
 
 async function status(
@@ -264,7 +221,7 @@ async function checkpoint(options: HttpRoutesOptions, response: ServerResponse):
   const startMs = performance.now();
   const index = (await options.serving()?.group.checkpoint()) ?? null;
   if (index === null)
-    sendJson(response, 503, { error: failureOf(options)?.reason ?? "this node does not serve" });
+    sendJson(response, 503, { error: options.condition.now().reason || "this node does not serve" });
   else sendJson(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
 }
 
@@ -276,7 +233,7 @@ async function history(
   keep: string,
 ): Promise<void> {
   const monitor = options.serving()?.group.history;
-  let reason = failureOf(options)?.reason ?? (await unreadyReason(options));
+  let reason = await unreadyReason(options);
   if (reason === null && monitor?.status && request.method === "POST") {
     const login = await httpLogin(request, options.authority, options.options);
     const refusal = "code" in login ? login : await setHistoryLimit(options.service(), login, keep);
@@ -324,8 +281,9 @@ async function snapshot(
     return;
   }
   const linearizable = url.searchParams.get("consistency") !== "serializable";
-  const failureReason = failureOf(options)?.reason ?? null;
-  const reason = failureReason ?? (linearizable ? await unreadyReason(options) : null);
+  const { condition } = options;
+  if (!linearizable) await condition.whenReplayed();
+  const reason = linearizable || !servesData(condition.calls) ? await unreadyReason(options) : null;
   if (reason !== null || (options.serving()?.data ?? null) === null) {
     sendJson(response, 503, {
       error: reason ?? `this node holds no data: ${WORDING.witness}, or does not serve yet`,
@@ -373,37 +331,9 @@ function serialQueue(): <T>(request: IncomingMessage, act: () => Promise<T>) => 
   };
 }
 
-/** Returns why the node is not ready, or null. Readiness requires a read confirmed by a majority, not a lease. */
-async function unreadyReason(options: HttpRoutesOptions): Promise<string | null> {
-  const serving = options.serving();
-  if (serving === null) {
-    return whyNotFormed(options.formation);
-  }
-  const healing = healingOf(options);
-  const receiving = whyReceiving(serving.group);
-  if (healing !== null) return receiving === null ? healing : `${healing}; ${receiving}`;
-  if (receiving !== null) return receiving;
-  if (await confirmsRead(serving.group)) return null;
-  const { lag, leader } = serving.group;
-  if (lag !== null && leader !== null) return `this node is ${lagText(lag)}`;
-  const { formation } = options;
-  const emptyNodes = formation.members
-    .map(({ name }) => name)
-    .filter((name) => formation.successorOf(name) !== null);
-  if (emptyNodes.length === 0 || leader !== null) return "no leader confirmed a read";
-  return `no leader confirmed a read. The empty nodes (${emptyNodes.join(", ")}) cannot join, because ${WITHOUT_MAJORITY}`;
-}
-
-async function confirmsRead(group: Group): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(false), READY_TIMEOUT_MS);
-    const done = (confirmed: boolean): void => {
-      clearTimeout(timer);
-      resolve(confirmed);
-    };
-    const expiresAtMs = performance.now() + READY_TIMEOUT_MS;
-    group.readByMajority({ expiresAtMs, granted: () => done(true), refused: () => done(false) });
-  });
+async function unreadyReason({ condition }: HttpRoutesOptions): Promise<string | null> {
+  const { name, reason } = await condition.probe();
+  return CONDITIONS[name].ready ? null : reason;
 }
 
 function sendJson(response: ServerResponse, status: number, body: unknown): void {

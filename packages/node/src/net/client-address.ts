@@ -50,6 +50,7 @@ export interface ClientAddressOptions {
   readonly kept: KeptBytes;
   readonly commitMs?: () => number;
   readonly hasOverdueWork?: () => boolean;
+  readonly sendsElsewhere?: () => boolean;
   readonly logRepeatMs: number;
   readonly logger: Logger;
   /** Serves the node's own pages, such as `/health`. */
@@ -210,11 +211,12 @@ export class ClientAddress implements Entrance {
   }
 
   /**
-   * Admits an HTTP/2 connection. A stopping node rejects new gRPC clients but still admits health probes and proxies.
+   * Admits an HTTP/2 connection. A stopping node or a copy rejects new gRPC clients, but admits probes and proxies.
    * `mayWantPages` tells them apart: only probes and proxies offer HTTP/1.1 as well.
    */
   admitHttp2(socket: Socket): boolean {
-    return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
+    const takesGrpc = !this.#isStopping && this.#options.sendsElsewhere?.() !== true;
+    return (takesGrpc || this.mayWantPages(socket)) && this.admit(socket);
   }
 
   turnAway(why: string, socket: Socket): void {

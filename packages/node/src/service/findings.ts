@@ -1,6 +1,7 @@
 // Derives *findings*, problems that need an operator, from the members' statuses. `raftkv health` and `status`, the
 // console and each node's log take their findings from here, so that they agree. The advice follows
 // docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
+import { CONDITIONS } from "../base/conditions.js";
 import { backupConcerns } from "./backup-concerns.js";
 import { diskFindings } from "./disk-findings.js";
 import type { Finding } from "./finding.js";
@@ -17,6 +18,12 @@ const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 const LAG_ENTRIES = 20_000;
 /** Another leader would be much faster if its round trip to a majority is shorter by this factor and by this time. */
 const MUCH_FASTER = { factor: 3, ms: 20 };
+
+const AFTER_FAILURE: Readonly<Record<string, string>> = {
+  RECOVERED: "The node prints both commands when it exits.",
+  RUNS_FROM_COPY:
+    "If the other process is the right one, stop this one, and remove its address from your endpoints.",
+};
 
 type Headline = Pick<Finding, "level" | "about" | "title">;
 
@@ -66,9 +73,8 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
       label: `${name} is not serving`,
       reason: failure.message,
       advice:
-        failure.code === "RECOVERED"
-          ? "The node prints both commands when it exits."
-          : 'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
+        AFTER_FAILURE[failure.code] ??
+        'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
     };
   else if (healing)
     yield {
@@ -175,6 +181,7 @@ function* lookupFindings(statuses: readonly NodeStatus[]): Generator<Finding> {
 }
 
 function* leaderFindings({
+  awaitedVoters = [],
   clockAlarm,
   clusterId,
   history,
@@ -187,6 +194,12 @@ function* leaderFindings({
       about: { name, word: "not started" },
       reason: `${name} is a member, but no node has answered for it at ${peer}`,
       advice: `Start it with \`--join\`, correct its address with \`raftkv member update\`, or run \`raftkv member remove ${name}\`. After a recovery, run \`raftkv recover --rejoin ${clusterId}\` with its settings instead.`,
+    };
+  for (const { name } of members.filter((one) => one.serverId !== null && awaitedVoters.includes(one.name)))
+    yield {
+      ...headline(name, "warn", "joining", "does not vote yet"),
+      reason: "it does not count towards a majority",
+      advice: `This ends when ${CONDITIONS.joining.endsWhen}.`,
     };
   if (clockAlarm)
     yield {

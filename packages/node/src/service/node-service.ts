@@ -1,10 +1,11 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
 import type { ClientLoads } from "@raftkv/protocol/internal";
-import { clearTimeout, delay, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { SaveWishes, TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import { NOT_SHOWN, overloaded } from "../base/refusals.js";
+import type { NodeCondition } from "./node-condition.js";
 import type { NodeStatus } from "./status.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { RequestBodies } from "../net/request-bodies.js";
@@ -21,14 +22,14 @@ import type { ConnectionOptions } from "./connection.js";
 import type { MemberVitals, ServiceClient, ServiceConnection, ServiceData, Service } from "./service.js";
 import type { VitalsExchange } from "./vitals/vitals-exchange.js";
 
-const REPLAY_POLL_MS = 10;
-
 export interface NodeServiceOptions extends ConnectionOptions {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
+  readonly condition: NodeCondition;
   /** Returns null before the cluster has formed and after this node has failed (W1). */
   readonly serving: () => Serving | null;
+  readonly group: () => Serving["group"] | null;
   readonly status: (hash: boolean | number) => Promise<NodeStatus>;
   readonly vitals: VitalsExchange;
   readonly bodies: RequestBodies;
@@ -50,9 +51,8 @@ export function holdersOf(service: Service): ReturnType<VitalsExchange["holders"
   return (service as NodeService).allHolders();
 }
 
-/** Waits until a restarted node has applied its own log again, but no longer than half of a request's timeout (S3). */
-export function whenReplayed(service: Service): Promise<void> {
-  return (service as NodeService).whenReplayed();
+export function conditionOf(service: Service): NodeCondition {
+  return (service as NodeService).condition;
 }
 
 /** Implements `Service`, the interface through which protocols use the node. service.ts documents its members. */
@@ -62,6 +62,7 @@ export class NodeService implements Service {
   readonly logger: Logger;
   readonly auth: Authenticator;
   readonly bodies: RequestBodies;
+  readonly condition: NodeCondition;
   readonly ledger: ConnectionOptions["ledger"];
   readonly #parts: NodeServiceOptions;
 
@@ -71,6 +72,7 @@ export class NodeService implements Service {
     this.logger = parts.logger;
     this.auth = parts.authority;
     this.bodies = parts.bodies;
+    this.condition = parts.condition;
     this.ledger = parts.ledger;
     this.#parts = parts;
   }
@@ -109,7 +111,7 @@ export class NodeService implements Service {
   }
 
   members(): readonly MemberInfo[] {
-    return this.#parts.serving()?.group.members.list() ?? [];
+    return this.#parts.group()?.members.list() ?? [];
   }
 
   status(hash: boolean | number): Promise<NodeStatus> {
@@ -126,12 +128,6 @@ export class NodeService implements Service {
 
   allHolders(): ReturnType<VitalsExchange["holders"]> {
     return this.#parts.vitals.holders();
-  }
-
-  async whenReplayed(): Promise<void> {
-    const { requestTimeoutMs, serving } = this.#parts;
-    const untilMs = performance.now() + requestTimeoutMs / 2;
-    while (serving()?.group.isReplaying === true && performance.now() < untilMs) await delay(REPLAY_POLL_MS);
   }
 
   async saveSnapshot(

@@ -7,7 +7,6 @@ import type { NodeBackup } from "../backup/node-backup.js";
 import type { BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";
 import type { Formation } from "../peer/formation/formation.js";
-import { whyNotFormed } from "../peer/formation/why-not-formed.js";
 import type { LookupTrouble } from "../peer/member-names.js";
 import type { Group } from "../group/group.js";
 import type { HashChecks } from "../group/replica/hash-checks.js";
@@ -35,6 +34,8 @@ export interface NodeStatus {
   readonly role: "leader" | "follower" | "candidate" | "preCandidate" | "forming" | "joining" | "failed";
   /** Whether this node is a voter in the committed configuration. `/voting` also requires that the node is ready. */
   readonly voting?: boolean;
+  /** The members that are meant to vote, and have no vote yet in this node's log. */
+  readonly awaitedVoters?: readonly string[];
   readonly leaderPriority?: number;
   /** The round trip from this node to its nearest majority of voters. It is null unless it reaches all of them. */
   readonly majorityTripMs?: number | null;
@@ -173,6 +174,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     witness: isWitness(record),
     role: failure === null ? (raft?.role ?? roleWithoutRaft) : "failed",
     voting: failure === null && formation.isVoter,
+    awaitedVoters: awaitedVotersOf(serving?.group, formation),
     leaderPriority: options.leaderPriority,
     majorityTripMs: source.majorityTripMs?.() ?? null,
     term: raft?.currentTerm ?? 0,
@@ -220,6 +222,12 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   };
 }
 
+/** A recovered survivor awaits nobody until its members change, because it is meant to serve alone (R37). */
+function awaitedVotersOf(group: Group | undefined, { record }: Formation): string[] {
+  if (record.restored?.recovers !== undefined && record.membersIndex === record.restored.index) return [];
+  return group?.members.list().flatMap(({ name, willVote }) => (willVote ? name : [])) ?? [];
+}
+
 function catchingUpOf(
   group: Group | undefined,
   formation: Formation,
@@ -244,15 +252,6 @@ export function reportsDamage({ failure, serving }: StatusSource): boolean {
   const report =
     failure() ?? servingGroup?.group.healing?.reason ?? servingGroup?.data?.hashChecks.state.alarm ?? null;
   return report !== null;
-}
-
-export function whyNotServing(
-  { failure, formation, serving }: StatusSource,
-  authority: Pick<Authority, "forAnybody" | "users">,
-): string {
-  const report = failure()?.message ?? serving()?.group.healing?.reason ?? null;
-  if (report === null) return whyNotFormed(formation);
-  return `this node does not serve${failure() === null ? " for now" : ""}: ${authority.forAnybody(report)}`;
 }
 
 export function codeOf(failure: Error): string {

@@ -1,7 +1,7 @@
 // These functions decide whether a node can serve reads and watches, and say why not.
 import { mock } from "node:test";
 import { expect } from "chai";
-import { NOT_CONFIRMED, readRefusal, readableData, watchRefusal } from "../../dist/group/serving.js";
+import { readRefusal, readableData, watchRefusal } from "../../dist/group/serving.js";
 import { soleLeader } from "../support/sole-leader.js";
 
 const whyNot = () => "still starting";
@@ -30,7 +30,7 @@ describe("the refusals of reads and watches", () => {
     const snapshots = group.data?.snapshots ?? expect.fail();
     const reason = () => readRefusal(serving, whyNot).message;
     group.missedIndex = group.status.lastIndex;
-    expect(reason()).to.equal(NOT_CONFIRMED);
+    expect(reason()).to.contain("no leader confirmed");
     group.missedIndex += 1;
     expect(reason()).to.include("no disk space");
     group.missedIndex = 0;

@@ -7,6 +7,7 @@ import { ANONYMOUS } from "../../dist/auth/login.js";
 import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";
 import type { SaveWishes, TakePiece } from "../../dist/group/snapshot/save.js";
 import { httpRoutes } from "../../dist/http/http-routes.js";
+import { NodeCondition } from "../../dist/service/node-condition.js";
 import { KNOBS } from "../../dist/settings/knobs/knobs.js";
 import { SILENT } from "../support/silent-logger.js";
 import { FakeResponse } from "./fake-response.js";
@@ -28,7 +29,9 @@ function leader() {
     leads: true,
     isCaughtUpLeader: true,
     hasData: true,
-    leader: null,
+    leader: { name: "n1" },
+    lag: null,
+    members: { list: () => [] },
     time,
     history: { status: { keep: 1 }, measureBriefly() {} },
     overdue: { names: [] },
@@ -58,7 +61,6 @@ function leader() {
     holders: () => [],
     options: { snapshotIdleMs: 1_000 },
     failure: () => null,
-    isStopping: () => true,
     serving: () => ({ group, data: null }),
     space: () => ({}),
     certificateEnd: () => null,
@@ -66,7 +68,9 @@ function leader() {
     backup: { accept: () => true },
     service: () => ({ ledger: { list: () => [] } }),
   };
-  const routes = httpRoutes(standIn(source));
+  const facts = { whyCopy: () => null, isStopping: () => true, forAnybody: authority.forAnybody };
+  const condition = new NodeCondition(Object.assign(Object.create(source), facts));
+  const routes = httpRoutes(standIn(Object.assign(source, { condition })));
   const protocols = combineHandlers([]);
 
   /** Starts a request such as "GET /health", and returns its response, which may still be open. */
@@ -129,13 +133,13 @@ describe("httpRoutes", () => {
 
   it("reports that the node is alive while healing", async () => {
     const { expectAnswers, group } = leader();
-    Object.assign(group, { healing: { reason: "damage" } });
+    Object.assign(group, { healing: { isUnderWay: true, reason: "damage" } });
     await expectAnswers(["GET /health"], /^200.*healing.*"reason":"damage"/);
   });
 
   it("reports that the node is not ready while healing", async () => {
     const { expectAnswers, group } = leader();
-    Object.assign(group, { healing: { reason: "damage" } });
+    Object.assign(group, { healing: { isUnderWay: true, reason: "damage" } });
     await expectAnswers(["GET /ready", "GET /v1/snapshot", HISTORY], /^503.*"damage"/);
   });
 
@@ -143,18 +147,6 @@ describe("httpRoutes", () => {
     const { expectAnswers, group } = leader();
     Object.assign(group, { data: { snapshots: { progress: "receiving" } } });
     await expectAnswers(["GET /ready"], /^503.*receiving/);
-  });
-
-  it("reports that the node waits for its replacement", async () => {
-    const { expectAnswers, formation } = leader();
-    Object.assign(formation, { refusal: { isWaiting: true } });
-    await expectAnswers(["GET /health"], /^200.*waiting/);
-  });
-
-  it("reports that the node has no vote", async () => {
-    const { expectAnswers, formation } = leader();
-    Object.assign(formation, { isVoter: false });
-    await expectAnswers(["GET /voting", "GET /reached"], /^503.*not a voter/);
   });
 
   it("refuses a leader's tasks on a follower", async () => {
@@ -201,7 +193,7 @@ describe("httpRoutes", () => {
 
   it("blames empty nodes for an unconfirmed read only if there are some, and no leader", async () => {
     const { ask, formation, group } = leader();
-    Object.assign(group, { lag: null });
+    Object.assign(group, { leader: null });
     group.readByMajority = (read) => read.refused();
     expect(await ask("GET /ready")).to.match(/^503.*a read"/);
     Object.assign(formation, { successorOf: () => ({}) });
@@ -243,7 +235,7 @@ describe("httpRoutes", () => {
   it("hides the keys that a report of damage names (A3)", async () => {
     const { expectAnswers, group, source } = leader();
     const reports = ["GET /health", "GET /ready", "GET /v1/status"];
-    Object.assign(group, { healing: { reason: "secret is damaged" } });
+    Object.assign(group, { healing: { isUnderWay: true, reason: "secret is damaged" } });
     await expectAnswers(reports, /"\(a key\) is damaged"/);
     Object.assign(source, { failure: () => new Error("secret differs") });
     await expectAnswers(reports, /"\(a key\) differs"/);
@@ -251,7 +243,7 @@ describe("httpRoutes", () => {
 
   it("fails the liveness probe once the cluster has refused the node", async () => {
     const { expectAnswers, formation } = leader();
-    Object.assign(formation, { refusal: { code: "REMOVED", message: "it was removed" } });
+    Object.assign(formation, { refusal: { code: "REMOVED", message: "it was removed", isWaiting: false } });
     await expectAnswers(["GET /health"], /^503.*"refused".*it was removed/);
   });
 
@@ -331,7 +323,7 @@ describe("httpRoutes, for a change of the history limit", () => {
   });
 
   it("writes nothing on a node that is not ready, or that holds no data", async () => {
-    const healing = { healing: { reason: "damage" } };
+    const healing = { healing: { isUnderWay: true, reason: "damage" } };
     const withoutData = { history: { status: null, measureBriefly() {} } };
     for (const state of [healing, withoutData]) {
       const { ask, group, written } = setUp();

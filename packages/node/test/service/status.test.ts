@@ -7,7 +7,7 @@ import { expect } from "chai";
 import type { Store } from "@raftkv/store";
 import type { Healing } from "../../dist/group/healing/healing.js";
 import type { Formation } from "../../dist/peer/formation/formation.js";
-import { forAnybody, nodeStatus, whyNotServing } from "../../dist/service/status.js";
+import { forAnybody, nodeStatus } from "../../dist/service/status.js";
 import type { StatusSource } from "../../dist/service/status.js";
 import { HEALTHY } from "../support/node-status.js";
 
@@ -34,6 +34,7 @@ function node(differences: Differences = {}): StatusSource {
     leader: { name: "n2" },
     time: {},
     history: {},
+    members: { list: () => [] },
     overdue: { names: [] },
     healing,
   };
@@ -114,19 +115,6 @@ describe("nodeStatus", () => {
     const bug = new TypeError("a bug");
     const store = { hash: () => Promise.reject(bug) };
     expect(await failureOf(nodeStatus(node({ store }), 4))).to.equal(bug);
-  });
-});
-
-describe("whyNotServing", () => {
-  it("says that a healing node will serve again, and a failed one will not", () => {
-    const [healing, failed] = [node({ healing: HEALING }), node({ failure: new Error("key x differs") })];
-    expect(whyNotServing(healing, HIDING)).to.equal("this node does not serve for now: hidden");
-    expect(whyNotServing(failed, HIDING)).to.equal("this node does not serve: hidden");
-  });
-
-  it("says what a node without damage is waiting for", () => {
-    const formation = { refusal: null, wait: { kind: "founders", missing: ["n3"] } };
-    expect(whyNotServing(node({ formation, isServing: false }), HIDING)).to.contain("waiting for n3");
   });
 });
 

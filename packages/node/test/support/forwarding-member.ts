@@ -41,7 +41,7 @@ export function followerGroup(): {
 
 export function forwardingOptions(more: Partial<ForwardingOptions> = {}): ForwardingOptions {
   return {
-    serving: () => ({ group: followerGroup(), data: null }),
+    serving: () => ({ group: followerGroup(), calls: "all", data: null }),
     whyNot: () => "",
     admission: { admit() {} },
     serveRequests() {},
@@ -81,7 +81,7 @@ export class ForwardingMember {
   readonly lane = { isOpen: true, takes: true };
   readonly forwarder = new Forwarder(
     forwardingOptions({
-      serving: () => ({ group: this.group, data: null }),
+      serving: () => ({ group: this.group, calls: "all", data: null }),
       admission: { admit: (proposal: LogProposal) => this.proposals.push(proposal) },
       laneTo: () => ({
         isUnknownThere: false,

@@ -44,7 +44,13 @@ export async function openSoleLeader(): Promise<SoleLeader> {
     expect(results.filter(({ kind }) => kind === "refused")).to.deep.equal([]);
     return results;
   }
-  return { group, store, machine: data.replica.machine, serving: { group, store, data }, write };
+  return {
+    group,
+    store,
+    machine: data.replica.machine,
+    serving: { group, store, data, calls: "all" },
+    write,
+  };
 }
 
 /** Opens one leader for all tests of a suite, and undoes what each of them has mocked. */

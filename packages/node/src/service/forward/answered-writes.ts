@@ -1,8 +1,6 @@
 import type { RequestRefusal } from "../../base/refusals.js";
-import { unavailable } from "../../base/refusals.js";
+import { NOT_REPLAYED } from "../../base/refusals.js";
 import type { ForwardingGroup } from "./forward-handler.js";
-
-const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
 interface Waiter {
   /** The log index to wait for. 0 means the writes that this node acknowledged before it last restarted. */
@@ -82,7 +80,7 @@ export class AnsweredWrites {
     // because a restart resets it to its checkpoint (S3). Their indexes are unknown, but none is higher than the first
     // read index obtained since the restart, so wait for that index.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
-    // Without a leader this member cannot catch up, so it serves its local state instead of waiting.
-    return needed <= group.appliedIndex || group.leader === null;
+    // Without a leader this member cannot catch up, so it serves its local state once it has started.
+    return needed <= group.appliedIndex || (group.leader === null && this.#serving()?.calls !== "later");
   }
 }

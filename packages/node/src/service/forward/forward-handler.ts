@@ -9,6 +9,7 @@ import type { Group } from "../../group/group.js";
 import type { WriteAdmission } from "../writes/admission.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
+import type { Calls } from "../../base/conditions.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 
@@ -36,6 +37,7 @@ export interface ForwardingMember {
 }
 
 export interface ForwardingGroup {
+  readonly calls: Calls;
   readonly group: Pick<
     Group,
     "leads" | "leader" | "hasData" | "appliedIndex" | "firstReadIndex" | "willRead"

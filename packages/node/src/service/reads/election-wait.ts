@@ -1,6 +1,5 @@
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { NOT_CONFIRMED } from "../../group/serving.js";
 import type { Service } from "../service.js";
 
 type Waiting = Pick<Service, "leader"> & { readonly options: Pick<Service["options"], "requestTimeoutMs"> };
@@ -20,8 +19,8 @@ export class ElectionWait {
   }
 
   /** Calls `again` soon and returns true, if the read lacked only a leader and still has time. */
-  willRetry(read: object, { message }: RequestRefusal, again: () => void): boolean {
-    if (message !== NOT_CONFIRMED) return false;
+  willRetry(read: object, { lacksLeader }: RequestRefusal, again: () => void): boolean {
+    if (lacksLeader !== true) return false;
     const nowMs = performance.now();
     const endMs = this.#endsMs.get(read) ?? nowMs + this.#service.options.requestTimeoutMs;
     if (nowMs >= endMs) return false;

@@ -1,6 +1,6 @@
 import type { UsersView } from "@raftkv/fsm";
 import { performance } from "@raftkv/protocol/timers";
-import { NOT_SHOWN } from "../../base/refusals.js";
+import { NOT_REPLAYED, NOT_SHOWN } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { Timings } from "../../base/timings.js";
 import { LASTING_PERMIT } from "../../group/reads/pending-reads.js";
@@ -92,13 +92,15 @@ export class ReadPath {
   }
 
   serve(read: PathRead, reader: Reader, beganMs: number, expiresAtMs: number): void {
-    const group = this.#options.serving()?.group;
+    const serving = this.#options.serving();
+    const group = serving?.group;
     if (read.isLarge) group?.activity.noteLongRead();
     else group?.activity.noteRead();
     const attempt = new Attempt(this.#options, this.#proceed, read, reader, beganMs, expiresAtMs);
     if (group === undefined || !group.hasData) attempt.refused();
     else if (read.linearizable && whyReceiving(group) !== null) attempt.refused();
     else if (read.linearizable) group.read(attempt);
+    else if (serving?.calls === "later") read.refused(NOT_REPLAYED);
     else {
       this.#serializableReads += 1;
       group.willRead();

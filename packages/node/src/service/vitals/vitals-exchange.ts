@@ -246,7 +246,7 @@ export class VitalsExchange {
     group()?.history.hurry();
     return {
       status: await status(false),
-      whyNotServing: serving() === null ? whyNot() : null,
+      whyNotServing: serving() === null || serving()?.calls === "later" ? whyNot() : null,
       members: group()?.members.list() ?? [],
       memoryBytes: process.memoryUsage.rss(),
       logBytes: serving()?.log.stats().bytes ?? null,

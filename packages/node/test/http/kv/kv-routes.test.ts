@@ -4,7 +4,6 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { ANONYMOUS } from "../../../dist/auth/login.js";
 import { NOT_ROOT, NO_LOGIN } from "../../../dist/auth/refusals.js";
-import { NOT_CONFIRMED } from "../../../dist/group/serving.js";
 import { KvRoutes } from "../../../dist/http/kv/kv-routes.js";
 import { FakeResponse } from "../fake-response.js";
 import { requestWith } from "../../support/plain-parts.js";
@@ -14,7 +13,7 @@ import { requestWith } from "../../support/plain-parts.js";
 
 const INFLIGHT_MAX = 2;
 const FOUND = { status: 200, headers: {}, body: Buffer.from("value") };
-const NO_LEADER = { code: "UNAVAILABLE", message: NOT_CONFIRMED };
+const NO_LEADER = { code: "UNAVAILABLE", message: "no leader confirmed the read", lacksLeader: true };
 
 const newSocket = () => Object.assign(new Socket(), { destroyed: false });
 

@@ -19,7 +19,7 @@ async function answeredByLeader() {
   const group = followerGroup();
   const lane = { isUnknownThere: false, open: () => true, send: () => true };
   const forwarder = new Forwarder(
-    forwardingOptions({ serving: () => ({ group, data: null }), laneTo: () => lane }),
+    forwardingOptions({ serving: () => ({ group, calls: "all", data: null }), laneTo: () => lane }),
   );
   forwarder.leaderChanged(LEADER);
   const told: string[] = [];
@@ -68,7 +68,7 @@ describe("Forwarder, with a compaction that the leader has answered (C10)", () =
 describe("AnsweredWrites.whenApplied (C10)", () => {
   it("waits for the latest acknowledged write, even if an earlier one was acknowledged after it", () => {
     const group = { ...followerGroup(), appliedIndex: logIndex(8) };
-    const answered = new AnsweredWrites(() => ({ group, data: null }));
+    const answered = new AnsweredWrites(() => ({ group, calls: "all", data: null }));
     // The arguments are a write's log index and its revision.
     answered.note(9, 5);
     answered.note(8, 4);
@@ -89,7 +89,7 @@ describe("AnsweredWrites, after a restart (C10)", () => {
   /** Returns a member that has applied index 4. It may have acknowledged writes up to `firstReadIndex` before. */
   function restarted(fields: { firstReadIndex: LogIndex | null; hasData?: boolean }) {
     const group = { ...followerGroup(), appliedIndex: logIndex(4), ...fields };
-    return { answered: new AnsweredWrites(() => ({ group, data: null })), group };
+    return { answered: new AnsweredWrites(() => ({ group, calls: "all", data: null })), group };
   }
 
   function servesAtOnce(answered: AnsweredWrites): boolean {

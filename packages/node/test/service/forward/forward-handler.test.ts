@@ -22,6 +22,7 @@ function forward({
   let outcome: unknown;
   const serving = {
     group: { ...followerGroup(), leads },
+    calls: "all" as const,
     data: { replica: { users: twoUsers(), machine: { past: { hasStamps } } } },
   };
   const handler = new ForwardHandler(

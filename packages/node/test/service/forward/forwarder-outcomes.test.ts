@@ -257,7 +257,7 @@ describe("Forwarder's outcomes (C1, C10)", () => {
     const servedUsers: number[] = [];
     const forwarder = new Forwarder(
       forwardingOptions({
-        serving: () => ({ group: { ...followerGroup(), leads: true }, data: null }),
+        serving: () => ({ group: { ...followerGroup(), leads: true }, calls: "all", data: null }),
         serveRequests: (_frame: Buffer, _member: unknown, user: number) => servedUsers.push(user),
       }),
     );

@@ -1,7 +1,6 @@
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { unavailable } from "../../../dist/base/refusals.js";
-import { NOT_CONFIRMED } from "../../../dist/group/serving.js";
 import { ElectionWait } from "../../../dist/service/reads/election-wait.js";
 import type { Service } from "../../../dist/service/service.js";
 
@@ -15,8 +14,12 @@ function leaderless() {
   return {
     read,
     service,
-    willRetry: (why: string = NOT_CONFIRMED) =>
-      wait.willRetry(read, unavailable(why), () => (read.repeats += 1)),
+    willRetry: (why?: string) =>
+      wait.willRetry(
+        read,
+        why === undefined ? { ...unavailable(""), lacksLeader: true } : unavailable(why),
+        () => (read.repeats += 1),
+      ),
   };
 }
 

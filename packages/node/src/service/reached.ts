@@ -1,13 +1,12 @@
 import type { Formation } from "../peer/formation/formation.js";
 import type { PeerTransport } from "../peer/transport.js";
-import type { Service } from "../service/service.js";
+import type { Service } from "./service.js";
 
 export interface ReachedSource {
   readonly formation: Formation;
   /** Returns "both" if this node and a member are connected both ways, "one" if only in part, and otherwise "none". */
   readonly linkTo: PeerTransport["linkTo"];
   readonly service: () => Service;
-  readonly isStopping: () => boolean;
 }
 
 /**
@@ -27,7 +26,6 @@ export class Reached {
 
   /** Returns null once the voters have reached this member. Concurrent callers share one question to the leader. */
   async whyNot(): Promise<string | null> {
-    if (this.#source.isStopping()) return "this node is stopping";
     if (this.#hasPassed) return null;
     const reason = await (this.#asking ??= this.#ask().finally(() => (this.#asking = null)));
     this.#hasPassed ||= reason === null;

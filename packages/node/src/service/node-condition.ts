@@ -1,0 +1,148 @@
+import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
+import { CONDITIONS } from "../base/conditions.js";
+import type { Calls, Condition, ConditionName } from "../base/conditions.js";
+import { lagText } from "../base/lag.js";
+import type { Group } from "../group/group.js";
+import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
+import { whyReceiving } from "../group/serving.js";
+import { whyNotFormed, whyRefused } from "../peer/formation/why-not-formed.js";
+import { Reached } from "./reached.js";
+import type { ReachedSource } from "./reached.js";
+import { codeOf } from "./status.js";
+import type { StatusSource } from "./status.js";
+
+const POLL_MS = 10;
+const CONFIRM_MS = 1_000;
+/** A start ends after this many election timeouts without progress, because serializable reads need no leader. */
+const ELECTIONS_MAX = 3;
+
+export interface ConditionFacts extends ReachedSource, Pick<StatusSource, "failure" | "options" | "serving"> {
+  readonly whyCopy: () => string | null;
+  readonly isStopping: () => boolean;
+  readonly forAnybody: (report: string) => string;
+}
+
+/** Finds the node's row in the table of conditions (C30). `calls`, `now` and `probe` each take a closer look. */
+export class NodeCondition {
+  readonly #facts: ConditionFacts;
+  readonly #reached: Reached;
+  /** The applied index at the last tick, and when the start ends unless that index rises. It is null after the start. */
+  #start: { readonly index: number; readonly endMs: number } | null = { index: -1, endMs: Infinity };
+
+  constructor(facts: ConditionFacts) {
+    this.#facts = facts;
+    this.#reached = new Reached(facts);
+  }
+
+  /** Every request reads this. It is "all" for "local" too, because a call finds out by itself that it lacks a leader. */
+  get calls(): Calls {
+    const outage = this.#outage();
+    return outage === null ? "all" : CONDITIONS[outage].calls;
+  }
+
+  /** Explains why the node serves no data, for a refused call. */
+  get whyNot(): string {
+    const { name, reason } = this.now();
+    if (name === "healing") return `this node does not serve for now: ${reason}`;
+    return name === "failed" || name === "copy" ? `this node does not serve: ${reason}` : reason;
+  }
+
+  tick(nowMs: number): void {
+    if (this.#start === null) return;
+    const { options, serving } = this.#facts;
+    const index = serving()?.group.appliedIndex ?? 0;
+    const waitMs = Math.min(ELECTIONS_MAX * options.electionTimeoutMs, options.requestTimeoutMs);
+    if (index !== this.#start.index) this.#start = { index, endMs: nowMs + waitMs };
+    else if (nowMs >= this.#start.endMs) this.#start = null;
+  }
+
+  /** Returns the condition without asking another node. `isConfirmed` says whether a leader has just confirmed a read. */
+  now(isConfirmed?: boolean): Condition {
+    const { failure, forAnybody, formation, serving, whyCopy } = this.#facts;
+    const [name, error, group] = [this.#outage(), failure(), serving()?.group];
+    if (error !== null) return { name: "failed", code: codeOf(error), reason: forAnybody(error.message) };
+    if (name === "copy") return { name, code: "RUNS_FROM_COPY", reason: whyCopy() ?? "" };
+    const refusal = isConfirmed === true || name === "starting" ? null : formation.refusal;
+    if (refusal?.isWaiting === false) {
+      const reason = whyRefused(formation, refusal);
+      return { name: name === null ? "excluded" : "refused", code: refusal.code, reason };
+    }
+    if (group === undefined)
+      return { name: refusal === null ? (name ?? "forming") : "waiting", reason: whyNotFormed(formation) };
+    const receiving = whyReceiving(group);
+    if (name === "healing")
+      return {
+        name,
+        reason: `${forAnybody(group.healing?.reason ?? "")}${receiving ? `; ${receiving}` : ""}`,
+      };
+    if (name !== null || receiving !== null || !(isConfirmed ?? group.leader !== null))
+      return { name: name ?? "behind", reason: receiving ?? this.#whyUnconfirmed(group) };
+    return this.#asMember(group);
+  }
+
+  /** Returns the condition after trying a read that a majority confirms. Only `/reached` also looks at the links. */
+  async probe(asksLinks = false): Promise<Condition> {
+    const group = this.#facts.serving()?.group;
+    const mayRead =
+      group !== undefined && (this.#outage() ?? "starting") === "starting" && !whyReceiving(group);
+    const condition = this.now(mayRead && (await confirmsRead(group)));
+    const reason = asksLinks && condition.name === "voter" ? await this.#reached.whyNot() : null;
+    return reason === null ? condition : { name: "unreached", reason };
+  }
+
+  /** Waits until a restarted node has applied its own log again, but no longer than a request's timeout (S3). */
+  async whenReplayed(): Promise<void> {
+    const { options, serving } = this.#facts;
+    const beganMs = performance.now();
+    const hasTime = (share: number): boolean =>
+      performance.now() < beganMs + share * options.requestTimeoutMs;
+    // A node that finds its first leader after its start answers in any case, so it leaves the client half the time.
+    while (this.calls === "later" ? hasTime(1) : serving()?.group.isReplaying === true && hasTime(0.5))
+      await delay(POLL_MS);
+  }
+
+  /** Returns the condition that keeps the node from serving its data, or null. */
+  #outage(): ConditionName | null {
+    const { failure, formation, serving, whyCopy } = this.#facts;
+    if (failure() !== null) return "failed";
+    if (whyCopy() !== null) return "copy";
+    const group = serving()?.group;
+    if (group === undefined) return formation.formed ? "starting" : "forming";
+    if (group.healing?.isUnderWay === true) return "healing";
+    if (this.#start !== null && group.leader !== null && !group.isReplaying) this.#start = null;
+    return this.#start === null ? null : "starting";
+  }
+
+  #asMember(group: Group): Condition {
+    const { formation, isStopping, options } = this.#facts;
+    if (formation.isVoter)
+      return isStopping()
+        ? { name: "stopping", reason: "this node is stopping" }
+        : { name: "voter", reason: "" };
+    const own = group.members.list().find(({ name }) => name === options.name);
+    const isPermanent = own?.role === "learner" && !own.willVote;
+    return { name: isPermanent ? "learner" : "joining", reason: "this member is not a voter" };
+  }
+
+  #whyUnconfirmed({ lag, leader }: Group): string {
+    const { formation } = this.#facts;
+    if (lag !== null && leader !== null) return `this node is ${lagText(lag)}`;
+    const emptyNodes = formation.members.flatMap(({ name }) =>
+      formation.successorOf(name) === null ? [] : name,
+    );
+    if (emptyNodes.length === 0 || leader !== null) return "no leader confirmed a read";
+    return `no leader confirmed a read. The empty nodes (${emptyNodes.join(", ")}) cannot join, because ${WITHOUT_MAJORITY}`;
+  }
+}
+
+function confirmsRead(group: Group): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => resolve(false), CONFIRM_MS);
+    const done = (confirmed: boolean): void => {
+      clearTimeout(timer);
+      resolve(confirmed);
+    };
+    const expiresAtMs = performance.now() + CONFIRM_MS;
+    group.readByMajority({ expiresAtMs, granted: () => done(true), refused: () => done(false) });
+  });
+}
