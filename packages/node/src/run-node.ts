@@ -1,6 +1,6 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
-import { DataDirectoryError, EXIT, exitCodeOf } from "./base/errors.js";
+import { DataDirectoryError, EXIT, exitCodeOf, isFailedRead } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";
 import { BOTH_WAYS, OWN_SETTINGS } from "./data-dir/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
@@ -82,6 +82,8 @@ async function withRemedy(
     error.message = error.message.replace(BOTH_WAYS, `${await lastWriteText(options)}. ${BOTH_WAYS}`);
   if (error instanceof DataDirectoryError && settingsText !== undefined)
     error.message = error.message.replace(OWN_SETTINGS, () => settingsText);
+  if (error instanceof Error && isFailedRead(error))
+    error.message += `; check the disk, and start the node again. If the error stays, ${remedyFor(options)}`;
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
   // The OLDER_COPY message has its own instructions.
   if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;

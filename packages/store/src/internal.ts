@@ -4,3 +4,5 @@ export { isCopyChunk } from "./copy/copy-chunk.js";
 export type { CopyReader } from "./copy/copy-reader.js";
 export { CopyWriter } from "./copy/copy-writer.js";
 export { verifyIfMarked } from "./copy/verify-copy.js";
+export { hasPassed } from "./disk/file-system.js";
+export { isUnreadable } from "./disk/level-failure.js";

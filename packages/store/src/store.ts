@@ -14,7 +14,7 @@ import {
   StoreFailedError,
   invariant,
 } from "./bytes/errors.js";
-import { levelFailure, readFailure } from "./disk/level-failure.js";
+import { levelFailure } from "./disk/level-failure.js";
 import { fileInMemory } from "./disk/pinned-files.js";
 import { prefixRange } from "./bytes/key-range.js";
 import type { Change } from "./record/key-value.js";
@@ -342,8 +342,7 @@ export class Store extends ReadableStore {
         position,
         files: [...pinned.files, checkpoint],
         release: () => pinned.release().finally(onClosed),
-        // LevelDB maps its tables, so the records that follow a failed copy would end the process with SIGBUS.
-        onUnreadable: (name, error) => void (name.endsWith(".ldb") && this.noticed(readFailure(name, error))),
+        onUnreadable: (error) => void this.noticed(error),
       });
     });
   }

@@ -18,7 +18,7 @@ export interface ClusterNode {
   readonly peer: string;
   /** The most recently started process. It may have exited, and its pid may have been reused. */
   readonly pid: number | null;
-  /** This value from `identityOf` tells the node from a process that reuses its pid. Versions before 0.10.0 record none. */
+  /** This value from `identityOf` tells the node from a process that reuses its pid. Older versions may record none. */
   readonly identity?: string | undefined;
   /** Whether the node has initialized its data directory, which must then never be initialized again (R25). */
   readonly created: boolean;

@@ -1,6 +1,6 @@
 // The system reuses pids, so these helpers check whether a recorded pid still belongs to a node.
 import { execFileSync } from "node:child_process";
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { exists, rowFromProc } from "../base/process-table.js";
 
@@ -38,25 +38,40 @@ export function isPaused(pid: number | null): boolean {
 export type NodeProcessState = "running" | "ending" | "gone";
 
 /**
- * Identifies a node without its path, since `ps` garbles the letters that its locale lacks, and macOS takes a path in
- * any letter case. The inode keeps a copy of the cluster's directory from claiming the original's nodes.
+ * Identifies a node without its path, since a folder can be renamed, `ps` garbles the letters that its locale lacks,
+ * and macOS ignores letter case. The inode keeps a copy of the cluster's directory from claiming the original's nodes.
  */
 export function identityOf(pid: number | null, directory: string): string | undefined {
-  if (pid === null || process.platform === "linux") return undefined;
-  const started = fromPs(pid, "lstart", { ...process.env, LC_ALL: "C", TZ: "UTC" });
+  if (pid === null) return undefined;
+  const started =
+    process.platform === "linux"
+      ? (rowFromProc(pid)?.started ?? null)
+      : fromPs(pid, "lstart", { ...process.env, LC_ALL: "C", TZ: "UTC" });
   const stats = statSync(directory, { bigint: true, throwIfNoEntry: false });
   return started === null || stats === undefined ? undefined : `${pid} ${started} ${stats.dev}:${stats.ino}`;
 }
 
-/** Pids are reused, so a node counts only if its command line names `dataDir`, or if it has the recorded identity. */
+/** Pids are reused, so a node counts only if its command line names `dataDir` or its old place, or by its identity. */
 export function nodeProcessState(pid: number, dataDir: string, identity?: string): NodeProcessState {
   if (!exists(pid)) return "gone";
   const commandLine = commandLineOf(pid);
   // The kernel clears the command line first and closes the sockets last.
   if (commandLine === null) return (rowFromProc(pid)?.state ?? "ended") === "ended" ? "gone" : "ending";
   if (` ${commandLine} `.includes(` node start --data-dir ${dataDir} `)) return "running";
+  const startedIn = / node start --data-dir (.+) --name n\d+ /s.exec(commandLine)?.[1];
+  if (process.platform === "linux" && startedIn !== undefined && hasMoved(startedIn, dataDir))
+    return "running";
   if (identity === undefined || !commandLine.includes(" node start --data-dir ")) return "gone";
   return identity === identityOf(pid, dirname(dataDir)) ? "running" : "gone";
+}
+
+/** A move to another disk changes the inode. It differs from a copy in that it leaves nothing behind, or a link. */
+function hasMoved(from: string, to: string): boolean {
+  try {
+    return realpathSync(from) === to;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ENOENT";
+  }
 }
 
 export function sendSignal(pid: number, signal: NodeJS.Signals): void {

@@ -116,6 +116,13 @@ export function isLogDamage(error: unknown): boolean {
   return code === "WAL_CORRUPT" || code === "LOG_CORRUPT" || code === "WAL_EPOCH" || code === "DAMAGED";
 }
 
+/** Whether the disk has refused to read the log or the store. That may pass, so a restart is worth trying (S23). */
+export function isFailedRead(error: unknown): boolean {
+  const { cause, code, syscall } = (error ?? {}) as NodeJS.ErrnoException;
+  if (code === "STORE_CORRUPT") return (cause as NodeJS.ErrnoException | undefined)?.code === "EIO";
+  return code === "EIO" && syscall === "read";
+}
+
 /** Socket errors. They have a `syscall` field, as file system errors do, but are not storage failures. */
 const NETWORK_CODES = new Set([
   "ECONNRESET",
@@ -130,6 +137,7 @@ const NETWORK_CODES = new Set([
 export function exitCodeOf(error: unknown): number {
   const { code, mayPass, syscall } = (error ?? {}) as Readonly<Record<string, unknown>>;
   if (mayPass === true) return EXIT.notYet;
+  if (isFailedRead(error)) return EXIT.storage;
   const known = typeof code === "string" ? EXIT_CODES[code] : undefined;
   if (known !== undefined) return known;
   // Any other failed system call is a file operation on the log, the store or node.json.

@@ -3,6 +3,7 @@
 // The new store is built beside the old one, and the new record is written into the folder `restoring`. Only then is
 // the old data set aside. So while the old node.json is there, an interrupted recovery begins anew, and once it is gone,
 // all that is left is to move files.
+import { hasPassed } from "@raftkv/store/internal";
 import { randomBytes } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
@@ -101,6 +102,7 @@ async function build(sources: Sources, survey: Survey, reports: RecoveryReports)
       endStaging(dataDir);
       const { code } = error as NodeJS.ErrnoException;
       if (!isDamage(error) && code !== "STORE_CORRUPT" && code !== "DAMAGED") throw error;
+      if (await hasPassed(error)) throw error;
       failure ??= error;
     }
   }

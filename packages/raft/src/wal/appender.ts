@@ -4,7 +4,7 @@ import type { BatchPart } from "./batch-encoder.js";
 import type { LogClock } from "./clock.js";
 import type { WalEventHandler } from "./events.js";
 import { writeFully } from "./file-system.js";
-import type { Completion, FileSystem } from "./file-system.js";
+import type { Completion, FileSystem, LogFile } from "./file-system.js";
 import { SEGMENT_HEADER_BYTES, endMark } from "./segment.js";
 import type { OpenSegment } from "./segment.js";
 import { SegmentPreparer } from "./segment-preparer.js";
@@ -85,6 +85,11 @@ export class WalAppender {
   /** @internal */
   get hasNextSegment(): boolean {
     return this.#preparer.isReady;
+  }
+
+  /** The file that is being written, unless the log is closed. */
+  get file(): LogFile | undefined {
+    return this.#segment?.file;
   }
 
   /** The paths of compacted segments' files that are kept for recycling (W13). */

@@ -31,6 +31,8 @@ export interface LogFile {
   hold?(): void;
   /** Whether a reader has called `hold`. This file must be open for writing. */
   isHeld?(): boolean;
+  /** @internal Rejects if the path of a `synced` file no longer leads to it. Its `datasync` then fails too (W16). */
+  verifyPlace?(): Promise<void>;
 }
 
 /** A lock that is held until it is released or the process dies (W6). */

@@ -14,6 +14,7 @@ import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
 import { lockDirectory } from "./directory-lock.js";
 import { tryLock } from "./file-lock.js";
+import { placeOf, type FilePlace } from "./file-place.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
 import { queueMicrotask } from "../timers.js";
@@ -54,8 +55,12 @@ class PartlySyncedError extends Error {
 class NodeFile implements LogFile {
   readonly #fd: number;
   readonly #syncsWrites: boolean;
+  readonly #path: string;
+  readonly #place: FilePlace | null;
 
-  constructor(fd: number, flags: number) {
+  constructor(fd: number, flags: number, path: string, place: FilePlace | null) {
+    this.#path = path;
+    this.#place = place;
     this.#fd = fd;
     this.#syncsWrites = SYNC_WRITES !== 0 && (flags & SYNC_WRITES) === SYNC_WRITES;
   }
@@ -80,8 +85,16 @@ class NodeFile implements LogFile {
   }
 
   datasync(done: Completion): void {
-    if (this.#syncsWrites) queueMicrotask(() => done(null));
-    else fdatasync(this.#fd, done);
+    const synced = (error: Error | null = null): void => {
+      if (error !== null || this.#place === null || this.#place.isUnmoved()) done(error);
+      else this.#place.verify().then(() => done(null), done);
+    };
+    if (this.#syncsWrites) queueMicrotask(synced);
+    else fdatasync(this.#fd, synced);
+  }
+
+  async verifyPlace(): Promise<void> {
+    await this.#place?.verify();
   }
 
   sync(): Promise<void> {
@@ -97,7 +110,9 @@ class NodeFile implements LogFile {
         filled,
         target.length - filled,
         position + filled,
-      );
+      ).catch((error: Error) => {
+        throw Object.assign(error, { message: `${error.message} '${this.#path}'` });
+      });
       if (bytesRead === 0) break;
       filled += bytesRead;
     }
@@ -137,7 +152,8 @@ class NodeFile implements LogFile {
 export const nodeFileSystem: FileSystem = {
   async open(path: string, access: FileAccess): Promise<LogFile> {
     const flags = FLAGS[access];
-    return new NodeFile(await openFile(path, flags, 0o640), flags);
+    const fd = await openFile(path, flags, 0o640);
+    return new NodeFile(fd, flags, path, access === "synced" ? await placeOf(fd, path) : null);
   },
   link,
   unlink,

@@ -28,7 +28,10 @@ import { groupStats } from "./stats.js";
 import type { WalStats } from "./stats.js";
 import { TermRuns } from "./term-runs.js";
 import type { LogBatch, RecoveredGroup } from "./types.js";
-import { queueMicrotask } from "../timers.js";
+import { clearTimeout, queueMicrotask, setTimeout, type Timer } from "../timers.js";
+
+/** An idle log notices within this time that its file is gone (W16). */
+const VERIFY_PLACE_MS = 2_000;
 
 /**
  * The write-ahead log. Appends that arrive while one batch is being written and synced form the next batch, which gives
@@ -61,6 +64,7 @@ export class LogWriter {
   readonly #queue: CommitQueue;
   readonly #compaction: Compaction;
   readonly #sealTimer: SealTimer;
+  #placeTimer: Timer | undefined;
   #lastSeq: number;
   /** Whether a batch or a seal is scheduled or being written. `#onDrained` is called when that ends. */
   #isWriting = false;
@@ -115,6 +119,7 @@ export class LogWriter {
         new GroupTail({ group, base, lastIndex, runs, memtableBytes: this.#memtableBytes }),
       );
     }
+    this.#watchPlace();
     const { segments, bytes } = this.stats();
     this.#onEvent({
       kind: "opened",
@@ -282,6 +287,22 @@ export class LogWriter {
     return { bytes: this.#appender.segments.at(-1)?.bytes ?? 0, hasNext: this.#appender.hasNextSegment };
   }
 
+  /** @internal Poisons the log, and returns the error, if its path no longer leads to the open file (W16). */
+  async verifyPlace(): Promise<Error | null> {
+    const { file } = this.#appender;
+    const error = await file?.verifyPlace?.().catch((cause: Error) => cause);
+    // The log may have left that segment meanwhile, and compacted it.
+    return error === undefined || file !== this.#appender.file ? null : this.#poison(error);
+  }
+
+  /** Each look waits for the previous one, so a hung disk holds only one thread of the pool. */
+  #watchPlace(): void {
+    if (!this.#appender.file?.verifyPlace || this.#finalError !== null || this.#closing !== null) return;
+    const look = (): void => void this.verifyPlace().then(() => this.#watchPlace());
+    this.#placeTimer = setTimeout(look, VERIFY_PLACE_MS);
+    this.#placeTimer.unref();
+  }
+
   stats(): WalStats {
     let bytes = 0;
     for (const segment of this.#appender.segments) bytes += segment.bytes;
@@ -310,6 +331,7 @@ export class LogWriter {
   }
 
   async #close(): Promise<void> {
+    clearTimeout(this.#placeTimer);
     this.#sealTimer.stop();
     await this.#whenDrained();
     await this.#compaction.idle();

@@ -80,9 +80,10 @@ function inMemory(piece: Buffer): Spilled {
 function inFile(file: ReadableFile, at: number, length: number, crc: number): Spilled {
   return async () => {
     const piece = Buffer.allocUnsafeSlow(length);
-    await file.read(piece, at);
+    const isRead = (await file.read(piece, at).catch(() => false)) !== false;
     // This is not a StoreCorruptError, because that would cause an intact store to be replaced.
-    if (crc32(piece) !== crc) throw new Error("the audit's temporary file was not read back as written");
+    if (!isRead || crc32(piece) !== crc)
+      throw new Error("the audit's temporary file was not read back as written");
     return piece;
   };
 }

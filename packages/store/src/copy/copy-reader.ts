@@ -11,7 +11,7 @@ const READS_AHEAD = 8;
 export interface CopyReaderOptions extends PinnedFiles {
   readonly position: Position;
   /** Called when a file has opened, but a piece of it cannot be read. */
-  readonly onUnreadable: (name: string, error: unknown) => void;
+  readonly onUnreadable: (error: unknown) => void;
 }
 
 /**
@@ -69,11 +69,13 @@ function* chunksOf({ files, onUnreadable }: CopyReaderOptions): Generator<Promis
       for (let from = 0; from < file.bytes; from += PIECE_BYTES) {
         const to = Math.min(file.bytes, from + PIECE_BYTES);
         const place = { number: number++, name: file.name, endsFile: to === file.bytes };
-        const chunk = encodeCopyChunk(place, to - from, async (piece) =>
-          (await opened).read(piece, from).catch((error: unknown) => {
-            onUnreadable(file.name, error);
-            throw error;
-          }),
+        const chunk = encodeCopyChunk(place, to - from, (piece) =>
+          opened
+            .then((readable) => readable.read(piece, from))
+            .catch((error: unknown) => {
+              onUnreadable(error);
+              throw error;
+            }),
         );
         // The result is dropped, so that a released chunk is freed before its file has ended.
         reads = Promise.allSettled([reads, chunk]).then(() => undefined);

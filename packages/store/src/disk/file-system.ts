@@ -3,6 +3,7 @@ import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { fileSystemSpace } from "./file-system-space.js";
+import { isUnreadable, readFailure } from "./level-failure.js";
 import { StoreCorruptError, isError } from "../bytes/errors.js";
 
 /** A merge creates up to this many files before it removes any, so with fewer inodes the disk counts as full (W12). */
@@ -36,7 +37,7 @@ export interface WritableFile {
 
 export interface ReadableFile {
   readonly bytes: number;
-  /** Fills `target` with the bytes at `position`. @throws {StoreCorruptError} the file is too short. */
+  /** Fills `target` with the bytes at `position`. @throws {StoreCorruptError} it is too short or unreadable. */
   readSync(target: Buffer, position: number): void;
   read(target: Buffer, position: number): Promise<void>;
   close(): Promise<void>;
@@ -48,7 +49,7 @@ export const nodeFileSystem: FileSystem = {
       return await readFile(path);
     } catch (error) {
       if (isError(error) && "code" in error && error.code === "ENOENT") return null;
-      throw error;
+      throw readFailure(path, error);
     }
   },
 
@@ -69,12 +70,14 @@ export const nodeFileSystem: FileSystem = {
   },
 
   async openFile(path) {
-    const file = await open(path, "r");
+    let file: FileHandle | undefined;
     try {
+      file = await open(path, "r");
       return new NodeReadableFile(file, path, (await file.stat()).size);
     } catch (error) {
-      await file.close();
-      throw error;
+      await file?.close();
+      // Only the caller knows whether a merge may have removed the file.
+      throw (error as NodeJS.ErrnoException).code === "ENOENT" ? error : readFailure(path, error);
     }
   },
 
@@ -113,6 +116,23 @@ export const nodeFileSystem: FileSystem = {
   },
 };
 
+/** Reads a whole file, only to learn whether that works. */
+export async function readThrough(path: string): Promise<void> {
+  const file = await nodeFileSystem.openFile(path);
+  const piece = Buffer.allocUnsafeSlow(2 ** 20);
+  try {
+    for (let at = 0; at < file.bytes; at += piece.length)
+      await file.read(piece.subarray(0, file.bytes - at), at);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Whether `error` is about an unreadable file that can be read again (S23). */
+export async function hasPassed(error: unknown): Promise<boolean> {
+  return isUnreadable(error) && (await readThrough(error.file).catch(() => false)) !== false;
+}
+
 class NodeWritableFile implements WritableFile {
   readonly #file: FileHandle;
 
@@ -146,16 +166,24 @@ class NodeReadableFile implements ReadableFile {
   }
 
   readSync(target: Buffer, position: number): void {
-    for (let read = 0; read < target.length;)
-      read += this.#requireProgress(
-        readSync(this.#file.fd, target, read, target.length - read, position + read),
-      );
+    try {
+      for (let read = 0; read < target.length;)
+        read += this.#requireProgress(
+          readSync(this.#file.fd, target, read, target.length - read, position + read),
+        );
+    } catch (error) {
+      throw readFailure(this.#path, error);
+    }
   }
 
   async read(target: Buffer, position: number): Promise<void> {
-    for (let read = 0; read < target.length;) {
-      const { bytesRead } = await this.#file.read(target, read, target.length - read, position + read);
-      read += this.#requireProgress(bytesRead);
+    try {
+      for (let read = 0; read < target.length;) {
+        const { bytesRead } = await this.#file.read(target, read, target.length - read, position + read);
+        read += this.#requireProgress(bytesRead);
+      }
+    } catch (error) {
+      throw readFailure(this.#path, error);
     }
   }
 

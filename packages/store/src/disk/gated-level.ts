@@ -1,11 +1,13 @@
-import { access } from "node:fs/promises";
+import { access, open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
+import { placeOf, type FilePlace } from "raft-ts/internal/file-place";
 import { isError } from "../bytes/errors.js";
 import { briefPause } from "../bytes/brief-pause.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import type { DatabaseBatch, IteratorOptions, LevelDatabase } from "./database.js";
 import { emptiedAtClose } from "./emptied-iterator.js";
 import { nodeFileSystem } from "./file-system.js";
+import { manifestPath } from "../leveldb/level-tables.js";
 import type { SeekingIterator, SeekingLevel } from "../leveldb/level-scan.js";
 
 /** `reopen` waits at most this many pauses for the readers to finish. Writes are blocked meanwhile. */
@@ -38,10 +40,19 @@ export class GatedLevel implements SeekingLevel {
   /** The reads to start once `reopen` has finished. */
   #deferredReads: (() => void)[] | null = null;
   #getMeanwhile: Get | null = null;
+  #manifest: { readonly file: FileHandle; readonly place: FilePlace } | null = null;
 
   constructor(level: LevelDatabase) {
     this.location = level.location;
     this.#level = level as ReopenedLevel;
+  }
+
+  /** Opens the manifest that LevelDB writes to, because a flush is lost if that file has been replaced (W16). */
+  async holdManifest(): Promise<void> {
+    const path = await manifestPath(this.location);
+    const file = await open(path, "r");
+    await this.#manifest?.file.close();
+    this.#manifest = { file, place: await placeOf(file.fd, path) };
   }
 
   /**
@@ -120,6 +131,7 @@ export class GatedLevel implements SeekingLevel {
         await this.#level.close();
         await this.#level.open({ createIfMissing: false, errorIfExists: false });
         await nodeFileSystem.syncDirectory(this.location);
+        await this.holdManifest();
       } catch (error) {
         throw isError(error) ? (error.cause ?? error) : error;
       } finally {
@@ -133,7 +145,7 @@ export class GatedLevel implements SeekingLevel {
 
   async close(): Promise<void> {
     this.status = "closed";
-    await this.#level.close();
+    await this.#level.close().finally(() => this.#manifest?.file.close());
   }
 
   /**
@@ -141,6 +153,8 @@ export class GatedLevel implements SeekingLevel {
    * log file only after a synced table and the synced manifest have taken over its records.
    */
   async #hasFlushed(): Promise<boolean> {
+    // The look counts as a read, so that it does not overlap `reopen`, which replaces the manifest.
+    await this.#runRead(async () => this.#manifest?.place.verify());
     const logs = (await nodeFileSystem.list(this.location)).filter((name) => /^\d{6,}\.log$/.test(name));
     await this.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
     for (const name of logs) if (!(await isGone(join(this.location, name)))) return false;

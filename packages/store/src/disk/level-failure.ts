@@ -1,5 +1,6 @@
 import { StoreCorruptError, StoreFailedError, isError } from "../bytes/errors.js";
 
+const READABLE = "a file that can be read";
 const IO_ERROR = /^IO error: /;
 /** Matches the I/O errors that LevelDB reports for a truncated or missing file. */
 const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
@@ -22,8 +23,14 @@ export function levelFailure(location: string, error: unknown): unknown {
   return isIoError && original === error ? new StoreFailedError(original) : error;
 }
 
-/** Classifies an error of our own read of LevelDB's files. Only a missing or unreadable file is corruption. */
+/** Classifies an error of our own read of a file that must exist. Only a missing or unreadable one is damage (S23). */
 export function readFailure(file: string, cause: unknown): unknown {
   if (!(isError(cause) && "code" in cause && (cause.code === "ENOENT" || cause.code === "EIO"))) return cause;
-  return new StoreCorruptError(file, "a file of LevelDB that can be read", cause.message, { cause });
+  const { path = file } = cause as NodeJS.ErrnoException;
+  return new StoreCorruptError(path, READABLE, cause.message, { cause });
+}
+
+/** Whether `readFailure` has made this damage. Unlike a wrong checksum, it may pass, as when a volume returns. */
+export function isUnreadable(error: unknown): error is StoreCorruptError {
+  return error instanceof StoreCorruptError && error.expected === READABLE;
 }

@@ -1,12 +1,12 @@
 import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { Level } from "level";
-import { StoreCorruptError, StoreOpenError, isError } from "../bytes/errors.js";
+import { StoreCorruptError, StoreOpenError, isError, messageOf } from "../bytes/errors.js";
 import { SortedTables } from "../tables/sorted-tables.js";
 import type { DatabaseOptions, LevelDatabase, OpenDatabase } from "./database.js";
-import { nodeFileSystem } from "./file-system.js";
+import { nodeFileSystem, readThrough } from "./file-system.js";
 import { GatedLevel } from "./gated-level.js";
-import { levelFailure } from "./level-failure.js";
+import { isUnreadable, levelFailure, readFailure } from "./level-failure.js";
 import { ReusedBatches, isReusable } from "./reused-batches.js";
 import type { NativeBatch } from "./reused-batches.js";
 import { SplitDatabase } from "./split-database.js";
@@ -21,6 +21,7 @@ const OPEN_FILES_MAX = 1_000;
 export const openDatabase: OpenDatabase = async (location, options) => {
   const changes = new GatedLevel(await openLevel(location, options));
   try {
+    await changes.holdManifest();
     const latest = await SortedTables.open(latestPath(location), options, nodeFileSystem);
     return new SplitDatabase(changes, latest, options);
   } catch (error) {
@@ -61,7 +62,10 @@ export async function openLevel(
     await level.open();
   } catch (error) {
     const cause = isError(error) && error.cause !== undefined ? error.cause : error;
-    const failure = levelFailure(location, cause);
+    // LevelDB names the file, but does not tell a failed read from a failed write (S23).
+    const name = /\/(CURRENT|MANIFEST-\d+|\d+\.ldb): /.exec(messageOf(cause))?.[1];
+    const reread = name && (await readThrough(join(location, name)).catch((found: unknown) => found));
+    const failure = isUnreadable(reread) ? reread : levelFailure(location, cause);
     throw failure instanceof StoreCorruptError ? failure : new StoreOpenError(location, cause);
   }
   // The types of `level` omit the methods that browsers lack. On Node.js, those methods exist.
@@ -82,6 +86,8 @@ async function expectDatabase(location: string): Promise<void> {
   try {
     await access(join(location, "CURRENT"));
   } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code !== "ENOENT" && code !== "ENOTDIR") throw readFailure(location, cause);
     throw new StoreCorruptError(location, "the LevelDB that the checkpoint names", "none", { cause });
   }
 }

@@ -1,5 +1,6 @@
 import { performance } from "raft-ts/timers";
 import { unsealed } from "../check/checked-level.js";
+import { isUnreadable } from "./level-failure.js";
 import { ALL_CHANGES } from "../record/record-keys.js";
 import { LastPack, getChange } from "./change-packs.js";
 import type { DatabaseOptions, Records } from "./database.js";
@@ -44,8 +45,9 @@ export class UnmappedReads {
     try {
       const record = this.#runs.length === 0 ? undefined : getChange(this, key, this.#lastPack);
       if (record !== undefined) return record;
-    } catch {
-      // A table may have been merged away, or be damaged.
+    } catch (error) {
+      // A table may have been merged away, or be damaged. At an unreadable one, LevelDB would die of SIGBUS.
+      if (isUnreadable(error)) throw error;
     }
     const nowMs = performance.now();
     if (this.#renewal !== null || nowMs - this.#renewedMs < RENEW_MS) return undefined;

@@ -3,7 +3,7 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { StoreCorruptError } from "../bytes/errors.js";
-import { readFailure } from "../disk/level-failure.js";
+import { isUnreadable } from "../disk/level-failure.js";
 import { LevelManifest, levelTableName } from "./level-manifest.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
@@ -124,7 +124,7 @@ class LevelScan implements DatabaseIterator {
   /** LevelDB maps its tables, so its iterator would end the process with SIGBUS at a page that cannot be read. */
   async #requireMappable(cause: unknown): Promise<void> {
     const { location } = this.#level;
-    if ((cause as NodeJS.ErrnoException).code === "EIO") throw readFailure(location, cause);
+    if (isUnreadable(cause)) throw cause;
     for (const { bytes, number } of this.#manifest.tables.values()) {
       const path = join(location, levelTableName(number));
       // A table that is gone may still be mapped whole.

@@ -1,7 +1,7 @@
 // Learns from LevelDB's manifest which tables it has. Asking LevelDB for the list would block the event loop, for
 // seconds if the keys are long.
 import { partitionPoint } from "raft-ts/internal/search";
-import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { nextTurn } from "raft-ts/timers";
 import { LevelManifest, manifestName } from "./level-manifest.js";
@@ -12,6 +12,7 @@ import { readFailure } from "../disk/level-failure.js";
 
 /** Parsing this much of the manifest takes a few milliseconds (C5). */
 const STEP_BYTES = 256 * 1024;
+const CURRENT_BYTES_MAX = 64;
 
 /** Runs of tables that do not overlap, each in key order. The newest run comes first. */
 export type Runs = readonly (readonly LevelTable[])[];
@@ -49,10 +50,10 @@ export class LevelTables {
   *#steps(): Generator<void, void, void> {
     const current = join(this.#location, "CURRENT");
     for (let length = STEP_BYTES; ; yield) {
-      const name = manifestName(readFileSync(current), current);
+      const name = manifestName(readAt(current, 0, Buffer.allocUnsafe(CURRENT_BYTES_MAX)), current);
       if (name !== this.#manifestName) [this.#manifestName, this.#manifest] = [name, new LevelManifest()];
       const from = this.#manifest.readBytes;
-      const log = readAt(join(this.#location, name), from, length);
+      const log = readAt(join(this.#location, name), from, Buffer.allocUnsafeSlow(length));
       this.#manifest.add(log);
       if (log.length < length) return;
       // If no record was completed, the record is longer than this step, so the next step reads twice as much.
@@ -61,11 +62,13 @@ export class LevelTables {
   }
 }
 
-function readAt(path: string, at: number, length: number): Buffer {
-  const bytes = Buffer.allocUnsafeSlow(length);
+/** Reads into `bytes`, and returns the part that was filled. */
+export function readAt(path: string, at: number, bytes: Buffer): Buffer {
   const file = openSync(path, "r");
   try {
-    return bytes.subarray(0, readSync(file, bytes, 0, length, at));
+    return bytes.subarray(0, readSync(file, bytes, 0, bytes.length, at));
+  } catch (error) {
+    throw readFailure(path, error);
   } finally {
     closeSync(file);
   }

@@ -1,4 +1,3 @@
-import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { Scratch } from "../bytes/scratch.js";
 import { VarintReader } from "../bytes/varint.js";
@@ -6,7 +5,7 @@ import { FOOTER_BYTES, UNCOMPRESSED, parseFooter } from "./level-footer.js";
 import { levelTableName } from "./level-manifest.js";
 import type { LevelTable } from "./level-manifest.js";
 import { BlockEntry } from "./level-block.js";
-import { overlapping } from "./level-tables.js";
+import { overlapping, readAt } from "./level-tables.js";
 import type { Runs } from "./level-tables.js";
 import { uncompressed } from "./snappy.js";
 
@@ -87,13 +86,8 @@ export class TableReads {
     if (at + length > table.bytes) throw new RangeError("the block is not in its table");
     // The cached block may be a view of the scratch buffer, which is about to be overwritten.
     this.#lastBlock = null;
-    const bytes = this.#scratch.take(length);
-    const file = openSync(join(this.#location, levelTableName(table.number)), "r");
-    try {
-      if (readSync(file, bytes, 0, length, at) < length) throw new RangeError("the table ends too early");
-      return bytes;
-    } finally {
-      closeSync(file);
-    }
+    const bytes = readAt(join(this.#location, levelTableName(table.number)), at, this.#scratch.take(length));
+    if (bytes.length < length) throw new RangeError("the table ends too early");
+    return bytes;
   }
 }

@@ -30,7 +30,7 @@ export function saveDamageNote(directory: string, generation: number, damage: St
 export function readDamageNote(directory: string, generation: number | null): StoreCorruptError | null {
   const path = pathIn(directory);
   if (!existsSync(path)) return null;
-  const note = parsed(readFileSync(path, "utf8"));
+  const note = parsed(path);
   if (typeof note["generation"] !== "number")
     return new StoreCorruptError(path, "a record of the store's damage", "an unreadable file");
   if (generation !== null && note["generation"] !== generation) return null;
@@ -41,10 +41,11 @@ export function removeDamageNote(directory: string): void {
   rmSync(pathIn(directory), { force: true });
 }
 
-function parsed(text: string): Readonly<Record<string, unknown>> {
+function parsed(path: string): Readonly<Record<string, unknown>> {
   try {
-    return (JSON.parse(text) ?? {}) as Record<string, unknown>;
-  } catch {
+    return (JSON.parse(readFileSync(path, "utf8")) ?? {}) as Record<string, unknown>;
+  } catch (error) {
+    if (!(error instanceof SyntaxError) && (error as NodeJS.ErrnoException).code !== "EIO") throw error;
     return {};
   }
 }

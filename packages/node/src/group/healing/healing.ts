@@ -8,8 +8,9 @@
 //   installing   the snapshot replaces the store       the new store opens                            intact
 //
 // A cancelled install, or a snapshot that is damaged too, leads back to `fetching`. Damage is fatal after `healingsMax`
-// healings, or if no other member has data.
-import { StoreCorruptError, levelFailure } from "@raftkv/store";
+// healings, or if no other member has data. Nor does the node wait for ever beside a store that it can read again (S23).
+import { StoreCorruptError, StoreFailedError, levelFailure } from "@raftkv/store";
+import { hasPassed, isUnreadable } from "@raftkv/store/internal";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
@@ -25,6 +26,7 @@ import { removeDamageNote, saveDamageNote } from "./damage-note.js";
 import { Sources } from "./sources.js";
 
 const REMIND_MS = 30_000;
+const REREAD_MS = 10_000;
 const NOTE_AGAIN_MS = 250;
 /**
  * A store that is deleted to make room for a snapshot is treated as damaged (W15). Its `StoreCorruptError` has this
@@ -82,6 +84,7 @@ export class Healing {
   #suspended = Promise.resolve();
   #beganMs = 0;
   #remindedMs = 0;
+  #rereadAtMs = 0;
   #healed = 0;
 
   constructor(options: HealingOptions) {
@@ -155,6 +158,8 @@ export class Healing {
       return onFailed(failure);
     }
     this.#warnIfStillHealing(nowMs);
+    if (this.snapshotIndex !== null) this.#rereadAtMs = nowMs + REREAD_MS;
+    if (nowMs >= this.#rereadAtMs) void this.#stopIfPassed(damage);
     if (snapshots.awaitsLeader) return;
     const base = snapshots.healingBase;
     if (base === null || base.index < this.#leastIndex()) this.#requestSnapshot(nowMs);
@@ -216,6 +221,7 @@ export class Healing {
     this.#state = { name: "fetching", damage };
     this.#beganMs = performance.now();
     this.#remindedMs = this.#beganMs;
+    this.#rereadAtMs = this.#beganMs + REREAD_MS;
     this.#suspended = applier.suspend();
     this.#sources.reset();
     replica.damaged(damage);
@@ -234,15 +240,24 @@ export class Healing {
   /**
    * Records the damage in `damaged.json`, so that it is known after a restart. A full disk is not fatal, because the
    * cluster may need this server's vote (R26). If the node restarts without the file, it finds the damage again, since
-   * every read is verified (S11).
+   * every read is verified (S11). An unreadable file is never recorded, because the next start may read it (S23).
    */
   #saveDamageNote(damage: StoreCorruptError): boolean {
     const { directory, generation } = this.#options.replica;
-    const isSaved = saveDamageNote(directory, generation, damage);
+    const isSaved = isUnreadable(damage) || saveDamageNote(directory, generation, damage);
     this.#note = isSaved
       ? { name: "settled" }
       : { name: "owed", retryAtMs: performance.now() + NOTE_AGAIN_MS };
     return isSaved;
+  }
+
+  /** No member sends a snapshot, so this store may be the last intact one. Only a start can open it again (S23). */
+  async #stopIfPassed(damage: StoreCorruptError): Promise<void> {
+    const { isStopped, onFailed } = this.#options;
+    this.#rereadAtMs = Infinity;
+    if ((await hasPassed(damage)) && this.isUnderWay && this.snapshotIndex === null && !isStopped())
+      onFailed(new StoreFailedError(`${damage.file} is readable again, so start the node again`));
+    this.#rereadAtMs = performance.now() + REREAD_MS;
   }
 
   /** Returns the lowest usable snapshot index. A lower one would undo visible writes, or leave a gap before the log. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StoreCorruptError, verifyStoreFiles } from "@raftkv/store";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
@@ -59,7 +59,7 @@ export class RunMark {
 
   /** Returns false if the time limit was reached. */
   async #verify(logger: Logger): Promise<boolean> {
-    const endMs = readFileSync(this.#path, "utf8") === UNVERIFIED ? Infinity : performance.now() + VERIFY_MS;
+    const endMs = statSync(this.#path).size === UNVERIFIED.length ? Infinity : performance.now() + VERIFY_MS;
     const lines = new OpeningLines(logger);
     try {
       await verifyStoreFiles(this.#directory, (blocks) => {
@@ -70,7 +70,9 @@ export class RunMark {
     } catch (error) {
       if (error instanceof OutOfTime) return false;
       if (!(error instanceof StoreCorruptError) || !error.file.endsWith(".ldb")) throw error;
-      throw new StoreCorruptError(error.file, error.expected, `${error.found}; ${CAUSE}`, { cause: error });
+      throw new StoreCorruptError(error.file, error.expected, `${error.found}; ${CAUSE}`, {
+        cause: error.cause,
+      });
     }
   }
 

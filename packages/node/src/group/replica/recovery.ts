@@ -119,11 +119,13 @@ function requireOwnLog(
   );
 }
 
-/** Resolves when everything appended to the log so far is durable. */
-export function durable(log: LogWriter): Promise<void> {
-  return new Promise((resolve, reject) => {
+/** Resolves when everything appended to the log so far is durable, and the log is still in its place (W16). */
+export async function durable(log: LogWriter): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
     log.durability.wait(log.stats().nextSeq - 1, (error) => (error === null ? resolve() : reject(error)));
   });
+  const moved = await log.verifyPlace();
+  if (moved !== null) throw moved;
 }
 
 /** Returns the configuration for an empty log. A joining node has no members until it gets the leader's log (R21). */

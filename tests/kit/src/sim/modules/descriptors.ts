@@ -88,9 +88,19 @@ export function contentsOf(inode: Inode, encoding?: BufferEncoding): Buffer | st
   return encoding === undefined ? bytes : bytes.toString(encoding);
 }
 
-export function statsOf(inode: Inode): { size: number; isDirectory(): boolean; isFile(): boolean } {
+const inodeNumbers = new WeakMap<Inode, number>();
+let lastInodeNumber = 0;
+
+export function statsOf(inode: Inode): {
+  ino: number;
+  size: number;
+  isDirectory(): boolean;
+  isFile(): boolean;
+} {
   const isDirectory = inode instanceof Directory;
-  return { size: inode.size, isDirectory: () => isDirectory, isFile: () => !isDirectory };
+  const ino = inodeNumbers.get(inode) ?? ++lastInodeNumber;
+  inodeNumbers.set(inode, ino);
+  return { ino, size: inode.size, isDirectory: () => isDirectory, isFile: () => !isDirectory };
 }
 
 export function removeFrom(disk: Disk, path: string, options: { readonly force?: boolean } = {}): void {

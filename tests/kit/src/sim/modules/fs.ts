@@ -38,9 +38,12 @@ export function realpathSync(path: string): string {
   return path;
 }
 
-/** The simulated disk has no symbolic links. */
-export function readlinkSync(path: string): never {
-  throw systemError("EINVAL", path);
+/** The simulated disk has no symbolic links but those in /proc that name the open files. */
+export function readlinkSync(path: string): string {
+  const fd = /^\/proc\/self\/fd\/(\d+)$/.exec(path)?.[1];
+  if (fd === undefined) throw systemError("EINVAL", path);
+  const opened = descriptorIn(currentProcess(), Number(fd));
+  return currentDisk().find(opened.path) === opened.inode ? opened.path : `${opened.path} (deleted)`;
 }
 
 export function mkdirSync(path: string, { recursive = false } = {}): string | undefined {
@@ -83,7 +86,8 @@ export function close(fd: number, done: Done<void>): void {
   inBackground((owner) => closeIn(owner, fd), done);
 }
 
-export function fstat(fd: number, done: Done<object>): void {
+export function fstat(fd: number, ...rest: [Done<object>] | [options: object, Done<object>]): void {
+  const done = rest.length === 1 ? rest[0] : rest[1];
   inBackground((owner) => statsOf(descriptorIn(owner, fd).inode), done);
 }
 

@@ -164,6 +164,13 @@ export class Disk {
     source.change([basename(from), null]);
   }
 
+  /** Replaces a file by an equal copy, as a tool that synchronizes folders does. */
+  replaceByCopy(path: string): void {
+    const directory = this.directory(dirname(path));
+    directory.change([basename(path), copyOf(fileOf(this.get(path)))]);
+    directory.sync(directory.version);
+  }
+
   /** Returns the first directory that was created, as `mkdir` does. */
   makeDirectory(path: string, isRecursive: boolean): string | undefined {
     if (isRecursive && this.find(path) instanceof Directory) return undefined;

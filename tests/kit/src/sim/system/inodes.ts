@@ -1,5 +1,6 @@
 // The files and directories of a simulated disk. Each knows what a power loss may take from it.
 import type { Random } from "@raftkv/node/internal/random";
+import { systemError } from "./errors.js";
 
 const SECTOR_BYTES = 512;
 
@@ -37,6 +38,8 @@ export class File {
   readonly #unsynced: FileChange[] = [];
   /** The number of changes so far. A sync covers those that were made before it began. */
   version = 0;
+  /** A read that includes this byte fails with EIO. */
+  unreadableAt: number | null = null;
 
   get size(): number {
     return this.#cached.size;
@@ -44,6 +47,9 @@ export class File {
 
   read(target: Uint8Array, position: number): number {
     const { buffer, size } = this.#cached;
+    const badAt = this.unreadableAt ?? -1;
+    if (position <= badAt && badAt < position + target.length)
+      throw Object.assign(systemError("EIO", "i/o error, read"), { syscall: "read" });
     return position >= size ? 0 : buffer.copy(target, 0, position, Math.min(size, position + target.length));
   }
 

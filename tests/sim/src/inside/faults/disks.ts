@@ -86,6 +86,11 @@ function flipBit({ random }: Scene, { disk }: Machine): string | null {
   if (paths.length === 0) return null;
   const path = random.pick(paths);
   const inode = disk.get(path);
+  if (inode instanceof File && random.chance(0.5)) {
+    // ZFS and btrfs report a flipped bit as a failed read (S23).
+    inode.unreadableAt = random.below(inode.size);
+    return `${path}, with EIO,`;
+  }
   if (inode instanceof File) inode.flip(random.below(inode.size), random.below(8));
   if (inode instanceof Directory && inode.attachment instanceof LevelRecords) {
     const [, value] = random.pick(inode.attachment.records);

@@ -1,0 +1,70 @@
+import { fstat, readlinkSync } from "node:fs";
+import type { BigIntStats } from "node:fs";
+import { stat } from "node:fs/promises";
+import { resolve } from "node:path";
+import { promisify } from "node:util";
+import { performance, setTimeout } from "../timers.js";
+
+/** A path may be missing for this long, as between the renaming of a directory and a link in its place. */
+const MISSING_MS = 250;
+/** The kernel's name of a file does not show a mount over it, so the disk is asked at least this often. */
+const TRUSTED_MS = 100;
+const EXACT = { bigint: true } as const;
+
+/** Returns a file's device and inode, or "missing". Any other error proves nothing, and gives null. */
+function identityOf(stats: Promise<BigIntStats>): Promise<string | null> {
+  return stats.then(
+    ({ dev, ino }) => `${dev}:${ino}`,
+    ({ code }: NodeJS.ErrnoException) => (code === "ENOENT" || code === "ENOTDIR" ? "missing" : null),
+  );
+}
+
+/** Tells whether a path still leads to a file that is open. What is written to any other file is lost (W16). */
+export interface FilePlace {
+  /** Returns false if `verify` must decide. It never waits for the disk, and is cheap enough for every write. */
+  isUnmoved(): boolean;
+  /** @throws if the file was deleted, moved or replaced. */
+  verify(): Promise<void>;
+}
+
+/** Notes the place of a file that has just been opened. Only what the file system reports truly now counts later. */
+export async function placeOf(fd: number, givenPath: string): Promise<FilePlace> {
+  const path = resolve(givenPath);
+  const ofOpenFile = () => identityOf(promisify(fstat)(fd, EXACT));
+  const opened = await ofOpenFile();
+  const first = await identityOf(stat(path, EXACT));
+  const hasInodes = opened !== null && opened === first;
+  const isNamed = kernelNameOf(fd) === path;
+  let askedMs = -Infinity;
+
+  async function isAt(candidate: string): Promise<boolean> {
+    const found = await identityOf(stat(candidate, EXACT));
+    if (found === "missing") return first === "missing";
+    // Some file systems renumber a file while it is open.
+    return !hasInodes || found === null || found === opened || found === (await ofOpenFile());
+  }
+  return {
+    isUnmoved() {
+      if (performance.now() - askedMs < TRUSTED_MS) return isNamed && kernelNameOf(fd) === path;
+      askedMs = performance.now();
+      return false;
+    },
+    async verify() {
+      // A relative path survives the renaming of the working directory, and the absolute one a change to another.
+      if ((await isAt(path)) || (await isAt(givenPath))) return;
+      await new Promise<void>((wake) => setTimeout(wake, MISSING_MS));
+      if (await isAt(path)) return;
+      const advice = "start the node again once its files are in place, and stop it before you move them";
+      throw new Error(`${path} was deleted, moved or replaced while it was in use; ${advice}`);
+    },
+  };
+}
+
+/** Linux keeps an open file's real path in memory, and changes it when the file is moved or unlinked (proc(5)). */
+function kernelNameOf(fd: number): string | null {
+  try {
+    return readlinkSync(`/proc/self/fd/${fd}`);
+  } catch {
+    return null;
+  }
+}
