@@ -3,6 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 import { AROUND_THE_CORE } from "./around-the-core.js";
 import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
+import { LOST_FILES } from "./lost-files.js";
 import { OUT_OF_STEP } from "./out-of-step.js";
 import { SCHEDULING } from "./scheduling.js";
 import { UPKEEP } from "./upkeep.js";
@@ -31,6 +32,7 @@ const watches = mutantsIn("service/watch/watches.ts", "service/watch/watch-state
 /** Errors that show only where there are two of something: two openings, reads, members, leaders, snapshots, holds or watches. */
 export const MUTANTS: readonly Mutant[] = [
   ...BETWEEN_MEMBERS,
+  ...LOST_FILES,
   ...UPKEEP,
   ...AUTH,
   ...AROUND_THE_CORE,
@@ -148,8 +150,8 @@ export const MUTANTS: readonly Mutant[] = [
     ['if (this.#state.name === "streaming") this.#giveUpAtMs', "if (waitMs < 0) this.#giveUpAtMs"],
   ),
   healing("S12", "the damaged store serves again after a restart", [
-    "const isSaved = saveDamageNote(directory, generation, damage);",
-    "const isSaved = generation >= 0 || saveDamageNote(directory, generation, damage);",
+    "saveDamageNote(directory, generation, damage);",
+    "generation >= 0 || saveDamageNote(directory, generation, damage);",
   ]),
   noting("R26", "a node ends when the note of its damage finds no room", [
     "if (isDiskFull(error)) return false;",

@@ -84,10 +84,10 @@ class NodeFile implements LogFile {
     });
   }
 
-  datasync(done: Completion): void {
-    const synced = (error: Error | null = null): void => {
-      if (error !== null || this.#place === null || this.#place.isUnmoved()) done(error);
-      else this.#place.verify().then(() => done(null), done);
+  datasync(onDurable: Completion): void {
+    const synced = (failure: Error | null = null): void => {
+      if (failure !== null || this.#place === null || this.#place.isUnmoved()) onDurable(failure);
+      else this.#place.verify().then(() => onDurable(null), onDurable);
     };
     if (this.#syncsWrites) queueMicrotask(synced);
     else fdatasync(this.#fd, synced);

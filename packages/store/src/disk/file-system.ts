@@ -4,10 +4,13 @@ import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { fileSystemSpace } from "./file-system-space.js";
 import { isUnreadable, readFailure } from "./level-failure.js";
+import { briefPause } from "../bytes/brief-pause.js";
 import { StoreCorruptError, isError } from "../bytes/errors.js";
 
 /** A merge creates up to this many files before it removes any, so with fewer inodes the disk counts as full (W12). */
 const FREE_INODES_MIN = 10;
+/** A read that can wait is tried once more after an EIO, because its volume may be away only for a moment (S23). */
+const READ_AGAIN_MS = 2_000;
 
 /** The file operations that the store uses. Tests substitute an implementation that injects failures. */
 export interface FileSystem {
@@ -128,9 +131,9 @@ export async function readThrough(path: string): Promise<void> {
   }
 }
 
-/** Whether `error` is about an unreadable file that can be read again (S23). */
-export async function hasPassed(error: unknown): Promise<boolean> {
-  return isUnreadable(error) && (await readThrough(error.file).catch(() => false)) !== false;
+/** Whether `damage` is about an unreadable file that can be read again (S23). */
+export async function hasPassed(damage: unknown): Promise<boolean> {
+  return isUnreadable(damage) && (await readThrough(damage.file).catch(() => false)) !== false;
 }
 
 class NodeWritableFile implements WritableFile {
@@ -176,14 +179,17 @@ class NodeReadableFile implements ReadableFile {
     }
   }
 
-  async read(target: Buffer, position: number): Promise<void> {
+  async read(target: Buffer, position: number, firstFailure?: StoreCorruptError): Promise<void> {
     try {
       for (let read = 0; read < target.length;) {
         const { bytesRead } = await this.#file.read(target, read, target.length - read, position + read);
         read += this.#requireProgress(bytesRead);
       }
     } catch (error) {
-      throw readFailure(this.#path, error);
+      const failure = firstFailure ?? readFailure(this.#path, error);
+      if (failure === firstFailure || !isUnreadable(failure)) throw failure;
+      await briefPause(READ_AGAIN_MS);
+      await this.read(target, position, failure);
     }
   }
 

@@ -1,7 +1,7 @@
 import { access, open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { placeOf, type FilePlace } from "raft-ts/internal/file-place";
-import { isError } from "../bytes/errors.js";
+import { StoreCorruptError, isError } from "../bytes/errors.js";
 import { briefPause } from "../bytes/brief-pause.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import type { DatabaseBatch, IteratorOptions, LevelDatabase } from "./database.js";
@@ -145,7 +145,7 @@ export class GatedLevel implements SeekingLevel {
 
   async close(): Promise<void> {
     this.status = "closed";
-    await this.#level.close().finally(() => this.#manifest?.file.close());
+    await Promise.all([this.#level.close(), this.#manifest?.file.close().catch(() => undefined)]);
   }
 
   /**
@@ -154,7 +154,12 @@ export class GatedLevel implements SeekingLevel {
    */
   async #hasFlushed(): Promise<boolean> {
     // The look counts as a read, so that it does not overlap `reopen`, which replaces the manifest.
-    await this.#runRead(async () => this.#manifest?.place.verify());
+    await this.#runRead(async () => this.#manifest?.place.verify()).catch(async (moved: unknown) => {
+      // A manifest that alone is gone is damage. An equal copy, or a store that has moved, only needs a new start.
+      const names = await nodeFileSystem.list(this.location).catch(() => null);
+      if (names?.some((name) => name.startsWith("MANIFEST-")) !== false) throw moved;
+      throw new StoreCorruptError(this.location, "LevelDB's MANIFEST", "none");
+    });
     const logs = (await nodeFileSystem.list(this.location)).filter((name) => /^\d{6,}\.log$/.test(name));
     await this.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
     for (const name of logs) if (!(await isGone(join(this.location, name)))) return false;

@@ -1,6 +1,5 @@
 import { StoreCorruptError, StoreFailedError, isError } from "../bytes/errors.js";
 
-const READABLE = "a file that can be read";
 const IO_ERROR = /^IO error: /;
 /** Matches the I/O errors that LevelDB reports for a truncated or missing file. */
 const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
@@ -27,10 +26,10 @@ export function levelFailure(location: string, error: unknown): unknown {
 export function readFailure(file: string, cause: unknown): unknown {
   if (!(isError(cause) && "code" in cause && (cause.code === "ENOENT" || cause.code === "EIO"))) return cause;
   const { path = file } = cause as NodeJS.ErrnoException;
-  return new StoreCorruptError(path, READABLE, cause.message, { cause });
+  return new StoreCorruptError(path, "a file that can be read", cause.message, { cause });
 }
 
-/** Whether `readFailure` has made this damage. Unlike a wrong checksum, it may pass, as when a volume returns. */
+/** Whether this damage is an EIO. Unlike a wrong checksum, it may pass, as when a volume returns. */
 export function isUnreadable(error: unknown): error is StoreCorruptError {
-  return error instanceof StoreCorruptError && error.expected === READABLE;
+  return error instanceof StoreCorruptError && (error.cause as NodeJS.ErrnoException)?.code === "EIO";
 }

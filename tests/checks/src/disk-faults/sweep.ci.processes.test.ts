@@ -40,7 +40,7 @@ const FAULTS: Readonly<Record<string, (path: string, mark: string) => void>> = {
 };
 
 /** These faults stop the running node. */
-const STOPS = /^(the open segment|LevelDB's manifest) is (deleted|replaced)/;
+const STOPS = /^(the open segment is (deleted|replaced)|LevelDB's manifest is replaced)/;
 /** These keep it from starting again. After any other, it heals or goes on. */
 const STAYS_DOWN = /(segment|node\.json) is (deleted|unreadable)/;
 const IN_CI = ["a sorted table is unreadable at the leader", "LevelDB's manifest is replaced at a follower"];
@@ -75,6 +75,9 @@ describe("a cluster loses nothing, and a node recovers or names the file (W16, S
       env,
       settings: { walSegmentBytes: "1MiB" },
     });
+    // A running node writes this file only twice a minute.
+    if (title.startsWith("floors.json"))
+      for (const one of [...nodes.names, ...nodes.names]) await nodes.restart(one);
     const client = await nodes.connect();
     const { name: leader } = await nodes.leader();
     const name = nodes.names.find((one) => (one === leader) === title.endsWith("leader")) ?? "";
@@ -105,7 +108,12 @@ describe("a cluster loses nothing, and a node recovers or names the file (W16, S
     nodes.spawnMissing();
     const restarted = await lastWordsOf(nodes, name);
     if (!STAYS_DOWN.test(title)) expect(restarted).to.equal(null);
-    else expect(`${running} ${restarted}`).to.include(basename(file)).and.include("replace this member");
+    else {
+      // A start cannot know the name of a missing segment, so it names the next one.
+      const named = title.startsWith("an older segment is deleted") ? "2.wal" : basename(file);
+      expect(`${running} ${restarted}`).to.include(named);
+      expect(restarted).to.match(/replace/i);
+    }
 
     const values = await Promise.all(keys.map(async (key) => (await client.get(key))?.text()));
     expect(keys.filter((_, at) => values[at] !== VALUE)).to.deep.equal([]);

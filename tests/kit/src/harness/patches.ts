@@ -41,8 +41,8 @@ export const CONTROLS = {
   "no-fsync": [
     {
       url: raft("wal/node-file-system.js"),
-      original: "fdatasync(this.#fd, done);",
-      replacement: "setImmediate(done, null);",
+      original: "fdatasync(this.#fd, synced);",
+      replacement: "setImmediate(synced, null);",
     },
     {
       url: raft("wal/node-file-system.js"),

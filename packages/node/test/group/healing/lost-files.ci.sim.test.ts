@@ -1,8 +1,8 @@
 import { until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { File, SimulatedCluster } from "@raftkv/kit/sim";
-import { exitCodeOf } from "@raftkv/node/configuration";
 import { expect } from "chai";
+import { exitCodeOf } from "../../../dist/base/errors.js";
 
 const WAL = `${DATA_DIR}/wal`;
 
@@ -54,6 +54,15 @@ describe("a file of the store that cannot be read (S23)", () => {
         await expectIntact(cluster);
       }));
   }
+
+  it("is read again in a moment, if the reader can wait", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const files = await spoil(cluster, ["n1"], ".table");
+      cluster.launch("n1");
+      await pause(1_500);
+      for (const file of files) file.unreadableAt = null;
+      await expectIntact(cluster);
+    }));
 
   it("ends the only member with a code that asks for a restart", () =>
     simulate({ nodes: 1 }, async (cluster) => {
