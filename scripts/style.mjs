@@ -3,6 +3,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { kitProblems } from "./kit-rules.mjs";
 import { layerProblems } from "./layers.mjs";
+import { matchProblems } from "./matched-words.mjs";
 import { ruleProblems } from "./rule-names.mjs";
 
 /** The packages that each package may import. pnpm and tsc enforce this through the manifests that are checked here. */
@@ -94,7 +95,7 @@ function fileProblems(root) {
       const lines = readFileSync(file, "utf8").split("\n");
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
       problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));
-      problems.push(...importProblems(path, lines));
+      problems.push(...importProblems(path, lines), ...matchProblems(path, lines));
       // These two files quote the forbidden words.
       if (path !== "scripts/style.mjs" && path !== "scripts/style.test.mjs")
         problems.push(...commentProblems(path, lines));

@@ -1,8 +1,8 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
-import { DataDirectoryError, EXIT, exitCodeOf, isFailedRead } from "./base/errors.js";
+import { EXIT, exitCodeOf, isFailedRead } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";
-import { BOTH_WAYS, OWN_SETTINGS } from "./data-dir/recovered-file.js";
+import { RecoveredError } from "./data-dir/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { lastWriteText } from "./recovery/last-write.js";
@@ -78,10 +78,8 @@ async function withRemedy(
   options: StartOptions,
   { settingsText }: NodeParts,
 ): Promise<unknown> {
-  if (error instanceof DataDirectoryError && error.code === "RECOVERED")
-    error.message = error.message.replace(BOTH_WAYS, `${await lastWriteText(options)}. ${BOTH_WAYS}`);
-  if (error instanceof DataDirectoryError && settingsText !== undefined)
-    error.message = error.message.replace(OWN_SETTINGS, () => settingsText);
+  if (error instanceof RecoveredError)
+    return new RecoveredError(options, error.clusterId, `${await lastWriteText(options)}. `, settingsText);
   if (error instanceof Error && isFailedRead(error))
     error.message += `; check the disk, and start the node again. If the error stays, ${remedyFor(options)}`;
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;

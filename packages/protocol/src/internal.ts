@@ -26,7 +26,7 @@ export type {
   QuotaStatus,
 } from "./cluster/quotas.js";
 export type { ListPageRequest, QuotaChangeRequest } from "./request/request.js";
-export { NEVER_FITS, quotaMessage, sharingMessage } from "./cluster/quota-messages.js";
+export { quotaMessage, sharingMessage } from "./cluster/quota-messages.js";
 export { HELD_KINDS, byHoldings, holdersTogether } from "./cluster/holders.js";
 export type { HeldKind, HolderRow } from "./cluster/holders.js";
 export { LEASE_DIGITS, namesLease } from "./lock-keys.js";

@@ -7,6 +7,10 @@ describe("WORDING", () => {
     expect(WORDING).to.deep.equal({
       tooManyClients: "too many clients",
       witness: "it is a witness",
+      certificateRefused: "Certificate Refused: ",
+      tooManyConnections: "Too Many Connections",
+      tooManyRequests: "too many HTTP requests",
+      neverFits: ". It would not even fit an empty prefix",
       otherRun: "has answered at its recorded address",
       runsFromCopy: "so this one runs from a copy",
       backupHold: "founds no cluster before it has settled what its backup holds",

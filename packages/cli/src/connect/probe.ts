@@ -80,7 +80,7 @@ export async function httpRequest(
 async function answerOf(response: IncomingMessage, body: string): Promise<Probe<HttpAnswer>> {
   const denial = denialOf(response, body);
   if (denial !== null) return { ok: false, reason: probeReason(body) ?? denial, denial };
-  const reason = overloadReason(response, body) ?? (await whyNoTls(response));
+  const reason = (await overloadReason(response, body)) ?? (await whyNoTls(response));
   return reason === null
     ? { ok: true, value: { status: response.statusCode ?? 0, body } }
     : { ok: false, reason };
@@ -93,10 +93,11 @@ export function denialOf({ statusCode }: IncomingMessage, body: string): Denial 
 }
 
 /** Recognizes the 503 responses of an overloaded node, which have no JSON body. */
-function overloadReason({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
-  if (statusCode !== 503) return null;
-  if (statusMessage === "Too Many Connections") return "it has too many connections (HTTP 503)";
-  return body.startsWith("too many HTTP requests")
+async function overloadReason(response: IncomingMessage, body: string): Promise<string | null> {
+  if (response.statusCode !== 503 || probeReason(body) !== null) return null;
+  const { WORDING } = await import("@raftkv/client/internal");
+  if (response.statusMessage === WORDING.tooManyConnections) return "it has too many connections (HTTP 503)";
+  return body.startsWith(WORDING.tooManyRequests)
     ? "too many HTTP requests are in progress (HTTP 503)"
     : null;
 }

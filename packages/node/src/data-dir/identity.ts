@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { checkedJson, parseCheckedJson } from "./checked-json.js";
 import { replaceFileDurably, syncDirectory } from "./durable-file.js";
 import { OlderCopyError } from "./older-copy.js";
-import { readRecovered, recoveredError } from "./recovered-file.js";
+import { readRecovered, RecoveredError } from "./recovered-file.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { holdsStore } from "../settings/holds-data.js";
 import { formatHostPort } from "../settings/host-port.js";
@@ -46,7 +46,7 @@ function checkRecord(record: NodeRecord, options: NodeOptions): void {
     throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
   if (record.removed) throw removedError(name);
   const recoveredAs = readRecovered(dataDir, record);
-  if (recoveredAs !== null) throw recoveredError(options, recoveredAs);
+  if (recoveredAs !== null) throw new RecoveredError(options, recoveredAs);
   const wantedClusterId = options.clusterId ?? null;
   if (record.clusterId !== null && wantedClusterId !== null && record.clusterId !== wantedClusterId) {
     const allowed = `${record.clusterId}, the cluster whose data ${dataDir} holds`;

@@ -9,10 +9,6 @@ import { replaceFileDurably } from "./durable-file.js";
 import type { NodeRecord } from "./node-record.js";
 
 export const RECOVERED_FILE = "recovered";
-/** A process that knows the node's arguments puts them in the place of this word. */
-export const OWN_SETTINGS = "SETTINGS-OF-THIS-NODE";
-/** The node's process reads the time of the last write once the node has stopped, and puts it before these words. */
-export const BOTH_WAYS = "Choose one of two ways";
 
 export function saveRecovered(dataDir: string, { serverId }: NodeRecord, clusterId: string): void {
   replaceFileDurably(join(dataDir, RECOVERED_FILE), `${serverId} ${clusterId}\n`);
@@ -25,17 +21,25 @@ export function readRecovered(dataDir: string, record: NodeRecord): string | nul
   return serverId === record.serverId ? clusterId : null;
 }
 
-/** Only the operator knows whether the recovery was meant, so the message gives both ways. */
-export function recoveredError(
-  { dataDir, name }: Pick<NodeOptions, "dataDir" | "name">,
-  clusterId: string,
-): DataDirectoryError {
-  return new DataDirectoryError(
-    "RECOVERED",
-    `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. ${BOTH_WAYS}. ` +
-      `To undo the recovery and keep the old cluster, stop the recovered cluster's nodes, run \`rm ${shellWord(join(dataDir, RECOVERED_FILE))}\`, ` +
-      "start this node, and go on with docs/troubleshoot.md#undo-a-recovery. " +
-      `To join the recovered cluster and set this data aside, run \`raftkv recover ${OWN_SETTINGS} --rejoin ${clusterId}\` ` +
-      "and start this node, or give that --rejoin to its install.sh",
-  );
+/** The message gives both ways on, because only the operator knows whether the recovery was meant. */
+export class RecoveredError extends DataDirectoryError {
+  readonly clusterId: string;
+
+  /** Only a node's own process knows its `settings`, and reads the time of its `lastWrite` once it has stopped. */
+  constructor(
+    { dataDir, name }: Pick<NodeOptions, "dataDir" | "name">,
+    clusterId: string,
+    lastWrite = "",
+    settings = "SETTINGS-OF-THIS-NODE",
+  ) {
+    super(
+      "RECOVERED",
+      `the cluster of ${name} was recovered without it, so it serves no more, and keeps its data. ${lastWrite}Choose one of two ways. ` +
+        `To undo the recovery and keep the old cluster, stop the recovered cluster's nodes, run \`rm ${shellWord(join(dataDir, RECOVERED_FILE))}\`, ` +
+        "start this node, and go on with docs/troubleshoot.md#undo-a-recovery. " +
+        `To join the recovered cluster and set this data aside, run \`raftkv recover ${settings} --rejoin ${clusterId}\` ` +
+        "and start this node, or give that --rejoin to its install.sh",
+    );
+    this.clusterId = clusterId;
+  }
 }

@@ -14,6 +14,7 @@ import { setImmediate } from "@raftkv/protocol/timers";
 import { originOfSocket } from "../auth/login.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { ClientAddress, UpgradeHandler } from "../net/client-address.js";
+import { TOO_MANY_CONNECTIONS } from "../net/connection-gate.js";
 import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
@@ -152,7 +153,7 @@ export class NativeListener implements UpgradeHandler {
   #hasRoomFor(socket: Socket): boolean {
     if (this.#address.hasRoom || this.#address.takesGuests) return true;
     this.#address.turnAway("too many clients", socket);
-    refuseUpgrade(socket, "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n");
+    refuseUpgrade(socket, TOO_MANY_CONNECTIONS);
     return false;
   }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { LeaderHint } from "@raftkv/protocol";
+import { WORDING } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import { originOfSocket } from "../auth/login.js";
 import type { ClientAddress } from "../net/client-address.js";
@@ -160,7 +161,7 @@ class Relay implements MonitoredConnection {
     // The second socket counts as a client too, because the limit on clients guards the file descriptors (C7).
     if (!address.hasRoom && !address.takesGuests) {
       address.turnAway("too many clients", this.#client);
-      return this.refuse("503 Too Many Connections");
+      return this.refuse(`503 ${WORDING.tooManyConnections}`);
     }
     const upstream = dial();
     if (upstream === null) return this.refuse();

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { Server as TlsServer } from "node:tls";
 import { CERTIFICATE_REFUSED, LinkProgress } from "@raftkv/protocol";
+import { WORDING } from "@raftkv/protocol/internal";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { drainAfterReply } from "./drain-upload.js";
 import type { Scheduler } from "../pace/scheduling/scheduler.js";
@@ -56,8 +57,7 @@ const HEAD_ERRORS: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
 };
 
-const TOO_MANY_CONNECTIONS =
-  "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n";
+export const TOO_MANY_CONNECTIONS = `HTTP/1.1 503 ${WORDING.tooManyConnections}\r\nconnection: close\r\nretry-after: 1\r\n\r\n`;
 
 /** An empty SETTINGS frame and a GOAWAY with last stream 0, which lets the client retry everything (RFC 9113, 6.8). */
 const GOAWAY_RETRY_ALL = Buffer.from("0000000400000000000000080700000000000000000000000000", "hex");
@@ -164,7 +164,7 @@ export class ConnectionGate {
     // probe costs no more than rejecting it.
     const isHealth = request.url === "/health" || request.url === "/livez";
     if (this.#pageRequests >= requestsMax && !isHealth) {
-      const why = "too many HTTP requests";
+      const why = WORDING.tooManyRequests;
       onTurnedAway();
       lines.warn(
         why,
@@ -193,7 +193,7 @@ export class ConnectionGate {
   #call(entrance: Entrance, request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     if (!entrance.admit(socket)) {
-      response.writeHead(503, "Too Many Connections", { connection: "close", "retry-after": "1" });
+      response.writeHead(503, WORDING.tooManyConnections, { connection: "close", "retry-after": "1" });
       response.end();
       return;
     }

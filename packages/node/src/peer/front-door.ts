@@ -4,7 +4,7 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { WORDING } from "@raftkv/protocol/internal";
 import { copyAdvice, forgetCopy, readCopy, saveCopy } from "../data-dir/copy-file.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
-import { recoveredError, saveRecovered } from "../data-dir/recovered-file.js";
+import { RecoveredError, saveRecovered } from "../data-dir/recovered-file.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { checkPeer } from "./formation/check-peer.js";
 import { foreignWarning } from "./formation/foreign-members.js";
@@ -221,7 +221,7 @@ export class FrontDoor {
     try {
       saveRecovered(options.dataDir, formation.record, clusterId);
     } finally {
-      onFailed(recoveredError(options, clusterId));
+      onFailed(new RecoveredError(options, clusterId));
     }
   }
 }

@@ -1,4 +1,5 @@
 // Words the refusals at a quota or at a shared limit, which read the same in every protocol.
+import { WORDING } from "../wording.js";
 import { QUOTA_LIMITS } from "./quotas.js";
 import type { QuotaLimit } from "./quotas.js";
 
@@ -19,9 +20,6 @@ const REMEDIES: Readonly<Record<string, string>> = {
   sessions: "closing its clients frees them",
 };
 
-/** A refusal has no free field on the wire, so workers match these words, and they must never change (F19). */
-export const NEVER_FITS = ". It would not even fit an empty prefix";
-
 /** @param name the user's name or the prefix, with one character for each byte. */
 export function quotaMessage(name: string, limit: QuotaLimit, max: number, used: number): string {
   const scope = limit === "keys" || limit === "bytes" ? "prefix" : "user";
@@ -37,7 +35,7 @@ export function sharingMessage({ code, facts, key = new Uint8Array() }: Refused)
     .find((one) => one === fact);
   if (code === "QUOTA_EXCEEDED" && limit !== undefined) {
     const message = quotaMessage(Buffer.from(key).toString("latin1"), limit, max, facts["used"] ?? 0);
-    return "neverFits" in facts ? message + NEVER_FITS : message;
+    return "neverFits" in facts ? message + WORDING.neverFits : message;
   }
   const things = fact.replace(/Max$/, "");
   const remedy = REMEDIES[things];

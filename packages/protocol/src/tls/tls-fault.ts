@@ -1,5 +1,7 @@
+import { WORDING } from "../wording.js";
+
 /** The start of the 403 reason phrase with which a node rejects a client certificate. An explanation follows. */
-export const CERTIFICATE_REFUSED = "Certificate Refused: ";
+export const CERTIFICATE_REFUSED = WORDING.certificateRefused;
 
 /** The reason why a TLS connection failed, as seen by the dialing side. */
 export interface TlsFault {
@@ -29,7 +31,7 @@ export function tlsFaultOf(error: Error): TlsFault | null {
 
 /** Classifies an HTTP response. Returns null if it is unrelated to TLS. */
 export function tlsFaultOfAnswer(status: number, reason: string): TlsFault | null {
-  const isRefusal = status === 403 && reason.startsWith(CERTIFICATE_REFUSED);
+  const isRefusal = status === 403 && reason.startsWith(WORDING.certificateRefused);
   return isRefusal ? { kind: "refused", why: reason.slice(CERTIFICATE_REFUSED.length) } : null;
 }
 

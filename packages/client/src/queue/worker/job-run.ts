@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { NEVER_FITS } from "@raftkv/protocol/internal";
+import { WORDING } from "@raftkv/protocol/internal";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import { invalid } from "../../base/invalid.js";
@@ -255,7 +255,7 @@ export class JobRun implements Controls {
   /** Waiting runs the handler again, so the job needs an attempt left, and a step for which there can be room (F19). */
   #mayWaitAfter({ code, message }: RaftKvError): boolean {
     const { attempt, stored } = this.#job;
-    return code === "QUOTA_EXCEEDED" && attempt < stored.attempts && !message.includes(NEVER_FITS);
+    return code === "QUOTA_EXCEEDED" && attempt < stored.attempts && !message.includes(WORDING.neverFits);
   }
 
   /** Postpones the job, which so goes behind those that may free the room, and keeps its attempt (F19). */
