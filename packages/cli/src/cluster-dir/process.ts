@@ -51,18 +51,21 @@ export function identityOf(pid: number | null, directory: string): string | unde
   return started === null || stats === undefined ? undefined : `${pid} ${started} ${stats.dev}:${stats.ino}`;
 }
 
-/** Pids are reused, so a node counts only if its command line names `dataDir` or its old place, or by its identity. */
+/** Pids are reused, so a node counts only if its command line names `dataDir`, or if it is the recorded process. */
 export function nodeProcessState(pid: number, dataDir: string, identity?: string): NodeProcessState {
   if (!exists(pid)) return "gone";
   const commandLine = commandLineOf(pid);
   // The kernel clears the command line first and closes the sockets last.
   if (commandLine === null) return (rowFromProc(pid)?.state ?? "ended") === "ended" ? "gone" : "ending";
   if (` ${commandLine} `.includes(` node start --data-dir ${dataDir} `)) return "running";
-  const startedIn = / node start --data-dir (.+) --name n\d+ /s.exec(commandLine)?.[1];
-  if (process.platform === "linux" && startedIn !== undefined && hasMoved(startedIn, dataDir))
-    return "running";
-  if (identity === undefined || !commandLine.includes(" node start --data-dir ")) return "gone";
-  return identity === identityOf(pid, dirname(dataDir)) ? "running" : "gone";
+  const startedIn = / node start --data-dir (.+) --name /s.exec(commandLine)?.[1];
+  if (identity === undefined || startedIn === undefined) return "gone";
+  const now = identityOf(pid, dirname(dataDir));
+  // The last word of an identity is its directory's inode, and the others name the process.
+  const isSameProcess = now?.startsWith(identity.replace(/\S+$/, "")) === true;
+  const isOurs =
+    now === identity || (isSameProcess && process.platform === "linux" && hasMoved(startedIn, dataDir));
+  return isOurs ? "running" : "gone";
 }
 
 /** A move to another disk changes the inode. It differs from a copy in that it leaves nothing behind, or a link. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { closeWithTest, skipFor } from "@raftkv/kit";
 import { expect } from "chai";
 import { requireCluster } from "../../dist/cluster-dir/directory.js";
-import { commandLineOf } from "../../dist/cluster-dir/process.js";
+import { commandLineOf, nodeProcessState } from "../../dist/cluster-dir/process.js";
 import { runningNodes } from "../../dist/cluster-dir/running.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
@@ -25,6 +25,8 @@ describe("a local cluster whose folder moves", () => {
       mkdirSync(join(folder.directory, "n1"), { recursive: true });
       expect([runningIn("renamed"), runningIn("copy")]).to.deep.equal([1, 0]);
       rmSync(folder.directory, { recursive: true });
+      const earlier = `${pid} 1 0:0`;
+      expect(nodeProcessState(pid, at("copy/n1"), earlier), "with a reused pid").to.equal("gone");
       await folder.must("cluster stop --dir copy");
       expect(commandLineOf(pid)).to.equal(null);
     } finally {

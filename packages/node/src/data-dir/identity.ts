@@ -240,7 +240,11 @@ function readFields(path: string): ReturnType<typeof parseCheckedJson> {
   try {
     return parseCheckedJson(readFileSync(path, "utf8"));
   } catch (error) {
-    throw new DataDirectoryError("DAMAGED", `${path} cannot be read: ${(error as Error).message}`);
+    const { code, message, syscall } = error as NodeJS.ErrnoException;
+    // A failed system call may pass, so it must not count as damage, for which a member is retired (R32).
+    if (syscall === undefined || code === "ENOENT")
+      throw new DataDirectoryError("DAMAGED", `${path} cannot be read: ${message}`);
+    throw Object.assign(new Error(`${path} cannot be read: ${message}`), { code, syscall });
   }
 }
 

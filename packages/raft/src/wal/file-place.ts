@@ -3,12 +3,10 @@ import type { BigIntStats } from "node:fs";
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { promisify } from "node:util";
-import { performance, setTimeout } from "../timers.js";
+import { setTimeout } from "../timers.js";
 
 /** A path may be missing for this long, as between the renaming of a directory and a link in its place. */
 const MISSING_MS = 250;
-/** The kernel's name of a file does not show a mount over it, so the disk is asked at least this often. */
-const TRUSTED_MS = 100;
 const EXACT = { bigint: true } as const;
 
 /** Returns a file's device and inode, or "missing". Any other error proves nothing, and gives null. */
@@ -21,7 +19,7 @@ function identityOf(stats: Promise<BigIntStats>): Promise<string | null> {
 
 /** Tells whether a path still leads to a file that is open. What is written to any other file is lost (W16). */
 export interface FilePlace {
-  /** Returns false if `verify` must decide. It never waits for the disk, and is cheap enough for every write. */
+  /** Returns false if `verify` must decide. It never waits for the disk, but cannot see a mount over the path. */
   isUnmoved(): boolean;
   /** @throws if the file was deleted, moved or replaced. */
   verify(): Promise<void>;
@@ -35,7 +33,6 @@ export async function placeOf(fd: number, givenPath: string): Promise<FilePlace>
   const first = await identityOf(stat(path, EXACT));
   const hasInodes = opened !== null && opened === first;
   const isNamed = kernelNameOf(fd) === path;
-  let askedMs = -Infinity;
 
   async function isAt(candidate: string): Promise<boolean> {
     const found = await identityOf(stat(candidate, EXACT));
@@ -44,11 +41,7 @@ export async function placeOf(fd: number, givenPath: string): Promise<FilePlace>
     return !hasInodes || found === null || found === opened || found === (await ofOpenFile());
   }
   return {
-    isUnmoved() {
-      if (performance.now() - askedMs < TRUSTED_MS) return isNamed && kernelNameOf(fd) === path;
-      askedMs = performance.now();
-      return false;
-    },
+    isUnmoved: () => isNamed && kernelNameOf(fd) === path,
     async verify() {
       // A relative path survives the renaming of the working directory, and the absolute one a change to another.
       if ((await isAt(path)) || (await isAt(givenPath))) return;

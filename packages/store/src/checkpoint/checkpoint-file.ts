@@ -4,6 +4,7 @@ import { nextTurn } from "raft-ts/timers";
 import { StoreCorruptError, StoreError } from "../bytes/errors.js";
 import type { RevisionSpan } from "../check/empty-revisions.js";
 import { nodeFileSystem } from "../disk/file-system.js";
+import { isUnreadable } from "../disk/level-failure.js";
 import type { FileSystem } from "../disk/file-system.js";
 import type { Position } from "../record/position.js";
 import { shortParts } from "./small-state.js";
@@ -95,7 +96,9 @@ export async function readCheckpointOrDamage(
 /** Reads a store's checkpoint without opening the store. Returns null if the checkpoint is missing or corrupt. */
 export async function peekCheckpoint(directory: string): Promise<Checkpoint | null> {
   const found = await readCheckpointOrDamage(nodeFileSystem, checkpointPath(directory));
-  return found instanceof StoreCorruptError ? null : found;
+  if (!(found instanceof StoreCorruptError)) return found;
+  if (isUnreadable(found)) throw found;
+  return null;
 }
 
 /** Returns the format of the checkpoint file. The caller must already have validated the file. */

@@ -99,7 +99,9 @@ export const nodeFileSystem: FileSystem = {
   },
 
   list(path) {
-    return readdir(path);
+    return readdir(path).catch((error: NodeJS.ErrnoException) => {
+      throw error.code === "EIO" ? readFailure(path, error) : error;
+    });
   },
 
   async remove(path) {

@@ -133,7 +133,7 @@ export class GatedLevel implements SeekingLevel {
         await nodeFileSystem.syncDirectory(this.location);
         await this.holdManifest();
       } catch (error) {
-        throw isError(error) ? (error.cause ?? error) : error;
+        throw isError(error) && !(error instanceof StoreCorruptError) ? (error.cause ?? error) : error;
       } finally {
         this.#getMeanwhile = null;
         this.#deferredReads = null;

@@ -30,6 +30,6 @@ export function readFailure(file: string, cause: unknown): unknown {
 }
 
 /** Whether this damage is an EIO. Unlike a wrong checksum, it may pass, as when a volume returns. */
-export function isUnreadable(error: unknown): error is StoreCorruptError {
+export function isUnreadable(error: unknown): error is StoreCorruptError & { cause: Error } {
   return error instanceof StoreCorruptError && (error.cause as NodeJS.ErrnoException)?.code === "EIO";
 }

@@ -1,7 +1,7 @@
 import { stepBack } from "../record/ancestry.js";
 import type { Database } from "../disk/database.js";
 import { StoreCorruptError, missingChange } from "../bytes/errors.js";
-import { levelFailure } from "../disk/level-failure.js";
+import { isUnreadable, levelFailure } from "../disk/level-failure.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { decodeRecord } from "../record/record.js";
 import { changeKey } from "../record/record-keys.js";
@@ -75,14 +75,20 @@ export function readChange(database: Database, name: string, key: Buffer, revisi
   throw missingChange(database.location, key, revision, found);
 }
 
-export function findChange(database: Database, name: string, key: Buffer, revision: number): Version | null {
+export function findChange(
+  database: Pick<Database, "getSync" | "location">,
+  name: string,
+  key: Buffer,
+  revision: number,
+): Version | null {
   try {
     const bytes = database.getSync(changeKey(revision, key));
     return bytes === undefined ? null : decodeRecord(name, bytes, database.location);
   } catch (error) {
     // Errors from a corrupt record or from LevelDB do not name the requested key, so the key is added here.
     const failure = levelFailure(database.location, error);
-    if (!(failure instanceof StoreCorruptError) || failure.keys.length > 0) throw error;
+    if (!(failure instanceof StoreCorruptError) || failure.keys.length > 0 || isUnreadable(failure))
+      throw error;
     throw missingChange(database.location, key, revision, `${failure.found} in place of ${failure.expected}`);
   }
 }

@@ -126,6 +126,7 @@ export class Healing {
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
     if (this.isUnderWay || damage === this.#healedDamage) return true;
+    if (this.#healed >= this.#options.healingsMax && isUnreadable(damage)) onFailed(withoutCause(damage));
     if (this.#isAlone() || this.#healed >= this.#options.healingsMax) return false;
     try {
       this.#begin(damage);
@@ -197,7 +198,7 @@ export class Healing {
   #startOver(damage: StoreCorruptError): void {
     const { healingsMax, logger, onFailed } = this.#options;
     this.#healed += 1;
-    if (this.#healed >= healingsMax) return onFailed(damage);
+    if (this.#healed >= healingsMax) return onFailed(isUnreadable(damage) ? withoutCause(damage) : damage);
     logger.error({ code: damage.code }, `the received snapshot is damaged too: ${damage.message}`);
     this.#state = { name: "fetching", damage };
     this.#sources.reset();
@@ -306,4 +307,9 @@ export class Healing {
       `the store has not healed yet: healing needs disk space for a second copy, and a member of this version with an intact store at index ${index} or later`,
     );
   }
+}
+
+/** An EIO as the cause would ask for a restart, after which a dying disk would get its healings all over again. */
+function withoutCause({ expected, file, found }: StoreCorruptError): StoreCorruptError {
+  return new StoreCorruptError(file, expected, found);
 }

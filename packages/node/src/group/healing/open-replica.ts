@@ -2,7 +2,7 @@ import { StoreCorruptError, levelFailure, peekCheckpoint, settleSnapshot } from 
 import type { LogBegin, StoreOptions } from "@raftkv/store";
 import { verifyIfMarked } from "@raftkv/store/internal";
 import type { Logger } from "../../log-lines/logger.js";
-import { Replica } from "../replica/replica.js";
+import { Replica, unlessDamage } from "../replica/replica.js";
 import { readDamageNote, removeDamageNote } from "./damage-note.js";
 import type { RunMark } from "./run-mark.js";
 
@@ -31,7 +31,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<Replica>
   } catch (error) {
     const damage = levelFailure(directory, error);
     if (!(damage instanceof StoreCorruptError) || !mayHeal || logBase === null) throw error;
-    const { generation = 0, index = 0 } = (await peekCheckpoint(directory)) ?? {};
+    const { generation = 0, index = 0 } = (await peekCheckpoint(directory).catch(unlessDamage)) ?? {};
     options.runMark.beginUnopened();
     const known = { damage, generation, appliedIndex: Math.max(index, logBase.index) };
     return Replica.unopened(directory, storeOptions, known, logFormat);

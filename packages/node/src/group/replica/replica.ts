@@ -170,7 +170,7 @@ export class Replica {
     } catch (error) {
       const damage = levelFailure(this.directory, error);
       if (!(damage instanceof StoreCorruptError)) throw error;
-      const generation = (await peekCheckpoint(this.directory))?.generation ?? 0;
+      const generation = (await peekCheckpoint(this.directory).catch(unlessDamage))?.generation ?? 0;
       this.#unopened = { damage, generation, appliedIndex };
       this.#damage = damage;
     }
@@ -207,4 +207,10 @@ export class Replica {
     await this.#runningExchange?.catch(() => undefined);
     await this.#live?.store.close(options);
   }
+}
+
+/** Turns a store's damage into null, and rethrows any other error. */
+export function unlessDamage(error: unknown): null {
+  if (error instanceof StoreCorruptError) return null;
+  throw error;
 }

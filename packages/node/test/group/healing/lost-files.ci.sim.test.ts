@@ -64,12 +64,37 @@ describe("a file of the store that cannot be read (S23)", () => {
       await expectIntact(cluster);
     }));
 
+  it("ends a member that has used up its healings, with a code that asks for no restart", () =>
+    simulate({ settings: { maxHealings: 1 } }, async (cluster) => {
+      await spoil(cluster, ["n1"], ".table");
+      await expectIntact(cluster);
+      const codes = exitCodesOf(cluster);
+      const { disk } = cluster.machine("n1");
+      for (const path of disk.paths().filter((one) => one.endsWith(".table")))
+        (disk.get(path) as File).unreadableAt = 0;
+      await Promise.allSettled([cluster.request("n1", "GET /v1/status?hash=true")]);
+      await until("it has ended", () => codes.length > 0);
+      expect(codes).to.deep.equal([76]);
+    }));
+
   it("ends the only member with a code that asks for a restart", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const files = await spoil(cluster, ["n1"], ".table");
       const error = await cluster.failureOf("n1");
       expect(exitCodeOf(error)).to.equal(74);
       expect(error.message).to.include(".table");
+      for (const file of files) file.unreadableAt = null;
+      await expectIntact(cluster);
+    }));
+});
+
+describe("an error that passes while node.json is read (R32)", () => {
+  it("asks for a restart, and retires no member", () =>
+    simulate({}, async (cluster) => {
+      const files = await spoil(cluster, ["n1"], "/node.json");
+      const error = await cluster.failureOf("n1");
+      expect(exitCodeOf(error)).to.equal(74);
+      expect(error.message).to.include("node.json");
       for (const file of files) file.unreadableAt = null;
       await expectIntact(cluster);
     }));
