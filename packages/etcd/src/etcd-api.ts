@@ -7,7 +7,7 @@ import { EarlyConnections } from "./grpc/early-connections.js";
 import { EtcdServer } from "./grpc/server.js";
 import { kvRoutes } from "./kv/kv-service.js";
 import { leaseRoutes } from "./lease/lease-service.js";
-import { HealthProbe, healthRoutes } from "./maintenance/health.js";
+import { HealthProbe } from "./maintenance/health.js";
 import { maintenanceRoutes } from "./maintenance/maintenance-service.js";
 import { Probes } from "./maintenance/probes.js";
 import { VERSIONS } from "./maintenance/versions.js";
@@ -41,7 +41,7 @@ export function etcdApi(node: Service): Protocol & Borrower {
   const server = new EtcdServer({
     early,
     // A call passes the gate's leader and learner checks, and then the login check. gRPC health calls skip both.
-    routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes(member)],
+    routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthProbe.routes()],
     versions: () => VERSIONS,
     health: (query) => healthProbe.whyUnhealthy(query),
     probe: (path, query) => kubernetesProbes.answer(path, query),

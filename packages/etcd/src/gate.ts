@@ -16,6 +16,7 @@ import type { LocalMember } from "./api/local-member.js";
  */
 const ELECTIONS_WITHOUT_LEADER = 3;
 const CHECK_INTERVAL_MS = 250;
+const ABOUT_THIS_NODE: readonly Method[] = [Maintenance.Status, Maintenance.Defragment, Maintenance.Alarm];
 
 /**
  * Applies the checks that etcd makes before every call. A learner serves only a few methods. While no leader is known,
@@ -107,8 +108,7 @@ export class Gate {
   /** State that is not loaded must not pass for an empty one. Once it is loaded, the reads of a starting node wait (C30). */
   #isAllowedNow(method: Method): boolean {
     const { condition, node } = this.#member;
-    if (servesData(condition.calls) || method === Maintenance.Status || method === Maintenance.Defragment)
-      return true;
+    if (servesData(condition.calls) || ABOUT_THIS_NODE.includes(method)) return true;
     return condition.calls === "later" && node.members().length > 0;
   }
 

@@ -7,6 +7,7 @@ import { DiskSpace } from "./data-dir/disk-space.js";
 import { fileSystemsOf } from "./data-dir/file-systems.js";
 import { HungDisks } from "./data-dir/hung-disks.js";
 import { openRecord } from "./data-dir/identity.js";
+import { missingFile } from "./data-dir/missing-file.js";
 import { Frontend } from "./frontend.js";
 import { Fitness } from "./group/fitness.js";
 import { FIRST_GROUP } from "./group/open-group.js";
@@ -124,6 +125,7 @@ export function assemble(
     options,
     formation,
     whyCopy: () => transport.whyCopy,
+    missingFile: () => missingFile(options.dataDir, log),
     forAnybody: (report) => authority.forAnybody(report),
     linkTo: (name) => transport.linkTo(name),
     service: () => frontend.service,

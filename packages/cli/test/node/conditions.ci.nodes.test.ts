@@ -1,7 +1,7 @@
 // Real nodes are brought into each condition, and all their answers are compared with the table. A condition that
 // would pass by itself is held by stopping the monotonic clock, while sockets and timers go on.
 import { on, once } from "node:events";
-import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
@@ -95,7 +95,8 @@ async function expectAnswers(endpoint: string, name: Name): Promise<void> {
       row.health,
     ];
   if (row.calls === "none" || row.calls === "elsewhere")
-    calls["members"] = [answers("/v3/cluster/member/list", {}), false];
+    for (const path of ["cluster/member/list", "maintenance/alarm"])
+      calls[path] = [answers(`/v3/${path}`, {}), false];
   const outcomes = Object.entries(calls).map(([protocol, [call, isServed]]) => ({
     protocol,
     isServed,
@@ -172,6 +173,9 @@ describe("the table of conditions (C30)", () => {
     const admin = closeWithTest(await connect({ endpoints: client(1), timeoutMs: PATIENCE_MS }));
     await until("n1 leads", () => succeeds(admin.members.transferLeadership({ to: "n1" })));
     await check(1, "voter");
+    renameSync(join(dir(1), "node.json"), dir(7));
+    await check(1, "incomplete");
+    renameSync(dir(7), join(dir(1), "node.json"));
 
     await stop(3);
     cpSync(dir(3), dir(7), { recursive: true });
@@ -224,9 +228,18 @@ describe("the table of conditions (C30)", () => {
     await stop(1);
 
     for (const at of [2, 3]) rmSync(dir(at), { recursive: true });
-    for (const at of [2, 3]) await start(at, { auto: false, init: true, initialCluster: list(at) });
     await start(1, { auto: false, electionTimeoutMs: 300, heartbeatMs: 30 });
+    await until("n1 is behind", async () => (await conditionAt(client(1))) === "behind");
+    const watch = closeWithTest(new GrpcClient(`http://${client(1)}`)).open(Health.Watch);
+    watch.send({});
+    watch.end();
+    expect(await watch.next()).to.include({ status: SERVING_STATUS.SERVING });
+    for (const at of [2, 3]) await start(at, { auto: false, init: true, initialCluster: list(at) });
     await check(1, "excluded");
+    expect(await watch.next()).to.include({ status: SERVING_STATUS.NOT_SERVING });
+    await stop(1);
+    await start(1, { electionTimeoutMs: 300, heartbeatMs: 30 });
+    await check(1, "contested");
     await stop(1, 2, 3);
 
     const [group = ""] = readdirSync(join(dir(1), "groups"));

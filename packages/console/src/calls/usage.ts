@@ -1,7 +1,7 @@
 // These calls name keys and clients regardless of permissions, so only root may make them (A10).
 import { performance } from "node:perf_hooks";
 import type { Service } from "@raftkv/node";
-import { clientsOf, holdersOf, withFullestUse } from "@raftkv/node/internal";
+import { clientsOf, conditionOf, holdersOf, withFullestUse } from "@raftkv/node/internal";
 import { holdersTogether, loadBetween } from "@raftkv/protocol/internal";
 import type { ClientLoads, WireUsage } from "@raftkv/protocol/internal";
 import { defineCall } from "../call.js";
@@ -65,6 +65,7 @@ const holders = defineCall({
   takes: {},
   async run(user) {
     user.admit("root");
+    await conditionOf(user.service).whenReplayed();
     const answers = await holdersOf(user.service);
     const rows = answers.flatMap(({ answer }) => answer?.holders ?? []);
     const quotas = (user.service.data()?.machine.sharing.quotas() ?? []).map((quota) => ({

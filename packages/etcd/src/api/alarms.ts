@@ -1,3 +1,4 @@
+import { servesData } from "@raftkv/node/internal/light";
 import type { NodeStatus } from "@raftkv/node";
 import type { Caller } from "./caller.js";
 import { CORRUPT, NO_SPACE, refuse } from "../wire/errors.js";
@@ -37,6 +38,9 @@ export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise
     if (member.machine !== null)
       await caller.read({ linearizable: true, isLarge: false, needs: "anybody", run: () => null });
     const alarms = alarmsOf(member, await member.node.status(false));
+    // A node that serves no data can tell of its own alarms, but not that the cluster has none (C30).
+    if (alarms.length === 0 && !servesData(member.condition.calls) && member.machine === null)
+      refuse(member.unavailable);
     return alarms.filter(({ alarm }) => type === ALARM_TYPE.NONE || alarm === type);
   }
   // A read without `needs` requires the root role, so this read serves as the permission check.

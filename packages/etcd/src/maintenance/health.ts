@@ -1,7 +1,7 @@
 import { CONDITIONS } from "@raftkv/node/internal/light";
 import type { LocalMember } from "../api/local-member.js";
 import { route } from "../calls/call.js";
-import type { Route } from "../calls/call.js";
+import type { Call, Route } from "../calls/call.js";
 import { STATUS } from "../wire/status.js";
 import { ALARM_TYPE, Health, SERVING_STATUS } from "../wire/index.js";
 import { alarmsOf } from "../api/alarms.js";
@@ -9,34 +9,47 @@ import type { FoundAlarms } from "../api/alarms.js";
 
 const CHECK_INTERVAL_MS = 1_000;
 
-/** The gRPC health service. As in etcd, it reports on this server only, under the empty service name. */
-export function healthRoutes({ condition }: LocalMember): Route[] {
-  const status = (): number =>
-    SERVING_STATUS[CONDITIONS[condition.now().name].health ? "SERVING" : "NOT_SERVING"];
-  return [
-    route(Health.Check, ({ service }, call) => {
-      if (service === "") call.reply({ status: status() });
-      else call.fail({ code: STATUS.notFound, message: "unknown service" });
-    }),
-    route(Health.Watch, ({ service }, call) => {
-      call.send({ status: service === "" ? status() : SERVING_STATUS.SERVICE_UNKNOWN });
-    }),
-  ];
-}
-
-/** Answers `/health` from cached state, because that endpoint is not rate-limited and must be cheap. */
+/** Answers `/health` and gRPC's health service from cached state, because they are not rate-limited and must be cheap. */
 export class HealthProbe {
   readonly #member: LocalMember;
   #found: FoundAlarms = { diskFull: false, hashAlarm: null };
   #nextCheckMs = 0;
+  /** The open calls of `Health.Watch`, with the status that each was last sent. */
+  readonly #watches = new Map<Call<{ status: number }>, number>();
 
   constructor(member: LocalMember) {
     this.#member = member;
   }
 
+  /** As in etcd, the gRPC service reports on this server only, under the empty service name. */
+  routes(): Route[] {
+    return [
+      route(Health.Check, ({ service }, call) => {
+        if (service === "") call.reply({ status: this.#status });
+        else call.fail({ code: STATUS.notFound, message: "unknown service" });
+      }),
+      route(Health.Watch, ({ service }, call) => {
+        if (service === "") this.#inform(call);
+        else call.send({ status: SERVING_STATUS.SERVICE_UNKNOWN });
+      }),
+    ];
+  }
+
+  get #status(): number {
+    return SERVING_STATUS[CONDITIONS[this.#member.condition.now().name].health ? "SERVING" : "NOT_SERVING"];
+  }
+
+  #inform(call: Call<{ status: number }>): void {
+    if (call.isOver) return void this.#watches.delete(call);
+    const status = this.#status;
+    if (this.#watches.get(call) !== status) call.send({ status });
+    this.#watches.set(call, status);
+  }
+
   tick(nowMs: number): void {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + CHECK_INTERVAL_MS;
+    for (const call of this.#watches.keys()) this.#inform(call);
     const { node } = this.#member;
     node.status(false).then(
       (status) => (this.#found = status),

@@ -38,12 +38,14 @@ export const CONDITIONS = {
   forming:   { calls: "none",      word: "ok",      health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has founded or joined a cluster" },
   healing:   { calls: "none",      word: "healing", health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has installed a snapshot" },
   starting:  { calls: "later",     word: "ok",      health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has applied its log, or has found no leader" },
+  contested: { calls: "local",     word: "waiting", health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "the members accept it, or its grace is over" },
   excluded:  { calls: "local",     word: "refused", health: N, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "the members accept it" },
   behind:    { calls: "local",     word: "ok",      health: Y, livez: Y, ready: N, voting: N, reached: N, command: N, endsWhen: "it has a leader, and has caught up" },
   joining:   { calls: "all",       word: "ok",      health: Y, livez: Y, ready: Y, voting: N, reached: N, command: N, endsWhen: "it keeps up, and gets its vote" },
   learner:   { calls: "all",       word: "ok",      health: Y, livez: Y, ready: Y, voting: N, reached: N, command: Y, endsWhen: "an operator promotes it" },
   stopping:  { calls: "all",       word: "ok",      health: Y, livez: Y, ready: Y, voting: Y, reached: N, command: N, endsWhen: "it has handed over, and exits" },
   unreached: { calls: "all",       word: "ok",      health: Y, livez: Y, ready: Y, voting: Y, reached: N, command: N, endsWhen: "it and every live voter have reached each other" },
+  incomplete:{ calls: "all",       word: "ok",      health: Y, livez: Y, ready: Y, voting: Y, reached: N, command: N, endsWhen: "the file is back, or the member is replaced" },
   voter:     { calls: "all",       word: "ok",      health: Y, livez: Y, ready: Y, voting: Y, reached: Y, command: Y, endsWhen: "another condition begins" },
 } as const satisfies Record<string, Answers>;
 

@@ -15,9 +15,12 @@ const POLL_MS = 10;
 const CONFIRM_MS = 1_000;
 /** A start ends after this many election timeouts without progress, because serializable reads need no leader. */
 const ELECTIONS_MAX = 3;
+const CANNOT_START =
+  "so this node could not start again: put the file back, or save a snapshot and replace the member";
 
 export interface ConditionFacts extends ReachedSource, Pick<StatusSource, "failure" | "options" | "serving"> {
   readonly whyCopy: () => string | null;
+  readonly missingFile: () => Promise<string | null>;
   readonly isStopping: () => boolean;
   readonly forAnybody: (report: string) => string;
 }
@@ -69,6 +72,7 @@ export class NodeCondition {
     }
     if (group === undefined)
       return { name: refusal === null ? (name ?? "forming") : "waiting", reason: whyNotFormed(formation) };
+    if (name === null && refusal !== null) return { name: "contested", reason: refusal.message };
     const receiving = whyReceiving(group);
     if (name === "healing")
       return {
@@ -80,13 +84,16 @@ export class NodeCondition {
     return this.#asMember(group);
   }
 
-  /** Returns the condition after trying a read that a majority confirms. Only `/reached` also looks at the links. */
-  async probe(asksLinks = false): Promise<Condition> {
+  /** Returns the condition after trying a read that a majority confirms. Only `/reached` also looks at files and links. */
+  async probe(isThorough = false): Promise<Condition> {
     const group = this.#facts.serving()?.group;
     const mayRead =
       group !== undefined && (this.#outage() ?? "starting") === "starting" && !whyReceiving(group);
     const condition = this.now(mayRead && (await confirmsRead(group)));
-    const reason = asksLinks && condition.name === "voter" ? await this.#reached.whyNot() : null;
+    if (!isThorough || !CONDITIONS[condition.name].command) return condition;
+    const file = await this.#facts.missingFile();
+    if (file !== null) return { name: "incomplete", reason: `${file} is missing, ${CANNOT_START}` };
+    const reason = condition.name === "voter" ? await this.#reached.whyNot() : null;
     return reason === null ? condition : { name: "unreached", reason };
   }
 

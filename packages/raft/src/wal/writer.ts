@@ -295,6 +295,12 @@ export class LogWriter {
     return error === undefined || file !== this.#appender.file ? null : this.#poison(error);
   }
 
+  /** @internal The paths of the segments that the next start needs. */
+  get neededPaths(): string[] {
+    const { segment } = this.#compaction.pin();
+    return this.#appender.segments.flatMap(({ number, path }) => (number >= segment ? path : []));
+  }
+
   /** Each look waits for the previous one, so a hung disk holds only one thread of the pool. */
   #watchPlace(): void {
     if (!this.#appender.file?.verifyPlace || this.#finalError !== null || this.#closing !== null) return;

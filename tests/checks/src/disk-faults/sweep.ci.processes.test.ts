@@ -41,6 +41,8 @@ const FAULTS: Readonly<Record<string, (path: string, mark: string) => void>> = {
 
 /** These faults stop the running node. */
 const STOPS = /^(the open segment is (deleted|replaced)|LevelDB's manifest is replaced)/;
+/** These fail `raftkv health`, while the node goes on. */
+const INCOMPLETE = /^(an older segment|node\.json) is deleted/;
 /** These keep it from starting again. After any other, it heals or goes on. */
 const STAYS_DOWN = /(segment|node\.json) is (deleted|unreadable)/;
 const IN_CI = ["a sorted table is unreadable at the leader", "LevelDB's manifest is replaced at a follower"];
@@ -102,6 +104,12 @@ describe("a cluster loses nothing, and a node recovers or names the file (W16, S
     const running = await lastWordsOf(nodes, name);
     if (STOPS.test(title)) expect(running).to.include(file);
     else expect(running).to.equal(null);
+    if (INCOMPLETE.test(title)) {
+      const answer = await fetch(`http://${nodes.endpoint(name)}/reached`);
+      expect(await answer.text())
+        .to.include('"incomplete"')
+        .and.include(file);
+    }
 
     await write(20);
     await nodes.killAll();

@@ -72,6 +72,8 @@ export interface BackupRecord {
 /** A leader that cannot continue the backup records what it knows, because the log that proves it will be compacted. */
 export interface Doubt {
   readonly location: string;
+  /** The record's `index` at that time. If it rises, an older version has continued the backup. */
+  readonly recordedIndex: number;
   /** The cluster's entries from `index` on have at least this term. */
   readonly index: number;
   readonly term: number;
@@ -90,6 +92,10 @@ export interface OwnSettings {
 
 export function parseRecord({ text }: { readonly text: string }): BackupRecord | null {
   return text === "" ? null : (JSON.parse(text) as BackupRecord);
+}
+
+export function doubtIn(record: BackupRecord | null): Doubt | undefined {
+  return record?.doubt && record.index <= record.doubt.recordedIndex ? record.doubt : undefined;
 }
 
 /** Returns the standbys recorded in a snapshot of this cluster, as a field for `RestoredFrom` (B15). */
@@ -151,7 +157,9 @@ export function accepted(
     .filter((key) => !memberHasKey(key))
     .map(({ untilIndex }) => (untilIndex ?? index) + 1);
   const fromIndex = Math.max(record.fromIndex, unnamedIndex + 1, ...indexesAfterLostKeys);
-  const carriedOver = { peers, sourcePeers, standbys, unreadable, fromIndex };
+  const old = doubtIn(record);
+  const doubt = old?.location === settings.location ? { ...old, recordedIndex: 0 } : undefined;
+  const carriedOver = { peers, sourcePeers, standbys, unreadable, fromIndex, doubt };
   const availableKeys = keys.filter(memberHasKey).map((key) => ({ ...key, isKept: true }));
   // The fresh record resets the old one, except for `ancestors` and unknown fields. `carriedOver` and the keys then
   // override the fresh record's empty values.

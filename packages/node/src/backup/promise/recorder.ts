@@ -2,7 +2,7 @@ import { indexOf } from "../format/names.js";
 import type { Stored } from "../format/names.js";
 import type { BackupHost } from "../ship/host.js";
 import type { View } from "../ship/view.js";
-import { beginningAt, damageIn, newRecord, withKey, withRetention } from "./record.js";
+import { beginningAt, damageIn, doubtIn, newRecord, withKey, withRetention } from "./record.js";
 import type { BackupRecord, Doubt, OwnSettings } from "./record.js";
 
 /**
@@ -39,7 +39,7 @@ export class Recorder {
   }
 
   get doubt(): Doubt | null {
-    const doubt = this.#host.record.value?.doubt;
+    const doubt = doubtIn(this.#host.record.value);
     return doubt?.location === this.own.location ? doubt : null;
   }
 
@@ -85,15 +85,14 @@ export class Recorder {
   }
 
   /** Records why this leader cannot continue the backup. The first divergence stays, and else the first doubt (B3). */
-  async enterDoubt(facts: Omit<Doubt, "location">): Promise<void> {
+  async enterDoubt(facts: Omit<Doubt, "location" | "recordedIndex">): Promise<void> {
     if (!this.#host.record.isWritable) return;
     await this.#host.record.replace((current) => {
       const isNews = facts.diverged
         ? !this.doubt?.diverged
-        : current !== null && !this.doubt && !current.doubt?.diverged;
-      return isNews
-        ? { ...(current ?? this.#newRecord()), doubt: { ...facts, location: this.own.location } }
-        : current;
+        : current !== null && !this.doubt && !doubtIn(current)?.diverged;
+      const doubt = { ...facts, location: this.own.location, recordedIndex: current?.index ?? 0 };
+      return isNews ? { ...(current ?? this.#newRecord()), doubt } : current;
     });
   }
 
