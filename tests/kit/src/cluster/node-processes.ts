@@ -87,6 +87,11 @@ export class NodeProcesses extends Cluster {
     );
   }
 
+  /** Gives a stopped node new addresses, and leaves it its directory. */
+  async move(name: string): Promise<void> {
+    this.#places.set(name, placeAt(await freePorts(2), this.#place(name).joins));
+  }
+
   get names(): readonly string[] {
     return [...this.#places.keys()];
   }
