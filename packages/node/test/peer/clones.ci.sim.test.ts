@@ -1,6 +1,6 @@
 // Copies of the members' disks run on other machines, while production goes on. A node that stops fails the run.
 import { failure, until } from "@raftkv/kit";
-import { BACKUP, pause, simulate } from "@raftkv/kit/sim";
+import { BACKUP, addPeerProxy, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { SLOWLY } from "../support/auto-cluster.js";
@@ -188,6 +188,22 @@ describe("a member that is no clone (R41)", () => {
           cluster.launch(name);
           await writes(cluster, name, host);
         }
+    }));
+
+  it("restarts at once after a power loss behind NAT, and moves there without a word to the others", () =>
+    simulate({}, async (cluster) => {
+      let machine = "n3";
+      const peer = addPeerProxy(cluster, () => machine);
+      await (await cluster.connect()).members.update("n3", { peer });
+      for (const moves of [false, false, true]) {
+        cluster.machine(machine).losePower();
+        if (moves) machine = planCopy(cluster, machine);
+        advertise(cluster, machine, peer);
+        cluster.launch(machine);
+        await until("n3 is reached", async () => (await cluster.page(machine, "/reached")).status === 200);
+        await writes(cluster, machine, "back");
+      }
+      expect(cluster.world.lines.filter(({ text }) => text.includes("runs from a copy"))).to.deep.equal([]);
     }));
 
   it("still stops as an older copy, even if it can dial nobody (R27)", () =>

@@ -1,4 +1,4 @@
-import { CLIENT_PORT } from "./cluster.js";
+import { CLIENT_PORT, PEER_PORT } from "./cluster.js";
 import type { SimulatedCluster } from "./cluster.js";
 
 /**
@@ -20,6 +20,24 @@ export function addBalancer(
       const name = choose(listening, connections);
       connections += 1;
       return name === undefined ? null : (listeners.get(cluster.endpoint(name))?.accept(remote) ?? null);
+    },
+  });
+  return address;
+}
+
+/**
+ * Adds a stable peer address that leads to the machine which `behind` names, and returns it. Like NAT, it lets
+ * connections hang while that machine has no power.
+ */
+export function addPeerProxy(cluster: SimulatedCluster, behind: () => string): string {
+  const { listeners } = cluster.world.network;
+  const machine = cluster.newMachine("proxy");
+  const address = `${machine.address}:${PEER_PORT}`;
+  listeners.set(address, {
+    machine,
+    accept(remote) {
+      remote.remote = cluster.machine(behind());
+      return listeners.get(cluster.peer(behind()))?.accept(remote) ?? null;
     },
   });
   return address;

@@ -43,7 +43,7 @@ export interface Bundle {
 
 export interface BundleOptions {
   /** The source file of a module that is to run inside the simulation beside the product. */
-  readonly guest?: string;
+  readonly guest?: string | undefined;
   readonly patches?: readonly Patch[];
   /** The URL of a release's compiled client library, whose sources are then bundled too. */
   readonly released?: string | undefined;

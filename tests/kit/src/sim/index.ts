@@ -1,9 +1,10 @@
 export { BACKUP } from "./backup.js";
-export { addBalancer, deadAddress } from "./balancer.js";
+export { addBalancer, addPeerProxy, deadAddress } from "./balancer.js";
 export { ROOT, bundle, misfitOf } from "./bundle.js";
 export type { Bundle, Patch } from "./bundle.js";
 export { CLIENT_PORT, CLUSTER_FILE, DATA_DIR, PEER_PORT, SimulatedCluster } from "./cluster.js";
 export type { SimulatedClusterOptions } from "./cluster.js";
+export { HEALTH, healthCommand } from "./health.js";
 export { SimulatedDate } from "./modules/others.js";
 export { wait as pause } from "./modules/timers.js";
 export { WebSocket as SimulatedWebSocket } from "./modules/ws.js";

@@ -6,6 +6,7 @@ import { bundle } from "./bundle.js";
 import type { Patch } from "./bundle.js";
 import { SimulatedCluster } from "./cluster.js";
 import type { SimulatedClusterOptions } from "./cluster.js";
+import { HEALTH, HEALTH_IMPORTS } from "./health.js";
 import { POSITION_PATCHES } from "./positions.js";
 import { loadProduct } from "./product.js";
 import type { Product } from "./product.js";
@@ -21,11 +22,13 @@ const TEST_MS_MAX = 60 * 60_000;
 type Test = (cluster: SimulatedCluster, leader: NodeStatus) => Promise<void>;
 
 interface Options extends SimulatedClusterOptions {
-  /** Changes to the source, which scale a constant down. Tests that pass the same array share a bundle. */
+  /** Changes to the source, which scale a constant down. Tests that pass the same ones share a bundle. */
   readonly patches?: readonly Patch[];
+  /** The source file of a further module, such as `HEALTH`. Its exports become `cluster.product.guest`. */
+  readonly guest?: string;
 }
 
-const products = new Map<Options["patches"], Promise<Product>>();
+const products = new Map<string, Promise<Product>>();
 
 export function formatLine({ atMs, source, text }: Line): string {
   return `${(atMs / 1000).toFixed(4).padStart(9)} s  ${source.padEnd(7)} ${text}`;
@@ -38,12 +41,14 @@ export function formatLine({ atMs, source, text }: Line): string {
 export async function simulate(options: Options, test: Test): Promise<void> {
   // `npm run mutants whole` plants its bugs through this variable.
   const planted = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
+  const { guest, patches = [] } = options;
+  const key = JSON.stringify([guest, patches]);
   const loading =
-    products.get(options.patches) ??
-    bundle({ patches: [...planted, ...(options.patches ?? []), ...POSITION_PATCHES, ...RUN_PATCHES] }).then(
-      loadProduct,
+    products.get(key) ??
+    bundle({ guest, patches: [...planted, ...patches, ...POSITION_PATCHES, ...RUN_PATCHES] }).then((built) =>
+      loadProduct(built, guest === HEALTH ? HEALTH_IMPORTS : {}),
     );
-  products.set(options.patches, loading);
+  products.set(key, loading);
   const product = await loading;
   const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";
   if (!/^[1-9]\d*$/.test(count))

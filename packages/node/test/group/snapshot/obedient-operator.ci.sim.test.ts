@@ -26,7 +26,7 @@ const SHAPES = {
 const dataMembers = (cluster: SimulatedCluster): string[] =>
   cluster.names.filter((name) => cluster.settings.get(name)?.witness !== true);
 
-/** Kubernetes asks for /reached, and `raftkv health` for /ready. */
+/** Kubernetes asks for /reached, and `raftkv health` before 0.11.0 asked for /ready. */
 async function probesPass(
   cluster: SimulatedCluster,
   probe = cluster.world.random.pick(["/reached", "/ready"]),

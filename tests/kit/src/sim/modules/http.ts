@@ -8,6 +8,7 @@ import { currentProcess } from "../system/world.js";
 import { lookup } from "./dns.js";
 
 export { STATUS_CODES } from "node:http";
+export { request } from "./http-client.js";
 
 export class IncomingMessage extends Readable {
   readonly socket: Socket;

@@ -71,6 +71,10 @@ interface WaitOptions {
 
 /** Resolves after `ms` of the current process's time. */
 export function wait(ms: number, { signal }: WaitOptions = {}): Promise<void> {
+  return waitFor(ms, undefined, { signal });
+}
+
+function waitFor<T>(ms: number, value: T, { signal }: WaitOptions = {}): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => {
       timer.clear();
@@ -80,17 +84,14 @@ export function wait(ms: number, { signal }: WaitOptions = {}): Promise<void> {
     };
     const timer = setTimeout(() => {
       signal?.removeEventListener("abort", abort);
-      resolve();
+      resolve(value);
     }, ms);
     if (signal?.aborted === true) abort();
     else signal?.addEventListener("abort", abort, { once: true });
   });
 }
 
-export const promises = {
-  scheduler: { wait },
-  setTimeout: (ms: number, _value?: undefined, options?: WaitOptions): Promise<void> => wait(ms, options),
-};
+export const promises = { scheduler: { wait }, setTimeout: waitFor };
 
 /** Stands in for the static methods of `AbortSignal`. */
 export const abortSignals = {
