@@ -277,6 +277,9 @@ importers:
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../../tests/kit
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       '@types/cli-progress':
         specifier: ^3.11.6
         version: 3.11.6

@@ -10,7 +10,7 @@ import { GrpcClient, Health, KV, SERVING_STATUS } from "@raftkv/etcd";
 import { PATIENCE_MS, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node/testing";
 import { CONDITIONS, servesData } from "@raftkv/node/internal/light";
-import * as wire from "../../../protocol/dist/index.js";
+import * as wire from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import { expect } from "chai";
 import { parseNodeOptions, startNode } from "../../dist/server/node.js";
@@ -179,7 +179,7 @@ describe("the table of conditions (C30)", () => {
 
     await stop(3);
     cpSync(dir(3), dir(7), { recursive: true });
-    await start(3, {}, { onPeerSocket } as NodeParts);
+    await start(3, {}, { onPeerSocket });
     await check(3, "unreached");
     isApart = false;
     await start(7, { name: "n3", advertisePeer: peer(3) });

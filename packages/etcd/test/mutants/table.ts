@@ -90,9 +90,9 @@ export const MUTANTS: readonly Mutant[] = [
     "if (this.#hasStarted) {",
     "if (this.#waiting.size === 0) {",
   ]),
-  starting("grpc/early-connections.ts")("E4", "a node that starts serves before it knows a leader", [
-    "node.leader !== null || isLate",
-    "node.leader === null || isLate",
+  starting("etcd-api.ts")("E4", "a node that starts serves before it knows a leader", [
+    'member.condition.calls !== "later"',
+    'member.condition.calls === "later"',
   ]),
   starting("watch/watch-stream.ts")("E4", "a watch that wants no leader is told that there is none", [
     "statusOf(refusal, true)",

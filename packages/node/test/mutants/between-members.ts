@@ -40,11 +40,11 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   door("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
   door("R41", "a restarted copy takes itself for the member", ['"member" : "copy"', '"member" : "member"']),
   door("R41", "a power loss makes a member a copy", ['reason.cause === "copy"', "reason.cause !== null"]),
-  mutantsIn("peer/judge.ts", "peer/second-runs")("R41", "a copy stays out for good", [
+  mutantsIn("peer/judge.ts", "peer/obedient-operator")("R41", "a copy stays out for good", [
     'welcomed: "member", ',
     "",
   ]),
-  mutantsIn("peer/transport.ts", "peer/second-runs")("R41", "a copy hears Raft", [
+  mutantsIn("peer/transport.ts", "peer/obedient-operator")("R41", "a copy hears Raft", [
     'this.#door.role !== "member" || ',
     "",
   ]),
