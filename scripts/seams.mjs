@@ -14,6 +14,7 @@ export const NOT_SIMULATED = [
   "protocol/src/tls/",
   "client/src/options/tls-options.ts",
   "node/src/net/tls/live-certificates.ts",
+  "node/src/net/tls/trial-handshake.ts",
   "node/src/settings/certificates.ts",
   "node/src/settings/certificate-end.ts",
   // The real process around a node

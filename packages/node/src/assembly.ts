@@ -209,7 +209,7 @@ export function assemble(
     earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
   const source = {
     certificateEnd,
-    certificateKept: () => transport.certificates?.whyKept ?? null,
+    certificateKept: () => transport.certificates?.whyKept ?? frontend.certificates?.whyKept ?? null,
     options,
     formation,
     space: () => space,

@@ -110,7 +110,7 @@ function* certificateFindings(status: NodeStatus, nowMs: number): Generator<Find
       ...headline(name, "warn", "certificate", "keeps its old certificate"),
       reason: certificateKept,
       advice:
-        "A restart would load the new one. Add its CA to that file on every member, or put the old certificate and key back.",
+        "A restart would load the new one. Correct it, add its CA to the CA file of every member, or put the old certificate and key back.",
     };
   if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_WARNING_MS) return;
   const { atMs, issuer } = certificateEnd;

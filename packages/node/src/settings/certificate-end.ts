@@ -41,21 +41,6 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
     .reduce<CertificateEnd>(earlier, earlier(endOf(own, [...sent, ...trusted]), latest([...caEnds])));
 }
 
-/** Returns whether the chain leads to a trusted root through certificates that are valid now. Extensions are ignored. */
-export function isTrusted(chainPem: Buffer, trustedPem: Buffer): boolean {
-  const [own, ...sent] = parseAll(chainPem) as [X509Certificate, ...X509Certificate[]];
-  const trusted = parseAll(trustedPem);
-  const leadsToRoot = (certificate: X509Certificate, pool: readonly X509Certificate[]): boolean => {
-    const { issuer, raw, subject, validFrom, validTo } = certificate;
-    if (Date.now() < Date.parse(validFrom) || Date.now() >= Date.parse(validTo)) return false;
-    if (issuer === subject && trusted.some((root) => root.raw.equals(raw))) return true;
-    const signers = pool.filter((other) => isSigned(certificate, other));
-    const rest = pool.filter((other) => !signers.includes(other));
-    return signers.some((signer) => leadsToRoot(signer, rest));
-  };
-  return leadsToRoot(own, [...sent, ...trusted]);
-}
-
 export function earlier<First extends CertificateEnd | null>(
   a: First,
   b: CertificateEnd | null,

@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
-import { certificateEndOf, isTrusted } from "./certificate-end.js";
+import { certificateEndOf } from "./certificate-end.js";
 import type { CertificateEnd } from "./certificate-end.js";
 import { ConfigurationError } from "./settings.js";
 
@@ -70,10 +70,8 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
   };
 }
 
-/** Returns the old certificate with the new CA file, if that accepts the old one and refuses the new one. */
-export function oldIfOnlyTrusted(old: Certificates, renewed: Certificates): Certificates | null {
-  const { ca, cert } = renewed.contextOptions;
-  if (ca === undefined || isTrusted(cert, ca) || !isTrusted(old.contextOptions.cert, ca)) return null;
+/** Returns the same certificate and key with another CA file. */
+export function withCa(old: Certificates, ca: Buffer): Certificates {
   const contextOptions = { ...old.contextOptions, ca };
   const end = certificateEndOf(contextOptions.cert, ca);
   return { ...old, contextOptions, context: createSecureContext(contextOptions), end };

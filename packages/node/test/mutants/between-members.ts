@@ -152,13 +152,16 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   ]),
   mutantsIn("net/tls/live-certificates.ts", "settings/certificates")(
     "C9",
-    "a certificate that was refused is looked at again only if a file changes",
-    [" || this.whyKept !== null))", "))"],
+    "files that were not taken are looked at again only if one changes",
+    ["this.#loadedFingerprint = null;", "this.#loadedFingerprint = fingerprint;"],
   ),
-  mutantsIn("settings/certificate-end.ts", "settings/certificates")(
+  mutantsIn("net/tls/trial-handshake.ts", "net/tls/renewals")(
     "C9",
-    "a certificate that is not valid yet replaces a valid one",
-    ["Date.now() < Date.parse(validFrom) || ", "validFrom === '' || "],
+    "a renewal is not tried as the certificate of a member that dials",
+    [
+      'certificateFault(accepted, "members") ??',
+      'certificateFault(accepted, "members")?.match(/^none/)?.[0] ??',
+    ],
   ),
   mutantsIn("group/healing/open-replica.ts", "group/snapshot/copies")(
     "S22",

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { certificateEndOf, isTrusted } from "../../dist/settings/certificate-end.js";
+import { certificateEndOf } from "../../dist/settings/certificate-end.js";
 import { issue, pemOf } from "../support/issue.js";
 import type { Issued } from "../support/issue.js";
 
@@ -38,19 +38,5 @@ describe("certificateEndOf", () => {
     expect(endOf([node], [await issue("clients", 2030)])).to.equal("CN=clients 2030");
     const bundle = [await issue("nodes", 2040), await issue("clients", 2030), await issue("long gone", 1970)];
     expect(endOf([node], bundle)).to.equal("CN=clients 2030");
-  });
-});
-
-describe("isTrusted", () => {
-  it("needs a chain of signatures up to a trusted root, and every link to be valid now", async () => {
-    const root = await issue("root", 2120);
-    for (const years of [2120, 2020, [2110, 2120]] as const) {
-      const middle = await issue("middle", years, root);
-      const chain = pemOf([await issue("node", 2120, middle), middle, root]);
-      const verdicts = [root, middle, await issue("root", 2120)].map((ca) => isTrusted(chain, pemOf([ca])));
-      expect(verdicts, String(years)).to.deep.equal([years === 2120, false, false]);
-      const dated = await issue("root", years);
-      expect(isTrusted(pemOf([await issue("node", 2120, dated)]), pemOf([dated]))).to.equal(years === 2120);
-    }
   });
 });

@@ -1,4 +1,4 @@
-import { KeyObject, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import fs, {
   appendFileSync,
   copyFileSync,
@@ -16,10 +16,11 @@ import { mock } from "node:test";
 import { parseNodeOptions } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import { pemFile } from "@raftkv/kit";
+import { pemFile, until } from "@raftkv/kit";
 import { LiveCertificates } from "../../dist/net/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, CLIENT_TLS } from "../support/certificates.js";
-import { issue } from "../support/issue.js";
+import { issue, issueWith, keyPemOf } from "../support/issue.js";
+import type { Issued } from "../support/issue.js";
 import { loggerInto } from "../support/plain-parts.js";
 
 const CHECK_MS = 1_000;
@@ -69,11 +70,12 @@ describe("LiveCertificates", () => {
   }
 
   /** Runs `times` periodic checks of the files. Each is preceded by a call that comes 1 ms too early. */
-  function look(live: LiveCertificates, times: number): void {
+  async function look(live: LiveCertificates, times: number): Promise<void> {
     for (let time = 0; time < times; time += 1) {
       live.look(nowMs + CHECK_MS - 1);
       nowMs += CHECK_MS;
       live.look(nowMs);
+      await live.renewal;
     }
   }
 
@@ -81,7 +83,7 @@ describe("LiveCertificates", () => {
     ["ca", "--trusted-ca-file"],
     ["cert", "--cert-file"],
   ] as const) {
-    it(`rejects a truncated ${flag} at a renewal and at startup, and names the line`, () => {
+    it(`rejects a truncated ${flag} at a renewal and at startup, and names the line`, async () => {
       const path = join(folder, file);
       const more = { clientCertAuth: true, trustedCaFile: join(folder, "ca") };
       copyFileSync(pemFile("ca"), more.trustedCaFile);
@@ -90,7 +92,7 @@ describe("LiveCertificates", () => {
       const line = readFileSync(path, "utf8").split("\n").length;
       appendFileSync(path, readFileSync(pemFile("other-ca")).subarray(0, 200));
       const why = new RegExp(`${flag} is .*: line ${line} begins a block that has no -----END`);
-      look(live, 2);
+      await look(live, 2);
       expect(logged).to.have.length(1);
       expect(logged[0]).to.contain("not renewed").and.match(why);
       expect(live.memberDial.secureContext).to.equal(before);
@@ -99,19 +101,19 @@ describe("LiveCertificates", () => {
     });
   }
 
-  it("loads new files only once they have stopped changing, so a half-done renewal is no error", () => {
+  it("loads new files only once they have stopped changing, so a half-done renewal is no error", async () => {
     const live = open("expired");
     expect(live.expiresAtMs).to.equal(EXPIRED_MS);
     expect(logged).to.have.length(1);
     expect(logged[0]).to.match(/expired on .* 2021 GMT: clients refuse it/);
     install("cert", "server");
-    look(live, 1);
+    await look(live, 1);
     install("key", "server-key");
-    look(live, 1);
+    await look(live, 1);
     expect(live.expiresAtMs).to.equal(EXPIRED_MS);
-    look(live, 1);
+    await look(live, 1);
     expect(live.expiresAtMs).to.equal(VALID_MS);
-    look(live, 3);
+    await look(live, 3);
     expect(logged).to.have.length(2);
     expect(logged[1]).to.match(/^the certificate for clients is renewed, and valid until .* 2120 GMT$/);
   });
@@ -133,21 +135,21 @@ describe("LiveCertificates", () => {
     expect(logged).to.have.length(2);
   });
 
-  it("keeps the old certificate while the new files are unusable, and logs that once", () => {
+  it("keeps the old certificate while the new files are unusable, and logs that once", async () => {
     const live = open("server");
     unlinkSync(join(folder, "key"));
-    look(live, 4);
+    await look(live, 4);
     expect(live.expiresAtMs).to.equal(VALID_MS);
     expect(logged).to.have.length(1);
     expect(logged[0]).to.match(/^the certificate for clients is not renewed, the old one stays: --key-file /);
     install("cert", "expired");
     install("key", "expired-key");
-    look(live, 2);
+    await look(live, 2);
     expect(live.expiresAtMs).to.equal(EXPIRED_MS);
   });
 
   /** Opens files that both addresses use, as in a folder from `raftkv setup`. */
-  function openShared(from: string): LiveCertificates {
+  function openShared(from: string, more: RawNodeOptions = {}): LiveCertificates {
     install("ca", "ca");
     const [peerCertFile, peerKeyFile, ca] = ["cert", "key", "ca"].map((name) => join(folder, name));
     return open(from, {
@@ -156,6 +158,7 @@ describe("LiveCertificates", () => {
       peerTrustedCaFile: ca,
       trustedCaFile: ca,
       clientCertAuth: true,
+      ...more,
     });
   }
 
@@ -173,7 +176,7 @@ describe("LiveCertificates", () => {
     "ca key cert",
   ])
     for (const how of ["appended", "replaced"])
-      it(`changes to a CA that is ${how} once its files have arrived in the order ${order}`, () => {
+      it(`changes to a CA that is ${how} once its files have arrived in the order ${order}`, async () => {
         const live = openShared("server");
         for (const name of order.split(" ")) {
           expect(shownBy(live)).not.to.include("stranger");
@@ -182,7 +185,7 @@ describe("LiveCertificates", () => {
           else if (name === "key") install(name, "stranger-key");
           else if (how === "replaced") install("ca", "other-ca");
           else appendFileSync(join(folder, "ca"), readFileSync(pemFile("other-ca")));
-          look(live, 3);
+          await look(live, 3);
         }
         expect(shownBy(live)).to.include("stranger");
         expect(live.whyKept).to.equal(null);
@@ -198,58 +201,77 @@ describe("LiveCertificates", () => {
       false,
     ],
   ] as const)
-    it(what, () => {
+    it(what, async () => {
       const live = begin();
       install("cert", renewal);
       install("key", `${renewal}-key`);
-      look(live, 4);
+      await look(live, 4);
       expect(shownBy(live).includes(renewal)).to.equal(!isKept);
       expect(logged.filter((line) => line.includes("stays"))).to.have.length(Number(isKept));
     });
 
-  it("reads no half-written files while it keeps a certificate", () => {
+  it("reads no half-written files while it keeps a certificate", async () => {
     const live = openShared("server");
     install("cert", "expired");
     install("key", "expired-key");
-    look(live, 2);
+    await look(live, 2);
     install("cert", "renewed");
-    look(live, 1);
+    await look(live, 1);
     expect(live.whyKept).to.not.equal(null);
   });
 
-  for (const [when, old, from] of [
-    ["it becomes valid", "server", 2021],
-    ["the old one expires", "expired", 2022],
+  it("tries again after a read error at its first look at new files, and logs that once", async () => {
+    const live = openShared("server");
+    install("cert", "renewed");
+    install("key", "renewed-key");
+    const read = mock.method(fs, "readFileSync", () => {
+      throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
+    });
+    syncBuiltinESMExports();
+    await look(live, 4);
+    read.mock.restore();
+    syncBuiltinESMExports();
+    expect(logged).to.have.length(1);
+    expect(logged[0]).to.include("is not renewed").and.include("EMFILE");
+    await look(live, 1);
+    expect(shownBy(live)).to.include("renewed");
+  });
+
+  for (const [renewal, isKept] of [
+    ["renewed", false],
+    ["stranger", true],
   ] as const)
-    it(`takes a certificate that is not valid yet once ${when}, although no file changes then`, async () => {
-      let wallMs = EXPIRED_MS - 1;
-      mock.method(Date, "now", () => wallMs);
-      const live = openShared(old);
+    it(`judges only the chain of "${renewal}" if the old certificate is not for the advertised host either`, async () => {
+      const live = openShared("server", { advertiseClient: "elsewhere.example:7401" });
+      install("cert", renewal);
+      install("key", `${renewal}-key`);
+      await look(live, 2);
+      expect(shownBy(live)).to.include(isKept ? "server" : renewal);
+    });
+
+  // OpenSSL reads the real clock, so these two wait for it.
+  for (const when of ["it becomes valid", "the old one expires"])
+    it(`takes a certificate that is not valid yet once ${when}, although no file changes then @ci`, async () => {
+      const ca = await issue("ca", 2120);
+      const next = await issue("next", 2100);
+      const soon = new Date(Date.now() + 4_000);
+      const isOldEnding = when === "the old one expires";
+      const write = ({ keys, pem }: Issued): void => {
+        writeFileSync(join(folder, "cert"), pem);
+        writeFileSync(join(folder, "key"), keyPemOf(keys));
+      };
+      const live = openShared("server");
       const given = mock.method(live.createServer({}), "setSecureContext").mock;
-      const ca = await issue("next", 2040);
-      const { keys, pem } = await issue("node", [from, 2050], ca);
-      appendFileSync(join(folder, "ca"), ca.pem);
-      writeFileSync(join(folder, "cert"), pem);
-      writeFileSync(
-        join(folder, "key"),
-        KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" }),
-      );
-      look(live, 3);
-      expect(shownBy(live)).to.include(old);
-      expect(live.expiresAtMs, "the new CA counts at once").to.be.at.most(Date.UTC(2040));
-      expect(String(given.calls.at(-1)?.arguments[0].ca)).to.include(ca.pem);
-      expect(logged.join()).to.include("stays").and.not.include("is renewed");
-      // A read that fails once must not end the attempts.
-      const read = mock.method(fs, "readFileSync", () => {
-        throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
-      });
-      syncBuiltinESMExports();
-      look(live, 1);
-      read.mock.restore();
-      syncBuiltinESMExports();
-      expect(logged.at(-1)).to.include("is not renewed");
-      wallMs = EXPIRED_MS;
-      look(live, 1);
-      expect([shownBy(live), live.whyKept]).to.deep.equal(["CN=node", null]);
+      writeFileSync(join(folder, "ca"), ca.pem);
+      write(await issueWith({ name: "old", by: ca, ...(isOldEnding ? { to: soon } : {}) }));
+      await look(live, 2);
+      appendFileSync(join(folder, "ca"), next.pem);
+      write(await issueWith({ name: "new", by: next, from: isOldEnding ? new Date("2090") : soon }));
+      await look(live, 2);
+      expect(shownBy(live)).to.equal("CN=old");
+      expect(live.expiresAtMs, "the new CA counts at once").to.be.at.most(Date.UTC(2100));
+      expect(String(given.calls.at(-1)?.arguments[0].ca)).to.include(next.pem);
+      await until("it is taken", () => look(live, 1).then(() => live.whyKept === null), { everyMs: 250 });
+      expect(shownBy(live)).to.equal("CN=new");
     });
 });

@@ -6,9 +6,10 @@ import { formatHostPort, isLoopback } from "../../settings/host-port.js";
 import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CertificateEnd } from "../../settings/certificate-end.js";
-import { oldIfOnlyTrusted, readCertificates, warningsAbout } from "../../settings/certificates.js";
+import { readCertificates, warningsAbout, withCa } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 import type { NodeOptions } from "../../settings/node-options.js";
+import { WRONG_HOST, refusalOf } from "./trial-handshake.js";
 
 /** The `tls.connect` options for connecting to another member. */
 export interface MemberDial {
@@ -20,6 +21,8 @@ export interface MemberDial {
 export class LiveCertificates {
   /** Says why the old certificate stays in use although its file holds a new one. It is null otherwise. */
   whyKept: string | null = null;
+  /** The attempt to load new files that is in progress, if any. It never rejects. */
+  renewal: Promise<void> | null = null;
   readonly #files: CertificateFiles;
   /** The host that clients or peers connect to, which the certificate should cover. */
   readonly #advertisedHost: string;
@@ -29,11 +32,12 @@ export class LiveCertificates {
   readonly #logger: Logger;
   #certificates: Certificates;
   readonly #servers: Server[] = [];
-  /** The files' fingerprint at the last attempt to load them, even a failed one. */
-  #loadedFingerprint: string;
+  /** The files' fingerprint when they were loaded, or null after an attempt that did not take them. */
+  #loadedFingerprint: string | null;
   /** The files' fingerprint at the last check. */
   #checkedFingerprint: string;
   #checkedAtMs = 0;
+  #loggedFailure = "";
   #loggedWarnings: readonly string[] = [];
 
   private constructor(files: CertificateFiles, advertisedHost: string, options: NodeOptions, logger: Logger) {
@@ -92,38 +96,55 @@ export class LiveCertificates {
   }
 
   look(nowMs: number): void {
-    if (nowMs - this.#checkedAtMs < this.#checkMs) return;
+    if (nowMs - this.#checkedAtMs < this.#checkMs || this.renewal !== null) return;
     this.#checkedAtMs = nowMs;
     const fingerprint = fingerprintOf(this.#files);
     // A renewal writes several files one by one, so reload only once all files have been unchanged for one interval.
     const isSettled = fingerprint === this.#checkedFingerprint;
     this.#checkedFingerprint = fingerprint;
-    // Time alone can make the new certificate valid, or the kept one invalid.
-    if (isSettled && (fingerprint !== this.#loadedFingerprint || this.whyKept !== null))
-      this.#renew(fingerprint);
+    if (isSettled && fingerprint !== this.#loadedFingerprint)
+      this.renewal = this.#renew(fingerprint).finally(() => (this.renewal = null));
+    else this.#logWarnings();
+  }
+
+  async #renew(fingerprint: string): Promise<void> {
+    const { cert, who } = this.#files;
+    const { path } = cert;
+    // The attempts go on, because a read error can pass, and time alone can make a certificate valid or invalid.
+    this.#loadedFingerprint = null;
+    try {
+      const [certificates, whyKept] = await this.#choose(readCertificates(this.#files));
+      for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
+      this.#certificates = certificates;
+      this.whyKept = whyKept;
+      if (whyKept === null) {
+        this.#loadedFingerprint = fingerprint;
+        const { validTo } = certificates.certificate;
+        const text = `the certificate for ${who} is renewed, and valid until ${validTo}`;
+        this.#logger.info({ path, validTo }, text);
+      }
+    } catch (error) {
+      const text = `the certificate for ${who} is not renewed, the old one stays: ${(error as Error).message}`;
+      if (this.#loggedFailure !== fingerprint + text) this.#logger.error({ path }, text);
+      this.#loggedFailure = fingerprint + text;
+    }
     this.#logWarnings();
   }
 
-  #renew(fingerprint: string): void {
-    const { ca, cert, who } = this.#files;
-    const { path } = cert;
-    if (fingerprint !== this.#loadedFingerprint) this.whyKept = null;
-    this.#loadedFingerprint = fingerprint;
-    try {
-      const renewed = readCertificates(this.#files);
-      const kept = this.#hasMembersFiles ? oldIfOnlyTrusted(this.#certificates, renewed) : null;
-      const certificates = kept ?? renewed;
-      for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
-      this.whyKept = kept === null ? null : `no CA in ${ca?.path} accepts the new one in ${path}`;
-      this.#certificates = certificates;
-    } catch (error) {
-      const why = (error as Error).message;
-      this.#logger.error({ path }, `the certificate for ${who} is not renewed, the old one stays: ${why}`);
-      return;
-    }
-    if (this.whyKept !== null) return;
-    const { validTo } = this.#certificates.certificate;
-    this.#logger.info({ path, validTo }, `the certificate for ${who} is renewed, and valid until ${validTo}`);
+  /** Returns the old certificate with the new CA file, and the reason, if it gets further in a handshake than the new. */
+  async #choose(renewed: Certificates): Promise<[Certificates, string | null]> {
+    const { ca } = renewed.contextOptions;
+    if (!this.#hasMembersFiles || ca === undefined) return [renewed, null];
+    const host = this.#advertisedHost;
+    const refusal = await refusalOf(renewed.contextOptions, host);
+    if (refusal === null) return [renewed, null];
+    const old = withCa(this.#certificates, ca);
+    const ofOld = await refusalOf(old.contextOptions, host);
+    // Others may dial this node under another name, so an old certificate for that one still beats an untrusted one.
+    if (ofOld !== null && (ofOld !== WRONG_HOST || refusal === WRONG_HOST)) return [renewed, null];
+    const { ca: caFile, cert } = this.#files;
+    const what = refusal === WRONG_HOST ? `is not for ${host}` : `fails with the CAs in ${caFile?.path}`;
+    return [old, `the new one in ${cert.path} ${what} (${refusal})`];
   }
 
   /** Logs each new warning once, for example when the certificate expires while the node runs. */
