@@ -28,6 +28,7 @@ const PACKAGES = {
   chromium: "chromium",
   promtool: "prometheus",
   gunicorn: "gunicorn",
+  bindfs: "bindfs",
   ...(part === "check" && {
     debootstrap: "debootstrap",
     haproxy: "haproxy",
