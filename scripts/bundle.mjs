@@ -136,7 +136,7 @@ function licenseNotices(chunks) {
   return notices.toSorted().join("\n\n");
 }
 
-/** Writes the files of the console's page as one JSON object, which a node reads when a browser first asks. */
+/** Writes the files of the console's page as one JSON object, which a node reads as it starts. */
 async function bundlePage() {
   const build = await rolldown({
     input: join(PAGE_SOURCES, "main.tsx"),

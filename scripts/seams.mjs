@@ -26,7 +26,6 @@ export const NOT_SIMULATED = [
   "node/src/log-lines/journal.ts",
   "node/src/log-lines/standard-streams.ts",
   "node/src/metrics/event-loop-delay.ts",
-  "node/src/auth/passwords/scrypt-worker.ts",
   // The real locations of a backup
   "node/src/backup/location/directory.ts",
   "node/src/backup/location/pinned-mount.ts",
@@ -60,7 +59,7 @@ export const HARMLESS = {
   "node/src/metrics/metrics.ts": ["processRegistry"],
 };
 
-const MODULES = { ...STAND_INS, "node:worker_threads": workerThreads(() => "") };
+const MODULES = { ...STAND_INS, "node:worker_threads": workerThreads() };
 const OURS = /^(?:\.|raft-ts|@raftkv\/)/;
 /** The pure modules have a few exports that load other modules or use the thread pool. */
 const IMPURE_EXPORT =

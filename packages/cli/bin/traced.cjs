@@ -6,7 +6,7 @@ const path = require("node:path");
 module.exports = [
   () => require("./raftkv.cjs"),
   () => require("../dist/embed/embedded-node.js"),
-  // The bundle finds its worker, its page and its libraries beside the unbundled modules.
+  // The bundle finds its page and its libraries beside the unbundled modules.
   () => require("../dist/embed/child.js"),
   () => require("level"),
   path.join(__dirname, "../dist/bundle"),

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname } from "node:path";
 import { promisify } from "node:util";
+import { gzip } from "node:zlib";
 import { GUARD_HEADERS, Refusal } from "./replies.js";
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -19,12 +20,18 @@ interface PageFile {
   readonly tag: string;
 }
 
-/** The files of the page. They are loaded on the first request, so a node that nobody looks at does not hold them. */
+/** The files of the page. They are read at the start (C31), and unpacked only on the first request. */
 export class PageFiles {
+  readonly #packed = readPacked();
   #files: Map<string, PageFile> | null = null;
 
+  constructor() {
+    // A program that was shipped without the page still starts, and a request reports the error.
+    this.#packed.catch(() => undefined);
+  }
+
   async send({ headers, method }: IncomingMessage, response: ServerResponse, name: string): Promise<void> {
-    const file = (this.#files ??= await load()).get(name);
+    const file = (this.#files ??= await unpack(await this.#packed)).get(name);
     if (file === undefined || (method !== "GET" && method !== "HEAD"))
       throw new Refusal("NOT_FOUND", "the console has no such page");
     // The browser checks the tag on every visit, so it never runs the page of an earlier version against this node.
@@ -48,11 +55,13 @@ export class PageFiles {
   }
 }
 
-async function load(): Promise<Map<string, PageFile>> {
-  const { gzip } = await import("node:zlib");
-  const json = await readFile(new URL("page.json", import.meta.url), "utf8");
+async function readPacked(): Promise<Buffer> {
+  return await readFile(new URL("page.json", import.meta.url));
+}
+
+async function unpack(json: Buffer): Promise<Map<string, PageFile>> {
   const files = new Map<string, PageFile>();
-  for (const [name, text] of Object.entries(JSON.parse(json) as Record<string, string>)) {
+  for (const [name, text] of Object.entries(JSON.parse(String(json)) as Record<string, string>)) {
     const plain = Buffer.from(text);
     const tag = `W/"${createHash("sha256").update(plain).digest("base64url")}"`;
     files.set(name, { plain, compressed: await promisify(gzip)(plain), tag });

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { LogWriter } from "raft-ts";
+import { loadAddon } from "raft-ts/internal/crc";
 import { warningsAboutName } from "./settings/given-path.js";
 import { demandMounted, markMounts, warningsAboutMounts } from "./data-dir/mount-marker.js";
 import { withDrill } from "./data-dir/drill.js";
@@ -37,6 +38,8 @@ export async function startNode(
   mayHaveCluster = false,
 ): Promise<Node> {
   checkPlatform();
+  // The installation may be gone by the first large value (C31).
+  loadAddon();
   const unresolved = withDefaults(givenOptions);
   // Such a node waits for a running cluster to call it before it forms one, so that no second cluster arises (R33).
   const listensFirst = unresolved.auto === true || mayHaveCluster;

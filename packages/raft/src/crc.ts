@@ -7,11 +7,14 @@ const ADDON_BYTES_MIN = 1024;
 
 type Addon = Readonly<Record<"crc32" | "crc32c", (bytes: Uint8Array, seed?: number) => number>>;
 
-/** The addon is loaded at its first use, because clients import this module too. It is null if it cannot be loaded. */
+/** The addon is loaded at its first use or when a node starts, because clients import this module too. It is null if it cannot be loaded. */
 let addon: Addon | null | undefined;
 
 export function addonFor(bytes: Uint8Array): Addon | null {
-  if (bytes.length < ADDON_BYTES_MIN) return null;
+  return bytes.length < ADDON_BYTES_MIN ? null : loadAddon();
+}
+
+export function loadAddon(): Addon | null {
   if (addon !== undefined) return addon;
   try {
     // A CommonJS bundle has no URL, but it has a file name.

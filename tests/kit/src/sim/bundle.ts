@@ -63,7 +63,6 @@ export async function bundle({ guest, patches = [], released }: BundleOptions = 
   const older = released && fileURLToPath(released).replace(/dist\/index\.js$/, "src/index.ts");
   const entry = `export { startNode } from ${source("packages/node/src/start-node.ts")};
     export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
-    export { hashWith } from ${source("packages/node/src/auth/passwords/scrypt.ts")};
     export { etcdApi } from ${source("packages/etcd/src/etcd-api.ts")};
     export * as etcd from ${source("packages/etcd/src/index.ts")};
     export * as client from ${source("packages/client/src/index.ts")};

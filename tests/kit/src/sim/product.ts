@@ -38,7 +38,6 @@ interface Exports<Guest> {
     parts: NodeParts,
   ) => Promise<RunningNode>;
   readonly parseNodeOptions: typeof parseNodeOptions;
-  readonly hashWith: (setting: string, password: Uint8Array) => string;
   readonly etcdApi: NonNullable<NodeParts["protocols"]>[number];
   /** The exports of `@raftkv/etcd`. That package depends on the kit, so a test has to name the type itself. */
   readonly etcd: unknown;
@@ -76,7 +75,7 @@ export function loadProduct<Guest>(
   const modules: Record<string, object> = {
     ...STAND_INS,
     ...shared,
-    "node:worker_threads": workerThreads((setting, password) => exports.hashWith(setting, password)),
+    "node:worker_threads": workerThreads(),
   };
   const require = (name: string): unknown => {
     const user = USERS[name] ?? "node";

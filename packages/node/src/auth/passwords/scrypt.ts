@@ -31,13 +31,20 @@ export function newSetting(cost: number): string {
   return format({ ln: cost, r: 8, p, salt: randomBytes(RANDOM_BYTES + 1) });
 }
 
-/** Hashes a password with the parameters and salt of a setting or an existing hash. Blocks the calling thread. */
-export function hashWith(setting: string, password: Uint8Array): string {
+/** Returns the arguments of scrypt for a setting or an existing hash, and the function that makes a hash of its key. */
+export function planHash(setting: string, password: Uint8Array) {
   const { ln, r, p, salt } = parse(setting);
   if (salt.length > RANDOM_BYTES) salt[RANDOM_BYTES] = paddingMark(password);
-  const N = 2 ** ln;
-  const key = scryptSync(password, salt, KEY_BYTES, { N, r, p, maxmem: 256 * r * (N + p + 2) });
-  return format({ ln, r, p, salt }) + unpadded(key);
+  const options = { N: 2 ** ln, r, p, maxmem: 256 * r * (2 ** ln + p + 2) };
+  // The bytes are copied, because posting a view to a thread would clone the whole underlying buffer.
+  const args = [Uint8Array.from(password), Uint8Array.from(salt), KEY_BYTES, options] as const;
+  return { args, hashOf: (key: Uint8Array) => format({ ln, r, p, salt }) + unpadded(Buffer.from(key)) };
+}
+
+/** Hashes a password with the parameters and salt of a setting or an existing hash. Blocks the calling thread. */
+export function hashWith(setting: string, password: Uint8Array): string {
+  const { args, hashOf } = planHash(setting, password);
+  return hashOf(scryptSync(...args));
 }
 
 /** Returns true if version 0.2.0 created the hash. */

@@ -17,6 +17,8 @@ export const crypto = {
   hkdfSync: realCrypto.hkdfSync,
   createHash: realCrypto.createHash,
   createHmac: realCrypto.createHmac,
+  // A node calls this only if its worker cannot start, which a simulated one always can.
+  scrypt: undefined,
   scryptSync: realCrypto.scryptSync,
   timingSafeEqual: realCrypto.timingSafeEqual,
   randomBytes: (count: number): Buffer => Buffer.from(Array.from({ length: count }, () => random() * 256)),
@@ -85,12 +87,12 @@ export class AsyncResource {
   }
 }
 
-/** Returns a stand-in for the one worker thread that a node starts, which hashes passwords with `hash`. */
-export function workerThreads(hash: (setting: string, password: Uint8Array) => string): object {
+/** Returns a stand-in for the one worker thread that a node starts, which hashes passwords. */
+export function workerThreads(): object {
   class Worker extends EventEmitter {
-    postMessage({ password, setting }: { readonly setting: string; readonly password: Uint8Array }): void {
+    postMessage(args: Parameters<typeof realCrypto.scryptSync>): void {
       setTimeout(
-        () => this.emit("message", hash(setting, password)),
+        () => this.emit("message", realCrypto.scryptSync(...args)),
         currentProcess().random.magnitude(1, HASHING_MS_MAX),
       );
     }

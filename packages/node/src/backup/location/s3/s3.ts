@@ -42,6 +42,8 @@ export class S3Location implements Location {
   readonly #endpoint: URL;
   readonly #environment: Environment;
   readonly #connections: Connections;
+  /** A follower may make its first request long after its installation was deleted (C31). */
+  readonly #library = import("minio");
   #credentials: Credentials | null = null;
   #renewalFailedMs = -Infinity;
   #supportsBatchDelete = true;
@@ -53,6 +55,8 @@ export class S3Location implements Location {
     this.#endpoint = new URL(this.#address.endpoint ?? `https://${amazonHost("s3", this.#region)}`);
     this.#environment = environment;
     this.#connections = new Connections(idleMs);
+    // Each request reports a library that cannot be loaded.
+    this.#library.catch(() => undefined);
   }
 
   put(name: string, bytes: Buffer): Promise<void> {
@@ -163,7 +167,7 @@ export class S3Location implements Location {
       try {
         const { hostname, port, protocol } = this.#endpoint;
         // A client is cheap, and one for each call tells which sockets belong to the call.
-        const client = new (await import("minio")).Client({
+        const client = new (await this.#library).Client({
           endPoint: hostname.replaceAll(/[[\]]/g, ""),
           port: Number(port),
           useSSL: protocol === "https:",
