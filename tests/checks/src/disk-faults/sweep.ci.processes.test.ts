@@ -14,6 +14,7 @@ const VALUE = "v".repeat(1_000);
 /** The newest file that matches is harmed. */
 const FILES = {
   "the open segment": /2\.wal$/,
+  "the next segment": /3\.wal$/,
   "an older segment": /1\.wal$/,
   "the log's lock": /^wal\/LOCK$/,
   "node.json": /^node\.json$/,
@@ -40,11 +41,11 @@ const FAULTS: Readonly<Record<string, (path: string, mark: string) => void>> = {
 };
 
 /** These faults stop the running node. */
-const STOPS = /^(the open segment is (deleted|replaced)|LevelDB's manifest is replaced)/;
+const STOPS = /^(the (open|next) segment is (deleted|replaced)|LevelDB's manifest is replaced)/;
 /** These fail `raftkv health`, while the node goes on. */
 const INCOMPLETE = /^(an older segment|node\.json) is deleted/;
 /** These keep it from starting again. After any other, it heals or goes on. */
-const STAYS_DOWN = /(segment|node\.json) is (deleted|unreadable)/;
+const STAYS_DOWN = /^(?!the next segment is deleted).*(segment|node\.json) is (deleted|unreadable)/;
 const IN_CI = ["a sorted table is unreadable at the leader", "LevelDB's manifest is replaced at a follower"];
 
 function ask(nodes: NodeProcesses, name: string, path: string, method = "GET"): Promise<boolean> {
@@ -100,7 +101,8 @@ describe("a cluster loses nothing, and a node recovers or names the file (W16, S
     );
 
     harm(join(nodes.dataDir(name), file), mark);
-    await write(20);
+    // The next segment matters only once the open one is full.
+    await write(title.startsWith("the next") ? 1_000 : 20);
     const running = await lastWordsOf(nodes, name);
     if (STOPS.test(title)) expect(running).to.include(file);
     else expect(running).to.equal(null);
