@@ -115,7 +115,7 @@ describe("the check of a log's place (W16)", () => {
     const place = await placeOf(fd, at("top", "probe"));
 
     // Another process ends the hang after a while, so that a blocked event loop fails the test instead of hanging it.
-    const waker = spawn("sh", ["-c", `sleep 20; kill -CONT ${daemon.pid}`], {
+    const waker = spawn("sh", ["-c", `sleep 20; kill -CONT ${daemon.pid}; sleep 20`], {
       detached: true,
       stdio: "ignore",
     });
