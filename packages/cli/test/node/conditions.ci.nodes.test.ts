@@ -8,7 +8,7 @@ import { performance } from "node:perf_hooks";
 import { connect } from "@raftkv/client";
 import { GrpcClient, Health, KV, SERVING_STATUS } from "@raftkv/etcd";
 import { PATIENCE_MS, closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
-import { freePorts } from "@raftkv/node/testing";
+import { freePorts } from "@raftkv/node";
 import { CONDITIONS, servesData } from "@raftkv/node/internal/light";
 import * as wire from "@raftkv/protocol";
 import { WebSocket } from "ws";
