@@ -209,6 +209,7 @@ export function assemble(
     earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
   const source = {
     certificateEnd,
+    certificateFailing: () => transport.certificates?.whyFailing ?? null,
     certificateKept: () => transport.certificates?.whyKept ?? frontend.certificates?.whyKept ?? null,
     options,
     formation,

@@ -21,6 +21,8 @@ export interface MemberDial {
 export class LiveCertificates {
   /** Says why the old certificate stays in use although its file holds a new one. It is null otherwise. */
   whyKept: string | null = null;
+  /** Says why the renewed certificate fails its trial, if the old one was no better. It is null otherwise. */
+  whyFailing: string | null = null;
   /** The attempt to load new files that is in progress, if any. It never rejects. */
   renewal: Promise<void> | null = null;
   readonly #files: CertificateFiles;
@@ -113,11 +115,12 @@ export class LiveCertificates {
     // The attempts go on, because a read error can pass, and time alone can make a certificate valid or invalid.
     this.#loadedFingerprint = null;
     try {
-      const [certificates, whyKept] = await this.#choose(readCertificates(this.#files));
+      const renewed = readCertificates(this.#files);
+      const [certificates, fault] = await this.#choose(renewed);
       for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
       this.#certificates = certificates;
-      this.whyKept = whyKept;
-      if (whyKept === null) {
+      [this.whyFailing, this.whyKept] = certificates === renewed ? [fault, null] : [null, fault];
+      if (fault === null) {
         this.#loadedFingerprint = fingerprint;
         const { validTo } = certificates.certificate;
         const text = `the certificate for ${who} is renewed, and valid until ${validTo}`;
@@ -131,7 +134,7 @@ export class LiveCertificates {
     this.#logWarnings();
   }
 
-  /** Returns the old certificate with the new CA file, and the reason, if it gets further in a handshake than the new. */
+  /** Returns the new certificate and its fault, or the old one with the new CA file if that gets further in a handshake. */
   async #choose(renewed: Certificates): Promise<[Certificates, string | null]> {
     const { ca } = renewed.contextOptions;
     if (!this.#hasMembersFiles || ca === undefined) return [renewed, null];
@@ -141,10 +144,13 @@ export class LiveCertificates {
     const old = withCa(this.#certificates, ca);
     const ofOld = await refusalOf(old.contextOptions, host);
     // Others may dial this node under another name, so an old certificate for that one still beats an untrusted one.
-    if (ofOld !== null && (ofOld !== WRONG_HOST || refusal === WRONG_HOST)) return [renewed, null];
+    if (ofOld !== null && refusal === WRONG_HOST) return [renewed, null];
     const { ca: caFile, cert } = this.#files;
     const what = refusal === WRONG_HOST ? `is not for ${host}` : `fails with the CAs in ${caFile?.path}`;
-    return [old, `the new one in ${cert.path} ${what} (${refusal})`];
+    return [
+      ofOld === null || ofOld === WRONG_HOST ? old : renewed,
+      `the new one in ${cert.path} ${what} (${refusal})`,
+    ];
   }
 
   /** Logs each new warning once, for example when the certificate expires while the node runs. */
@@ -152,6 +158,7 @@ export class LiveCertificates {
     const warnings = [...warningsAbout(this.#files, this.#certificates, this.#advertisedHost)];
     if (this.whyKept !== null)
       warnings.push(`the old certificate for ${this.#files.who} stays: ${this.whyKept}`);
+    if (this.whyFailing !== null) warnings.push(`members may refuse this certificate: ${this.whyFailing}`);
     for (const warning of warnings)
       if (!this.#loggedWarnings.includes(warning))
         this.#logger.warn({ path: this.#files.cert.path }, warning);
