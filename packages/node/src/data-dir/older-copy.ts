@@ -11,7 +11,8 @@ export class OlderCopyError extends Error {
       `${dataDir} is an older copy, or its disk has lost synced writes: ${evidence}. Replace the member: ` +
         `\`raftkv member remove ${name}\`, \`raftkv member add ${name} --peer ${peer}${witness ? " --witness" : ""}\`, ` +
         "then start it with an empty directory and --join. " +
-        "If most members fail with this error, run `raftkv recover` on the one with the newest log",
+        "If most members fail with this error, run `raftkv recover` on the one with the newest log. " +
+        "If the member has moved, and this is its old machine, only wipe this directory",
     );
   }
 }

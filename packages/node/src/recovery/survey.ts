@@ -10,6 +10,7 @@ import { catalogOf } from "../backup/replay/catalog.js";
 import type { ClusterBackup } from "../backup/replay/catalog.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { isWitness, openRecordOf, recordPath } from "../data-dir/identity.js";
+import { unlessDamage } from "../group/replica/replica.js";
 import type { NodeRecord } from "../data-dir/node-record.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 import { readRecovered } from "../data-dir/recovered-file.js";
@@ -164,9 +165,11 @@ async function copiedLog(directory: string, clusterId: string): Promise<Survivor
 
 /** Returns null for a replica that differed from the others. */
 async function ownStore({ options, withoutBackup }: Sources, log: SurvivorLog): Promise<Start | null> {
-  const head = await peekCheckpoint(storeOf(options.dataDir));
+  const needsRecord = options.backupTo === undefined && !withoutBackup;
+  // An unreadable checkpoint may name a backup that was forgotten. Otherwise it is like any damaged one.
+  const head = await peekCheckpoint(storeOf(options.dataDir)).catch(needsRecord ? null : unlessDamage);
   const promise = parseRecord(backupNoteIn((name) => head?.state.get(name) ?? null));
-  if (promise?.location && options.backupTo === undefined && !withoutBackup)
+  if (promise?.location && needsRecord)
     throw new BackupError(
       "BACKUP_MISSING",
       `the cluster had a backup in ${promise.location}, but no --backup-to is given`,

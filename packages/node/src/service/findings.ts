@@ -104,7 +104,13 @@ function* servingFindings(status: NodeStatus, missing: number | null): Generator
 }
 
 function* certificateFindings(status: NodeStatus, nowMs: number): Generator<Finding> {
-  const { certificateEnd, certificateKept, name } = status;
+  const { certificateEnd, certificateFailing, certificateKept, name } = status;
+  if (certificateFailing)
+    yield {
+      ...headline(name, "warn", "certificate", "has a certificate that fails a handshake"),
+      reason: certificateFailing,
+      advice: "Members may refuse its next connection. Correct the certificate or the CA file.",
+    };
   if (certificateKept)
     yield {
       ...headline(name, "warn", "certificate", "keeps its old certificate"),

@@ -31,6 +31,8 @@ export class NodeCondition {
   readonly #reached: Reached;
   /** The applied index at the last tick, and when the start ends unless that index rises. It is null after the start. */
   #start: { readonly index: number; readonly endMs: number } | null = { index: -1, endMs: Infinity };
+  /** All probes share one search for a missing file, so that a hung disk holds only one thread of the pool. */
+  #search: Promise<string | null> | null = null;
 
   constructor(facts: ConditionFacts) {
     this.#facts = facts;
@@ -91,7 +93,7 @@ export class NodeCondition {
       group !== undefined && (this.#outage() ?? "starting") === "starting" && !whyReceiving(group);
     const condition = this.now(mayRead && (await confirmsRead(group)));
     if (!isThorough || !CONDITIONS[condition.name].command) return condition;
-    const file = await this.#facts.missingFile();
+    const file = await (this.#search ??= this.#facts.missingFile().finally(() => (this.#search = null)));
     if (file !== null) return { name: "incomplete", reason: `${file} is missing, ${CANNOT_START}` };
     const reason = condition.name === "voter" ? await this.#reached.whyNot() : null;
     return reason === null ? condition : { name: "unreached", reason };

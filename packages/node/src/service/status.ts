@@ -115,6 +115,8 @@ export interface NodeStatus {
   readonly certificateEnd?: CertificateEnd | null;
   /** Why the node goes on with its old peer certificate, or null. */
   readonly certificateKept?: string | null;
+  /** Why the peer certificate that the node has taken fails a handshake, or null. */
+  readonly certificateFailing?: string | null;
   readonly nearLimits?: readonly NearLimit[];
   /** The members whose host names this node cannot look up, or only slowly. */
   readonly lookupTroubles?: readonly LookupTrouble[];
@@ -137,6 +139,7 @@ export interface StatusSource {
   readonly snapshotShortage?: () => SnapshotShortage | null;
   readonly certificateEnd: () => CertificateEnd | null;
   readonly certificateKept: () => string | null;
+  readonly certificateFailing?: () => string | null;
   readonly serving: () => {
     readonly group: Group;
     readonly store: Store | null;
@@ -215,6 +218,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     setAside: (snapshotShortage ?? source.space().low) === null ? [] : setAsideFolders(options.dataDir),
     certificateEnd: source.certificateEnd(),
     certificateKept: source.certificateKept(),
+    certificateFailing: source.certificateFailing?.() ?? null,
     nearLimits: source.nearLimits?.() ?? [],
     lookupTroubles: source.lookupTroubles?.() ?? [],
     members: formation.members,

@@ -210,6 +210,17 @@ describe("LiveCertificates", () => {
       expect(logged.filter((line) => line.includes("stays"))).to.have.length(Number(isKept));
     });
 
+  it("reports a certificate that it takes although it fails too, until the CA file is mended", async () => {
+    const live = openShared("expired");
+    install("cert", "stranger");
+    install("key", "stranger-key");
+    await look(live, 4);
+    expect(live.whyFailing).to.include("fails with the CAs");
+    install("ca", "other-ca");
+    await look(live, 2);
+    expect([live.whyFailing, live.whyKept]).to.deep.equal([null, null]);
+  });
+
   it("reads no half-written files while it keeps a certificate", async () => {
     const live = openShared("server");
     install("cert", "expired");

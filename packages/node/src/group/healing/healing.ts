@@ -126,7 +126,8 @@ export class Healing {
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
     if (this.isUnderWay || damage === this.#healedDamage) return true;
-    if (this.#healed >= this.#options.healingsMax && isUnreadable(damage)) onFailed(withoutCause(damage));
+    if (this.#healed >= Math.max(1, this.#options.healingsMax) && isUnreadable(damage))
+      onFailed(withoutCause(damage));
     if (this.#isAlone() || this.#healed >= this.#options.healingsMax) return false;
     try {
       this.#begin(damage);
