@@ -51,12 +51,17 @@ describe("a three-node cluster whose nodes stop and restart", () => {
   it("makes a linearizable read wait on a lagging follower, but not a serializable one (R18)", () =>
     simulate({}, async (cluster, { name }) => {
       const [follower = ""] = cluster.others(name);
+      await cluster.settled();
       cluster.kill(follower);
       await putMany(cluster, 400, 1_000);
       await ask(cluster, name, put("last"));
       const mend = cluster.cut(name, follower, "bulk");
       cluster.launch(follower);
       await until("it follows", async () => (await cluster.status(follower)).leader === name);
+      await until(
+        "it has applied its own log (C30)",
+        async () => (await cluster.status(follower)).appliedIndex > 0,
+      );
       let isAnswered = false;
       const latest = ask(cluster, follower, get(true)).finally(() => (isAnswered = true));
       expect(await ask(cluster, follower, get(false))).to.include({ op: Op.get, value: null });

@@ -17,7 +17,7 @@ import { begin, outcomeOf, prefixed } from "../transport/support/node-http2.js";
  */
 function setUpGate() {
   const node = { leader: {} as object | null, options: { electionTimeoutMs: 1_000 }, members: () => [] };
-  const gate = new Gate(standIn({ node }) satisfies LocalMember);
+  const gate = new Gate(standIn({ node, condition: { calls: "all" } }) satisfies LocalMember);
   const seen: string[] = [];
 
   function open(kind: "watch" | "observe"): void {

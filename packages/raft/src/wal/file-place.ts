@@ -1,4 +1,4 @@
-import { fstat, readlinkSync } from "node:fs";
+import { fstat } from "node:fs";
 import type { BigIntStats } from "node:fs";
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -19,8 +19,6 @@ function identityOf(stats: Promise<BigIntStats>): Promise<string | null> {
 
 /** Tells whether a path still leads to a file that is open. What is written to any other file is lost (W16). */
 export interface FilePlace {
-  /** Returns false if `verify` must decide. It never waits for the disk, but cannot see a mount over the path. */
-  isUnmoved(): boolean;
   /** @throws if the file was deleted, moved or replaced. */
   verify(): Promise<void>;
 }
@@ -32,7 +30,6 @@ export async function placeOf(fd: number, givenPath: string): Promise<FilePlace>
   const opened = await ofOpenFile();
   const first = await identityOf(stat(path, EXACT));
   const hasInodes = opened !== null && opened === first;
-  const isNamed = kernelNameOf(fd) === path;
 
   async function isAt(candidate: string): Promise<boolean> {
     const found = await identityOf(stat(candidate, EXACT));
@@ -41,7 +38,6 @@ export async function placeOf(fd: number, givenPath: string): Promise<FilePlace>
     return !hasInodes || found === null || found === opened || found === (await ofOpenFile());
   }
   return {
-    isUnmoved: () => isNamed && kernelNameOf(fd) === path,
     async verify() {
       // A relative path survives the renaming of the working directory, and the absolute one a change to another.
       if ((await isAt(path)) || (await isAt(givenPath))) return;
@@ -51,13 +47,4 @@ export async function placeOf(fd: number, givenPath: string): Promise<FilePlace>
       throw new Error(`${path} was deleted, moved or replaced while it was in use; ${advice}`);
     },
   };
-}
-
-/** Linux keeps an open file's real path in memory, and changes it when the file is moved or unlinked (proc(5)). */
-function kernelNameOf(fd: number): string | null {
-  try {
-    return readlinkSync(`/proc/self/fd/${fd}`);
-  } catch {
-    return null;
-  }
 }

@@ -15,6 +15,7 @@ import { promisify } from "node:util";
 import { lockDirectory } from "./directory-lock.js";
 import { tryLock } from "./file-lock.js";
 import { placeOf, type FilePlace } from "./file-place.js";
+import { kernelNamesOf, type KernelNames } from "./kernel-names.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
 import { queueMicrotask } from "../timers.js";
@@ -56,9 +57,9 @@ class NodeFile implements LogFile {
   readonly #fd: number;
   readonly #syncsWrites: boolean;
   readonly #path: string;
-  readonly #place: FilePlace | null;
+  readonly #place: (FilePlace & KernelNames) | null;
 
-  constructor(fd: number, flags: number, path: string, place: FilePlace | null) {
+  constructor(fd: number, flags: number, path: string, place: (FilePlace & KernelNames) | null) {
     this.#path = path;
     this.#place = place;
     this.#fd = fd;
@@ -86,7 +87,7 @@ class NodeFile implements LogFile {
 
   datasync(onDurable: Completion): void {
     const synced = (failure: Error | null = null): void => {
-      if (failure !== null || this.#place === null || this.#place.isUnmoved()) onDurable(failure);
+      if (failure !== null || this.#place === null || this.#place.areUnchanged()) onDurable(failure);
       else this.#place.verify().then(() => onDurable(null), onDurable);
     };
     if (this.#syncsWrites) queueMicrotask(synced);
@@ -127,8 +128,8 @@ class NodeFile implements LogFile {
     return (await statFile(this.#fd)).size;
   }
 
-  close(): Promise<void> {
-    return closeFile(this.#fd);
+  async close(): Promise<void> {
+    await Promise.all([closeFile(this.#fd), this.#place?.close()]);
   }
 
   /** Takes a shared lock for a reader, which keeps the writer from recycling this file as a new segment (W13). */
@@ -153,7 +154,9 @@ export const nodeFileSystem: FileSystem = {
   async open(path: string, access: FileAccess): Promise<LogFile> {
     const flags = FLAGS[access];
     const fd = await openFile(path, flags, 0o640);
-    return new NodeFile(fd, flags, path, access === "synced" ? await placeOf(fd, path) : null);
+    if (access !== "synced") return new NodeFile(fd, flags, path, null);
+    const names = await kernelNamesOf(fd, resolve(path));
+    return new NodeFile(fd, flags, path, { ...names, ...(await placeOf(fd, path)) });
   },
   link,
   unlink,

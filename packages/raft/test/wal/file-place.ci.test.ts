@@ -17,6 +17,7 @@ describe("a log whose files are handled while it is open (W16)", () => {
     failure = null;
     mkdirSync(at("wal"));
     symlinkSync(at("wal"), at("link"));
+    symlinkSync("link", at("outer"));
   });
   afterEach(() => log.close().finally(() => rmSync(root, { recursive: true })));
 
@@ -50,10 +51,15 @@ describe("a log whose files are handled while it is open (W16)", () => {
       rmSync(at("link"));
       symlinkSync(at("copy"), at("link"));
     },
+    "the inner one of two links leads to a copy"() {
+      cpSync(at("wal"), at("copy"), { recursive: true });
+      symlinkSync("copy", at("new"));
+      renameSync(at("new"), at("link"));
+    },
   };
   for (const [what, act] of Object.entries(HARMFUL))
     it(`acknowledges nothing once ${what}`, async () => {
-      await open(what.includes("link") ? "link" : "wal");
+      await open(what.includes("links") ? "outer" : what.includes("link") ? "link" : "wal");
       expect(await write()).to.equal(null);
       act();
       expect(await write()).to.include({ code: "WAL_POISONED" });

@@ -15,7 +15,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { atExit, byTier, skipFor, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { LogWriter } from "raft-ts";
-import { placeOf } from "../../dist/wal/file-place.js";
+import { kernelNamesOf } from "../../dist/wal/kernel-names.js";
 import { GROUP, base, batch, commit, entry, hardState } from "./support.js";
 
 const ROUNDS = byTier(6, 100);
@@ -112,7 +112,7 @@ describe("the check of a log's place (W16)", () => {
     const opened = await open(at("top", "wal"));
     await write(opened);
     const fd = openSync(at("top", "probe"), "w");
-    const place = await placeOf(fd, at("top", "probe"));
+    const names = await kernelNamesOf(fd, at("top", "probe"));
 
     // Another process ends the hang after a while, so that a blocked event loop fails the test instead of hanging it.
     const waker = spawn("sh", ["-c", `sleep 20; kill -CONT ${daemon.pid}; sleep 20`], {
@@ -125,7 +125,7 @@ describe("the check of a log's place (W16)", () => {
       await until("the daemon is stopped", () => stateOf() === "T");
       let isAnswered = false;
       const looked = opened.verifyPlace().finally(() => (isAnswered = true));
-      for (let turn = 0; turn < 100; turn += 1, await nextTurn()) place.isUnmoved();
+      for (let turn = 0; turn < 100; turn += 1, await nextTurn()) names.areUnchanged();
       expect([stateOf(), isAnswered]).to.deep.equal(["T", false]);
       daemon.kill("SIGCONT");
       expect(await looked).to.equal(null);

@@ -1,6 +1,7 @@
 // Stands in for node:fs/promises.
 import { fileOf } from "../system/disk.js";
 import type { Disk } from "../system/disk.js";
+import { systemError } from "../system/errors.js";
 import { currentProcess } from "../system/world.js";
 import {
   closeIn,
@@ -74,6 +75,8 @@ export const open = (path: string, flags: string): Promise<FileHandle> =>
   promised((owner) => new FileHandle(openIn(owner, path, flags)), "operation", flags === "r" ? null : path);
 export const utimes = (path: string): Promise<void> => promised(() => undefined, "operation", path);
 export const access = (path: string): Promise<void> => onDisk((disk) => void disk.get(path));
+/** The simulated disk has no symbolic links. */
+export const readlink = (path: string): Promise<string> => Promise.reject(systemError("EINVAL", path));
 export const stat = (path: string): Promise<object> => onDisk((disk) => statsOf(disk.get(path)));
 export const link = (from: string, to: string): Promise<void> =>
   onDisk((disk) => disk.link(disk.get(from), to));
