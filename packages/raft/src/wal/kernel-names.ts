@@ -3,10 +3,12 @@
 import { constants, readlinkSync } from "node:fs";
 import { open, readlink } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { dirname, normalize, resolve } from "node:path";
 
 /** These flags open a symbolic link itself. Node.js has no name for the first, which is O_PATH (open(2)). */
 const LINK_ITSELF = 0o10000000 | constants.O_NOFOLLOW;
+/** Linux follows no more links in one path (path_resolution(7)). */
+const LINKS_MAX = 40;
 
 export interface KernelNames {
   /** Whether the file, and each symbolic link on the way to it, is where it was. If not, only the disk can tell. */
@@ -22,6 +24,8 @@ export async function kernelNamesOf(fd: number, path: string): Promise<KernelNam
     if (dirname(at) === at) return true;
     const target = await readlink(at).catch(() => null);
     if (target === null) return holdLinks(dirname(at));
+    // The kernel follows a link before a ".." behind it, which `resolve` does not.
+    if (normalize(target) !== target || links.length >= LINKS_MAX) return false;
     const link = await open(at, LINK_ITSELF);
     links.push(link);
     return (await holdLinks(resolve(dirname(nameOf(link.fd) ?? at), target))) && holdLinks(dirname(at));

@@ -155,8 +155,8 @@ export const nodeFileSystem: FileSystem = {
     const flags = FLAGS[access];
     const fd = await openFile(path, flags, 0o640);
     if (access !== "synced") return new NodeFile(fd, flags, path, null);
-    const names = await kernelNamesOf(fd, resolve(path));
-    return new NodeFile(fd, flags, path, { ...names, ...(await placeOf(fd, path)) });
+    const place = await placeOf(fd, path);
+    return new NodeFile(fd, flags, path, { ...place, ...(await kernelNamesOf(fd, resolve(path))) });
   },
   link,
   unlink,

@@ -66,6 +66,19 @@ describe("a log whose files are handled while it is open (W16)", () => {
       expect(failure?.message).to.include(SEGMENT);
     });
 
+  it("acknowledges nothing once a link before a `..` leads to a copy", async () => {
+    for (const volume of ["a", "b"]) mkdirSync(at(volume, "release"), { recursive: true });
+    mkdirSync(at("a", "data"));
+    symlinkSync("a/release", at("current"));
+    symlinkSync("current/../data", at("data"));
+    await open("data");
+    expect(await write()).to.equal(null);
+    cpSync(at("a", "data"), at("b", "data"), { recursive: true });
+    rmSync(at("current"));
+    symlinkSync("b/release", at("current"));
+    expect(await write()).to.include({ code: "WAL_POISONED" });
+  });
+
   const HARMLESS = {
     "a backup has made a hard link": () => linkSync(at("wal", SEGMENT), at("backup")),
     "its file is replaced by a hard link to itself": () => replace(linkSync),
