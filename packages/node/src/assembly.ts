@@ -109,12 +109,12 @@ export function assemble(
     onConnectionLost: (peer) => {
       // An idle node ticks rarely. The lost peer may be the leader, so wake the ticker to start an election promptly.
       if (serving()?.group.leads === false) ticker()?.wake();
-      serving()?.group.happened({ kind: "connectionLost", peer });
+      serving()?.group.step({ kind: "connectionLost", peer });
     },
     onCopyChanged: () => (condition.calls === "elsewhere" ? frontend.address.disconnect() : undefined),
     onRoom: () => clusterSpace.count(serving()?.group),
     onStanding: (peer, standing) => preferredLeader.heard(peer, standing),
-    onUnreachable: (peer) => serving()?.group.happened({ kind: "unreachable", peer }),
+    onUnreachable: (peer) => serving()?.group.step({ kind: "unreachable", peer }),
     onRemoved,
     status: () => serving()?.group.status ?? null,
     recovered: { currentTerm: recovered?.hardState.currentTerm ?? 0, lastIndex: recovered?.lastIndex ?? 0 },

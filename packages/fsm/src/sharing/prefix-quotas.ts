@@ -209,7 +209,7 @@ function nothingUsed(): PrefixUse {
   return { keys: 0, bytes: 0, queueMetadata: new Use(), jobBytes: 0, overdraftBytes: 0, owedBytes: 0 };
 }
 
-/** Names the first refusing quota by prefix. One that the entry can never fit goes first, so that no job waits in vain. */
+/** Returns the refusal of the first exceeded quota. It prefers one that the entry can never fit, so that no job waits in vain. */
 function refusalOf(effects: Effects, logFormat: number): Refused | null {
   let lowest: Refused | null = null;
   for (const [quota, effect] of [...effects].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))

@@ -8,6 +8,12 @@
 //   or a loop could turn one large successor after another into keys.
 // - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
 //   counts. A worker can thus always claim a job, keep its result or bury it.
+//
+// For example, a prefix may hold 100 keys, and holds 100. A put of a new key is refused. A step that ends its job and
+// enqueues one successor is admitted. So is a step that also writes 50 new keys, which leaves 150. A further step that
+// writes 60 is refused, because 210 is more than twice the quota.
+//
+// The rule is frozen: it decides what a replica stores, so any change would need a new log format (F1).
 import type { MutationBatch } from "@raftkv/store";
 import { nameOf } from "../bytes/bytes.js";
 import { OVERDRAFT_FORMAT } from "../command/log-format.js";
@@ -121,7 +127,7 @@ export class Effect {
     use.overdraftBytes = overdraft;
   }
 
-  /** A worker sends several steps in one entry, so this compares the numbers of jobs. */
+  /** Whether this step adds no job, and nothing outside the queue. It counts jobs, because one entry may hold several steps. */
   #onlyReplaces(limit: keyof Figures): boolean {
     const addsJob = this.#dueJobs > 0 || this.#dueJobs + this.#endedJobs > 0;
     return this.#isStep && !addsJob && this.#outsideQueues[limit] <= 0;

@@ -107,7 +107,7 @@ export class SpaceRecovery {
     if (!this.#disk.admits || hasNewCompaction || strandedMembers.length > 0) await group.checkpoint();
 
     // A stranded member answers no append, so the core would never notice by itself that the member needs a snapshot.
-    for (const { id: peer } of strandedMembers) group.happened({ kind: "unreachable", peer });
+    for (const { id: peer } of strandedMembers) group.step({ kind: "unreachable", peer });
   }
 
   /** Whether this member's disk is too full for client writes, or for the snapshot that it needs. */

@@ -104,7 +104,7 @@ export class LoneMember {
   /** The core installs the new leader's snapshot. It has no data, so the group must be halted before its next turn. */
   installSnapshot(base: LogBase): void {
     this.receive(NEW_LEADER, base.term, { kind: "installSnapshot", base, withData: true });
-    this.group.happened({ kind: "snapshotReceived", from: NEW_LEADER, term: base.term, base });
+    this.group.step({ kind: "snapshotReceived", from: NEW_LEADER, term: base.term, base });
   }
 
   /** Runs the timed work of the group's parts, without ticking the Raft core. */
