@@ -3,6 +3,7 @@ import { invalid } from "../base/invalid.js";
 import type { Bytes } from "../base/bytes.js";
 import { checkOperation } from "./operations.js";
 import type { Operation, OperationResult, Transaction } from "./operations.js";
+import { TxnStep } from "./txn-step.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -28,6 +29,7 @@ export class Txn<K extends Bytes = Bytes> {
   readonly #compares: readonly Compare[];
   readonly #then: readonly Operation[];
   readonly #else: readonly Operation[];
+  #step = new TxnStep();
 
   /** Use `client.txn`, or `txn` for a nested transaction. */
   constructor(
@@ -48,20 +50,23 @@ export class Txn<K extends Bytes = Bytes> {
       if ((condition as Compare | undefined)?.range === undefined)
         throw invalid("if() takes conditions such as compare(key).version.equals(0)");
     }
-    return new Txn<K>(this.#commit, [...this.#compares, ...compares], this.#then, this.#else);
+    const all = [...this.#compares, ...compares];
+    return new Txn<K>(this.#commit, all, this.#then, this.#else).#at(this.#step.next("if", compares.length));
   }
 
   /** Adds operations that run if all compares hold. */
   then(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
     refuseAwait(operations);
     const then = [...this.#then, ...operations.map(toOperation)];
-    return new Txn<K>(this.#commit, this.#compares, then, this.#else);
+    const step = this.#step.next("then", operations.length);
+    return new Txn<K>(this.#commit, this.#compares, then, this.#else).#at(step);
   }
 
   /** Adds operations that run if any compare fails. */
   else(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
     const otherwise = [...this.#else, ...operations.map(toOperation)];
-    return new Txn<K>(this.#commit, this.#compares, this.#then, otherwise);
+    const step = this.#step.next("else", operations.length);
+    return new Txn<K>(this.#commit, this.#compares, this.#then, otherwise).#at(step);
   }
 
   /**
@@ -74,12 +79,25 @@ export class Txn<K extends Bytes = Bytes> {
     } catch (error) {
       return Promise.reject(error);
     }
-    if (this.#commit !== null) return this.#commit(this.build(), options) as Promise<TxnResult<K>>;
+    if (this.#commit !== null) {
+      const result = this.#commit(this.#build(), options) as Promise<TxnResult<K>>;
+      return this.#step.use() === undefined ? result : result.finally(() => this.#step.warnSoon());
+    }
     const message = "txn() creates a nested transaction, which cannot be committed: use client.txn()";
     return Promise.reject(invalid(message));
   }
 
   build(): Transaction {
+    if (this.#step.use() !== undefined) this.#step.warnSoon();
+    return this.#build();
+  }
+
+  #at(step: TxnStep): this {
+    this.#step = step;
+    return this;
+  }
+
+  #build(): Transaction {
     const ops = (operations: readonly Operation[]) => operations.map(({ op }) => op);
     const txn = { compares: this.#compares, then: ops(this.#then), else: ops(this.#else) };
     return { txn, then: this.#then, else: this.#else };

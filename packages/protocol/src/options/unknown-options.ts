@@ -32,11 +32,15 @@ export function isRefused({ isMistake }: { readonly isMistake: boolean }): boole
 }
 
 /** Emits one process warning for the `subjects` that have not been warned about yet. */
-export function warnOnce(subjects: readonly string[], message: (fresh: readonly string[]) => string): void {
+export function warnOnce(
+  subjects: readonly string[],
+  message: (fresh: readonly string[]) => string,
+  code = "RAFTKV_UNKNOWN_OPTION",
+): void {
   const fresh = subjects.filter((subject) => !warned.has(subject));
   if (fresh.length === 0 || warned.size >= WARNINGS_MAX) return;
   for (const subject of fresh) warned.add(subject);
-  process.emitWarning(message(fresh), { code: "RAFTKV_UNKNOWN_OPTION" });
+  process.emitWarning(message(fresh), { code });
 }
 
 /** Returns the fields that have a value and are not in `names`. */
