@@ -13,7 +13,7 @@ const BLOCKED_SHARE = 0.1;
  * uses `keepUp` or `pace` to send the due renewals between two handlers.
  */
 export class Renewals {
-  /** The `performance.now()` time at which the next renewal is due. */
+  /** The clock's time at which the next renewal is due. */
   dueAtMs = 0;
   /** The most that a timer of this lease has been late since all its renewals were last answered. */
   lateMs = 0;
@@ -22,11 +22,13 @@ export class Renewals {
   /** Is called just before each renewal is sent, so that its requests travel with the renewal. */
   onSent: ((timeoutMs: number) => void) | null = null;
   readonly #ttlMs: number;
+  readonly #clock: { now(): number };
   /** The times at which the unanswered renewals were sent. */
   readonly #unanswered: number[] = [];
   #onRenewed: (() => void) | null = null;
 
-  constructor(ttlMs: number, keepUp: () => void) {
+  constructor(ttlMs: number, keepUp: () => void, clock: { now(): number } = performance) {
+    this.#clock = clock;
     this.#ttlMs = ttlMs;
     this.keepUp = keepUp;
   }
@@ -43,7 +45,7 @@ export class Renewals {
 
   /** The time for which the cluster keeps the lease if the latest unanswered renewal has reached it. */
   get hopedMs(): number {
-    return (this.#unanswered.at(-1) ?? -Infinity) + this.#ttlMs - performance.now();
+    return (this.#unanswered.at(-1) ?? -Infinity) + this.#ttlMs - this.#clock.now();
   }
 
   /**
@@ -53,7 +55,7 @@ export class Renewals {
   mayHaveSaved(untilMs: number, marginMs: number): boolean {
     let endMs = untilMs;
     for (const sentAt of this.#unanswered) if (sentAt < endMs) endMs = Math.max(endMs, sentAt + this.#ttlMs);
-    return endMs > performance.now() + marginMs;
+    return endMs > this.#clock.now() + marginMs;
   }
 
   /**

@@ -39,6 +39,7 @@ export const ATTACH_OPTIONS = new OptionNames<AttachOptions>(ATTACH_NAMES, {
 
 /** What a lease needs from the client that renews it. */
 interface Keeper {
+  readonly clock?: { now(): number };
   readonly dispatcher: { readonly hedge: { readonly refusal: RaftKvError | null } | null };
   renew(lease: Lease): void;
   keepUp(): void;
@@ -49,7 +50,7 @@ interface Keeper {
 export interface Granted {
   readonly lease: number;
   readonly ttlMs: number;
-  /** The value of `performance.now()` when the request was sent. */
+  /** The time of the keeper's clock when the request was sent. */
   readonly sentAt: number;
   readonly marginPercent?: number | undefined;
 }
@@ -77,9 +78,10 @@ export class Lease {
   /** The lease counts as lost this long before it expires. */
   readonly #marginMs: number;
   readonly #keeper: Keeper;
+  readonly #clock: { now(): number };
   readonly #onLost: ((reason: RaftKvError) => void) | null;
   readonly #lost = new AbortController();
-  /** The `performance.now()` time until which the cluster is guaranteed to keep the lease. */
+  /** The clock's time until which the cluster is guaranteed to keep the lease. */
   #expiresAtMs: number;
   /** False once the lease is stopped, revoked or lost. */
   #isRenewing = true;
@@ -94,7 +96,8 @@ export class Lease {
     this.id = granted.lease;
     this.ttlMs = granted.ttlMs;
     this.#marginMs = (granted.ttlMs * toMarginPercent(granted.marginPercent)) / 100;
-    this[RENEWALS] = new Renewals(granted.ttlMs, () => keeper.keepUp());
+    this.#clock = keeper.clock ?? performance;
+    this[RENEWALS] = new Renewals(granted.ttlMs, () => keeper.keepUp(), this.#clock);
     this.#keeper = keeper;
     this.#onLost = onLost;
     this.#expiresAtMs = granted.sentAt + granted.ttlMs;
@@ -108,7 +111,7 @@ export class Lease {
 
   /** The time for which the cluster is guaranteed to keep the lease without another renewal. */
   get remainingMs(): number {
-    return this.#isRenewing ? Math.max(0, this.#expiresAtMs - performance.now()) : 0;
+    return this.#isRenewing ? Math.max(0, this.#expiresAtMs - this.#clock.now()) : 0;
   }
 
   /** Revokes the lease and deletes its keys. */
@@ -135,7 +138,7 @@ export class Lease {
     } catch (error) {
       const isGone = (error as RaftKvError | null)?.code === "LEASE_NOT_FOUND";
       // A lease that has expired during a slow release has lasted for all of the work.
-      if (isFirst && (!wasSafe || (isGone && performance.now() < this.#expiresAtMs))) this.#lost.abort(error);
+      if (isFirst && (!wasSafe || (isGone && this.#clock.now() < this.#expiresAtMs))) this.#lost.abort(error);
       if (!isGone) throw error;
     } finally {
       const reason = this.signal.reason as RaftKvError | undefined;
@@ -153,7 +156,7 @@ export class Lease {
     this.#keeper.forget(this);
   }
 
-  /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
+  /** @internal Records a successful renewal that was requested at the clock's time `sentAt`. */
   renewed(sentAt: number, ttlMs: number): void {
     this[RENEWALS].ended(true);
     this.#failure = null;
@@ -170,6 +173,14 @@ export class Lease {
     if (this.#isRenewing) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#msUntilLost / 4)));
   }
 
+  /** @internal Catches up after the machine was suspended, because the timers have not counted that time (C33). */
+  woke(): void {
+    if (this.#msUntilLost > 0 || this[RENEWALS].mayHaveSaved(this.#expiresAtMs, this.#marginMs))
+      return this.#rearm(0);
+    const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms: the machine was suspended`;
+    this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
+  }
+
   /** @internal */
   lose(reason: RaftKvError): void {
     if (!this.#isRenewing) return;
@@ -180,7 +191,7 @@ export class Lease {
   }
 
   get #msUntilLost(): number {
-    return this.#expiresAtMs - this.#marginMs - performance.now();
+    return this.#expiresAtMs - this.#marginMs - this.#clock.now();
   }
 
   /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
@@ -189,7 +200,7 @@ export class Lease {
     this.#lossTimer = timer(this.#msUntilLost, () => this.#checkForLoss(false));
     const renewals = this[RENEWALS];
     if (renewals.isUnanswered) return;
-    const nowMs = performance.now();
+    const nowMs = this.#clock.now();
     // The renewal is due when two thirds of the TTL are left, but not before `pauseMs` has passed.
     renewals.dueAtMs = Math.max(nowMs + pauseMs, this.#expiresAtMs - (this.ttlMs * 2) / 3);
     this.#renewalTimer = timer(renewals.dueAtMs - nowMs, () => {

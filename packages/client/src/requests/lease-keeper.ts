@@ -1,11 +1,13 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
-import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearInterval, setInterval, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "../calls/rare-calls.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { Lease, toMarginPercent } from "../model/lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "../model/lease.js";
 import { inCallersContext } from "../base/callers-context.js";
+import { LeaseClock } from "../base/lease-clock.js";
 import { RENEWALS } from "../base/renewals.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -21,16 +23,22 @@ const LEASES_IN_REQUEST_MAX = 512;
 const COLLECT_MS = 10;
 /** A client with this many leases, such as those of a long line of waiters, would otherwise renew all the time. */
 const MANY_LEASES = 8;
+/** Nothing tells a process that its machine has woken, so a client with leases looks this often. */
+const WAKING_POLL_MS = 400;
 
 /** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
 export class LeaseKeeper {
   readonly dispatcher: Dispatcher;
+  readonly clock = new LeaseClock();
   readonly #timeoutMs: number;
   readonly #limits: () => Limits | null;
   readonly #leases = new Set<Lease>();
   /** The leases that are waiting for the next keep-alive request. */
   readonly #dueLeases = new Set<Lease>();
   #nextKeepUpAtMs = 0;
+  #wakingPoll: Timer | null = null;
+  /** The suspended time that the timers of the leases take into account. */
+  #suspendedMs = 0;
   #closed = false;
 
   /** @param limits returns the cluster's limits, or null until a node has reported them. */
@@ -46,12 +54,12 @@ export class LeaseKeeper {
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
-    const sentAt = performance.now();
+    const sentAt = this.clock.now();
     const signal = toSignal(options.signal);
     const reply = await this.dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, signal);
     if (signal?.aborted === true) throw unknownOutcome("the call was aborted", signal.reason);
     const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
-    const tookMs = performance.now() - sentAt;
+    const tookMs = this.clock.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
     if (tookMs < (untilLostMs * 2) / 3) return this.#startRenewing(granted, options.onLost);
     // The grant was so slow, perhaps because of an election, that the lease will soon count as lost. `attach` renews
@@ -64,7 +72,7 @@ export class LeaseKeeper {
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
-    const sentAt = performance.now();
+    const sentAt = this.clock.now();
     const call = leaseKeepAliveCall([lease]);
     const reply = (await this.dispatcher.submit(
       call,
@@ -83,20 +91,23 @@ export class LeaseKeeper {
 
   forget(lease: Lease): void {
     this.#leases.delete(lease);
-    if (this.#leases.size === 0) this.dispatcher.resumptions.keepUp = null;
+    if (this.#leases.size > 0) return;
+    this.dispatcher.resumptions.keepUp = null;
+    clearInterval(this.#wakingPoll);
+    this.#wakingPoll = null;
   }
 
   /** Called by a lease's timer. The first lease that becomes due waits `COLLECT_MS` for others to join it. */
   renew(lease: Lease): void {
     this.#dueLeases.add(lease);
     // A late timer shows that the program blocks the event loop, and it may do so again before another timer fires.
-    if (performance.now() > lease[RENEWALS].dueAtMs + COLLECT_MS) this.#renewOverdue();
+    if (this.clock.now() > lease[RENEWALS].dueAtMs + COLLECT_MS) this.#renewOverdue();
     else if (this.#dueLeases.size === 1) setTimeout(() => this.#sendDueRenewals(), COLLECT_MS);
   }
 
   /** Sends the renewals that are due, without waiting for their timers. It is cheap enough to call for every job. */
   keepUp(): void {
-    if (performance.now() >= this.#nextKeepUpAtMs) this.#renewOverdue();
+    if (this.clock.now() >= this.#nextKeepUpAtMs) this.#renewOverdue();
   }
 
   /** Stops renewing. The leases remain in the cluster until they expire. */
@@ -117,11 +128,19 @@ export class LeaseKeeper {
     const lease = new Lease(this, granted, onLost ? inCallersContext(onLost) : null);
     this.#leases.add(lease);
     this.dispatcher.resumptions.keepUp ??= () => this.keepUp();
+    this.#wakingPoll ??= setInterval(() => this.#noticeWaking(), WAKING_POLL_MS).unref();
     return lease;
   }
 
+  #noticeWaking(): void {
+    this.clock.look();
+    if (this.clock.suspendedMs === this.#suspendedMs) return;
+    this.#suspendedMs = this.clock.suspendedMs;
+    for (const lease of this.#leases) lease.woke();
+  }
+
   #renewOverdue(): void {
-    const nowMs = performance.now();
+    const nowMs = this.clock.now();
     this.#nextKeepUpAtMs = nowMs + COLLECT_MS;
     for (const lease of this.#leases) if (lease[RENEWALS].dueAtMs <= nowMs) this.#dueLeases.add(lease);
     this.#sendDueRenewals();
@@ -129,7 +148,7 @@ export class LeaseKeeper {
 
   /** Renews the leases early that have had half of their pause, so that they fall into step and share their requests. */
   #addNearlyDue(): void {
-    const nowMs = performance.now();
+    const nowMs = this.clock.now();
     for (const lease of this.#leases) {
       const { dueAtMs, isUnanswered } = lease[RENEWALS];
       if (!isUnanswered && dueAtMs <= nowMs + lease.ttlMs / 6) this.#dueLeases.add(lease);
@@ -149,7 +168,7 @@ export class LeaseKeeper {
 
   /** A lease's `hopedMs` is the time that it has left if its latest unanswered renewal has reached the cluster. */
   #sendKeepAlive(leases: readonly Lease[]): void {
-    const sentAt = performance.now();
+    const sentAt = this.clock.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
     // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
     const leftMs = leases.map((lease) => Math.max(lease.remainingMs, lease[RENEWALS].hopedMs));
@@ -164,7 +183,7 @@ export class LeaseKeeper {
   #answered(leases: readonly Lease[], sentAt: number, ttlsMs: readonly number[]): void {
     for (const [i, lease] of leases.entries()) this.#applyRenewal(lease, sentAt, ttlsMs[i] ?? 0);
     // A reply that was read late may find the next renewal due already.
-    const nowMs = performance.now();
+    const nowMs = this.clock.now();
     if (leases.some((lease) => lease[RENEWALS].dueAtMs <= nowMs)) this.#renewOverdue();
   }
 

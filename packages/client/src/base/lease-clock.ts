@@ -1,0 +1,40 @@
+import { uptime } from "node:os";
+import { performance } from "@raftkv/protocol/timers";
+
+/** Some systems report their uptime in whole seconds, so a smaller gain is no sign of a suspend. */
+const SUSPEND_MS_MIN = 1_000;
+const WALL_STEP_MS = 100;
+
+/**
+ * The clock by which leases age: `performance.now()`, plus the time for which the machine was suspended (C33). Linux
+ * leaves that time out of the monotonic clock, but not out of its uptime, which nobody can set.
+ */
+export class LeaseClock {
+  suspendedMs = 0;
+  #wallLeadMs = Infinity;
+  /** The most by which the machine's uptime can have been ahead of the process's at the last look. */
+  #uptimeLeadMs = Infinity;
+
+  now(): number {
+    const nowMs = performance.now();
+    // The uptime is read from a file, so this waits for a step of the wall clock, which every suspend causes.
+    const wallLeadMs = Date.now() - nowMs;
+    if (Math.abs(wallLeadMs - this.#wallLeadMs) < WALL_STEP_MS) return nowMs + this.suspendedMs;
+    this.#wallLeadMs = wallLeadMs;
+    this.look();
+    return nowMs + this.suspendedMs;
+  }
+
+  /** Counts a suspend since the last look. It compares with `process.uptime()`, which fake timers leave alone. */
+  look(): void {
+    if (process.platform !== "linux") return;
+    try {
+      const [before, machine, after] = [process.uptime(), uptime(), process.uptime()];
+      const gainMs = (machine - after) * 1000 - this.#uptimeLeadMs;
+      if (gainMs > SUSPEND_MS_MIN) this.suspendedMs += gainMs;
+      this.#uptimeLeadMs = (machine - before) * 1000;
+    } catch {
+      // A sandbox may hide the uptime, and its leases must still work.
+    }
+  }
+}
