@@ -13,6 +13,7 @@ import { CliError, reportOf } from "./base/errors.js";
 import { EXIT } from "./base/exit-codes.js";
 import { readNodeRows } from "./connect/node-table.js";
 import { sayError } from "./output/output.js";
+import { standardInput } from "./input/standard-input.js";
 
 const KEYS = 200;
 const CONVERGE_LIMIT_MS = 20_000;
@@ -26,7 +27,7 @@ const stopping = new AbortController();
 const context: Context = {
   out: process.stdout,
   err: process.stderr,
-  input: process.stdin,
+  input: standardInput(),
   // The user's variables could point the demo at a real cluster, or its nodes at a real backup.
   env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("RAFTKV_"))),
   cwd: directory,

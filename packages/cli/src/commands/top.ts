@@ -1,3 +1,4 @@
+import { isatty } from "node:tty";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Argv } from "yargs";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -121,7 +122,7 @@ async function showLive<Figures>(
     const blankRows = Math.max(0, rows - 1 - lines.length);
     screen.draw([...lines, ...Array.from({ length: blankRows }, () => ""), footer]);
   };
-  const screen = new Screen(context.out, process.stdin.isTTY ? process.stdin : null, {
+  const screen = new Screen(context.out, isatty(0) ? process.stdin : null, {
     onQuit: () => quit.abort(),
     onResize: () => draw(screen),
   });

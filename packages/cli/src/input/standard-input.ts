@@ -1,5 +1,6 @@
 import { fstatSync } from "node:fs";
 import { Readable } from "node:stream";
+import { isatty } from "node:tty";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { kindOf } from "./file-kinds.js";
@@ -23,7 +24,21 @@ export function standardInput(): Readable {
   const kind = fstatSync(0, { bigint: true });
   if (kind.isDirectory()) return failing("it is a directory");
   if (kind.isBlockDevice()) return failing("it is a block device");
-  return process.stdin;
+  // Node.js opens a terminal anew for itself, which affects no other process.
+  return isatty(0) ? process.stdin : openedOnUse();
+}
+
+/**
+ * Stands for `process.stdin` without touching it before its first use. Node.js makes a pipe non-blocking when it creates
+ * that stream, and the reads of all other processes that share the pipe then fail, such as a shell's `read`.
+ */
+function openedOnUse(): Readable {
+  return new Proxy({} as Readable, {
+    get(_nothing, name) {
+      const member: unknown = name === "isTTY" ? false : Reflect.get(process.stdin, name);
+      return typeof member === "function" ? member.bind(process.stdin) : member;
+    },
+  });
 }
 
 function failing(why: string): Readable {
