@@ -55,7 +55,12 @@ export function authRoutes(member: LocalMember): Route[] {
     ),
     asyncRoute(member, Auth.AuthDisable, (_request, caller) => change(caller, { kind: "disable" })),
     asyncRoute(member, Auth.AuthStatus, async (_request, caller) => {
-      const { authRevision, enabled } = await query(caller, { kind: "status" });
+      const { authRevision, enabled } = await caller.read({
+        linearizable: true,
+        isLarge: false,
+        needs: "anybody",
+        run: ({ machine: { users } }) => ({ authRevision: users.revision, enabled: users.enabled }),
+      });
       return { header: member.header(), enabled, authRevision };
     }),
     asyncRoute(member, Auth.Authenticate, async ({ name, password }, _caller, call) => {

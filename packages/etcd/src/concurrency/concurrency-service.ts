@@ -19,6 +19,7 @@ import type { Id, LeaderKey, LeaderResponse } from "../wire/index.js";
 import {
   checkedPut,
   createdAt,
+  leaseOrNew,
   watchUntil,
   withWaiter,
   dequeue,
@@ -91,7 +92,7 @@ async function proclaim(
   { key, lease, rev }: { readonly key: Buffer; readonly lease: Id; readonly rev: number },
   value: Buffer,
 ): Promise<number> {
-  const then = [checkedPut(caller, key, value, lease)];
+  const then = [checkedPut(caller, key, value, await leaseOrNew(caller, lease))];
   const compares = [createdAt(key, clamped(rev))];
   const { revision, succeeded } = await caller.write({ kind: "txn", compares, then, else: [] });
   return succeeded ? revision : fail("election: not leader");

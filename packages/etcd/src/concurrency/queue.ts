@@ -16,7 +16,7 @@ import { refuseUnderAlarm } from "../api/alarms.js";
 import { PutRequest } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
-/** The TTL of the lease that is granted to a waiter without a lease. */
+/** The TTL of the lease that is granted to a call without a lease. */
 const TTL_SECONDS = 60;
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -52,6 +52,11 @@ export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease
   return { kind: "put", key, value, lease: leaseNumberOf(lease), wantPrevious: false };
 }
 
+/** Returns the call's lease. As in etcd, 0 stands for a new lease that nobody renews, so no key stays for ever. */
+export async function leaseOrNew(caller: Caller, lease: Id): Promise<Id> {
+  return lease === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : lease;
+}
+
 /**
  * Joins the queue, or reuses the lease's existing key, and runs `wait`. If `wait` fails or the client cancels, the key
  * is deleted. `hasOtherValue` is true if the key already existed with a different value.
@@ -65,7 +70,7 @@ export async function withWaiter<Result>(
   }: { readonly name: Buffer; readonly lease: Id; readonly value: Buffer },
   wait: (waiter: Waiter, hasOtherValue: boolean) => Promise<Result>,
 ): Promise<Result> {
-  const lease = requestedLease === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : requestedLease;
+  const lease = await leaseOrNew(caller, requestedLease);
   const prefix = prefixOf(name);
   const key = concatUnpooled(prefix, lease.toString(16));
   // Use a detached caller, so that the writes complete even if the call is canceled. Otherwise the key could be left

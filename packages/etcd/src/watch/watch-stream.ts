@@ -24,6 +24,8 @@ const HISTORY_EVENTS = 1_000;
 const REVISION_BYTES_MAX = 1024 * 1024;
 /** Progress requests beyond this many are dropped. Clients tolerate that, because etcd also drops some. */
 const PROGRESS_REQUESTS_MAX = 64;
+/** A stream remembers this many compacted watches, because many clients never cancel them (C7). */
+const COMPACTED_IDS_MAX = 1_024;
 
 export interface StreamHost {
   readonly member: LocalMember;
@@ -86,6 +88,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #ids: LeaseIds;
   readonly #byId = new Map<Id, OpenWatch>();
   readonly #byNumber = new Map<number, OpenWatch>();
+  /** The watches that have ended as compacted. As in etcd, canceling one of them is still answered. */
+  readonly #compactedIds = new Set<Id>();
   /** The watches whose start revision was still in the future when last checked. */
   readonly #notStarted = new Set<OpenWatch>();
   /** The watches that are buffering historical events to send them in large batches. */
@@ -220,6 +224,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (watch === undefined) return;
     if (!watch.isMidRevision) this.#sendBuffered(watch, watch.heldRevision);
     this.#forget(watch);
+    const [oldest = NO_WATCH] = this.#compactedIds.add(watch.id);
+    if (this.#compactedIds.size > COMPACTED_IDS_MAX) this.#compactedIds.delete(oldest);
     const header = this.#host.member.header(0);
     this.#send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
   }
@@ -421,9 +427,11 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   /** As in etcd, canceling an unknown watch gets no response. */
   #cancel(id: Id): void {
     const watch = this.#byId.get(id);
-    if (watch === undefined) return;
-    this.#watches.cancel(watch.number);
-    this.#forget(watch);
+    const wasCompacted = this.#compactedIds.delete(id);
+    if (watch !== undefined) {
+      this.#watches.cancel(watch.number);
+      this.#forget(watch);
+    } else if (!wasCompacted) return;
     this.#answer({ header: this.#host.member.header(), watch_id: id, canceled: true });
   }
 

@@ -134,3 +134,29 @@ describe("etcd's clients as holders (F18)", () => {
       expect(wasWrong()).to.equal(true);
     }));
 });
+
+describe("etcd's calls that leave something out", () => {
+  it("get a lease of 60 seconds in place of lease 0, so that no holder or leader stays for ever", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { Election, KV, Lease, Lock } = etcdOf(cluster);
+      const client = simulatedClient(cluster, "n1");
+      const { ID } = await client.call(Lease.LeaseGrant, { TTL: 5 });
+      const { leader } = await client.call(Election.Campaign, { name: bytes("z/a"), lease: ID });
+      await client.call(Election.Proclaim, { leader: { ...leader, lease: 0 }, value: bytes("new") });
+      await client.call(Election.Campaign, { name: bytes("z/b") });
+      await client.call(Lock.Lock, { name: bytes("z/c") });
+      const count = async () =>
+        (await client.call(KV.Range, { key: bytes("z/"), range_end: bytes("z0") })).count;
+      await pause(55_000);
+      expect(await count()).to.equal(3);
+      await pause(10_000);
+      expect(await count()).to.equal(0);
+    }));
+
+  it("learn without a login that authentication is on", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const { root } = await withTeams(cluster);
+      const status = await simulatedClient(cluster, "n1").call(etcdOf(cluster).Auth.AuthStatus, {});
+      expect(status).to.include({ enabled: true, authRevision: (await root.auth.status()).authRevision });
+    }));
+});

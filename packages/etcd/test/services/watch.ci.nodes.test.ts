@@ -73,11 +73,14 @@ describe("etcd's Watch service", () => {
     await served.put("c");
     const revision = (await served.client.call(KV.DeleteRange, { key: bytes("c") })).header?.revision ?? 0;
     await served.client.call(KV.Compact, { revision });
-    const { create, next } = open();
+    const { create, next, stream } = open();
     await create({ key: bytes("c"), start_revision: revision });
     expect(eventsOf(await next())).to.deep.equal(["delete c"]);
     expect(await create({ key: bytes("c"), start_revision: revision - 1 })).to.include({ created: true });
     expect(await next()).to.include({ watch_id: 1, canceled: true, compact_revision: revision });
+    // As in etcd, only the first request to cancel it is answered.
+    for (const watch_id of [1, 1, 0]) stream.send({ cancel_request: { watch_id } });
+    for (const watch_id of [1, 0]) expect(await next()).to.include({ watch_id, canceled: true });
   });
 
   it("keeps a revision in one response, unless fragments are asked for (E2)", async () => {

@@ -84,6 +84,7 @@ export const NEEDS: {
   },
   etcd: {
     "/etcdserverpb.Auth/Authenticate": "anybody",
+    "/etcdserverpb.Auth/AuthStatus": "anybody",
     "/etcdserverpb.Cluster/MemberList": "anybody",
     "/grpc.health.v1.Health/Check": "anybody",
     "/grpc.health.v1.Health/Watch": "anybody",
@@ -123,7 +124,6 @@ export const NEEDS: {
     "/etcdserverpb.Maintenance/Downgrade": "root",
     "/etcdserverpb.Auth/AuthEnable": "root",
     "/etcdserverpb.Auth/AuthDisable": "root",
-    "/etcdserverpb.Auth/AuthStatus": "root",
     "/etcdserverpb.Auth/UserAdd": "root",
     "/etcdserverpb.Auth/UserList": "root",
     "/etcdserverpb.Auth/UserDelete": "root",
