@@ -52,8 +52,8 @@ export const HARMLESS = {
   "node/src/base/version.ts": ["createRequire"],
   "node/src/settings/config-file.ts": ["createRequire"],
   "node/src/log-lines/line-format.ts": ["createRequire"],
-  // A simulation never takes these branches: Bun, and an unusual file system.
-  "client/src/transport/web-socket.ts": ["require"],
+  // A simulation never takes these branches: Bun, Jest, and an unusual file system.
+  "client/src/transport/web-socket.ts": ["createRequire", "__filename", "ws"],
   "store/src/disk/file-system-space.ts": ["execFile"],
   // The simulated process has no metrics of its own, so this registry is the same for every node and seed.
   "node/src/metrics/metrics.ts": ["processRegistry"],

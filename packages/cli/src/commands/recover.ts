@@ -61,9 +61,10 @@ function tell({ context, node }: Job, survey: NodePackage.Survey): void {
     ...findings.map((line) => `  ${line}`),
   ];
   const time = lastWrite.timeMs === null ? "an unknown time" : shownMoment(new Date(lastWrite.timeMs));
+  const noLog = survey.endsWithStore ? `the store of ${record.name}` : "the backup";
   if (obstacle === null)
     lines.push(
-      `newest: ${newest === null ? "the backup" : `the log of ${newest}`}`,
+      `newest: ${newest === null ? noLog : `the log of ${newest}`}`,
       `kept:   every write up to ${node.positionText(end)}. The last one is from ${lastWrite.isEarlier ? "before " : ""}${time}`,
       "lost:   any later write that only a member which does not answer has. If its disk has survived, start it and look again",
     );

@@ -1,17 +1,15 @@
 import { randomUUID } from "node:crypto";
-import { open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { open, rename, rm, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { usageError } from "../base/errors.js";
+import { linkTarget } from "../base/link-target.js";
 
 /** Settings hold passwords, so only the owner may read a new file. */
 const NEW_MODE = 0o600;
 
 /** Replaces a file, or the target of a link, so that a reader finds the old text or the new, also after a crash. */
 export async function replaceFile(given: string, text: string): Promise<void> {
-  // A link may lead to a file that does not exist yet.
-  const path = await realpath(given).catch(async () =>
-    resolve(dirname(given), await readlink(given).catch(() => given)),
-  );
+  const path = await linkTarget(given);
   const old = await stat(path).catch(() => null);
   if (old?.isFile() === false) throw usageError(`--to must be a regular file, but ${given} is not`);
   // The name is hidden, so that a program that includes `*` does not read half a file.

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { CallOptions, Id, Init, Method } from "@raftkv/etcd";
+import { splitAddress } from "../base/address.js";
 import { NAMES } from "../connect/names.js";
 import type { Tls } from "../connect/tls.js";
 import { CliError } from "../base/errors.js";
@@ -179,8 +180,10 @@ export class Link {
     const { addresses } = this.#options;
     const tls = this.#options.tls();
     const address = addresses[this.#switchCount % addresses.length] as string;
-    const client = new GrpcClient(`${tls === null ? "http" : "https"}://${address}`, {
+    // A URL cannot have the zone of an IPv6 address, so only the socket gets it.
+    const client = new GrpcClient(`${tls === null ? "http" : "https"}://${address.replace(/%.*\]/, "]")}`, {
       ...tls,
+      ...(address.includes("%") ? splitAddress(address) : {}),
       lookup: NAMES.lookup,
     });
     this.#client = client;

@@ -1,3 +1,4 @@
+import { TextDecoder } from "node:util";
 import { byteString } from "@raftkv/protocol/internal";
 import { RaftKvError } from "@raftkv/protocol";
 import { isChunkKey } from "../model/records.js";

@@ -1,4 +1,5 @@
 // Converts between JSON text and values that a schema has checked.
+import { TextDecoder } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { asBuffer } from "../base/key-value-forms.js";

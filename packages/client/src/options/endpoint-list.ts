@@ -22,12 +22,17 @@ export interface EndpointList {
 /** A node serves HTTP and WebSocket on the same port, so both schemes are accepted. */
 const SCHEME = /^(?:http|ws)(s?):\/\//i;
 
+/** Matches the zone of an IPv6 address, as in `[fe80::1%eth0]:7401`, which no URL or Host header may have. */
+const ZONE = /%[\w.-]+(?=\]:)/;
+
 /** Parses `host:port` or `[ipv6]:port`. Returns null for anything else, or if the port is not in 1 to 65535. */
 export function splitAddress(text: string): AddressParts | null {
+  const url = `http://${text.replace(ZONE, "")}`;
   // The URL parser also rejects malformed hosts such as `10.0.0.256`.
-  if (!/^[^/?#@\\\s]+:\d{1,5}$/.test(text) || !URL.canParse(`http://${text}`)) return null;
+  if (!/^[^/?#@\\\s]+:\d{1,5}$/.test(text) || !URL.canParse(url)) return null;
   const port = Number(text.slice(text.lastIndexOf(":") + 1));
-  return port < 1 ? null : { host: new URL(`http://${text}`).hostname.replaceAll(/^\[|\]$/g, ""), port };
+  const host = new URL(url).hostname.replaceAll(/^\[|\]$/g, "") + (ZONE.exec(text)?.[0] ?? "");
+  return port < 1 ? null : { host, port };
 }
 
 export function normalAddress(text: string): string | null {

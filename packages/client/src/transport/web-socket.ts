@@ -1,7 +1,11 @@
+import { createRequire } from "node:module";
+import { connect } from "node:net";
 import type { LookupFunction } from "node:net";
+import { connect as connectSecurely } from "node:tls";
 import { CLIENT_PATH, RELAY_HEADER } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
-import { WebSocket as Imported } from "ws";
+import * as ws from "ws";
+import { splitAddress } from "../options/endpoint-list.js";
 import type { Settings } from "../options/options.js";
 
 /** How long a node may take to acknowledge a close before the socket is destroyed. */
@@ -9,21 +13,22 @@ const CLOSE_GRACE_MS = 500;
 
 /**
  * Loads the real `ws` package under Bun. Bun replaces `import "ws"` with its own class, which hides the underlying
- * socket and takes different TLS options. The package can still be loaded by path, and Bun has `require` in ES modules.
+ * socket and takes different TLS options. The package can still be loaded by path. Under jsdom, Jest likewise
+ * imports the package's stub for browsers, which lacks the class.
  */
-function fromPackage(): typeof Imported {
+function fromPackage(): typeof ws.WebSocket {
   try {
-    return require(
-      require.resolve("ws/package.json").replace(/package\.json$/, "index.js"),
-    ) as typeof Imported;
+    const load = createRequire(import.meta.url ?? __filename);
+    return load(load.resolve("ws/package.json").replace(/package\.json$/, "index.js")) as typeof ws.WebSocket;
   } catch {
     // In a bundle the path does not exist. The first connection will report that it cannot access the socket.
-    return Imported;
+    return ws.WebSocket;
   }
 }
 
-export const WebSocket = process.versions["bun"] === undefined ? Imported : fromPackage();
-export type WebSocket = Imported;
+const isReplaced = process.versions["bun"] !== undefined || (ws.WebSocket as unknown) === undefined;
+export const WebSocket = isReplaced ? fromPackage() : ws.WebSocket;
+export type WebSocket = ws.WebSocket;
 
 export function openSocket(
   address: string,
@@ -34,8 +39,13 @@ export function openSocket(
   const { secureDial } = settings;
   // `ws` passes `lookup` on to the socket, although its types do not list it.
   const dial = { ...secureDial?.(), lookup };
-  return new WebSocket(`${secureDial === null ? "ws" : "wss"}://${address}${CLIENT_PATH}`, {
+  // A URL cannot have the zone of an IPv6 address, so only the socket gets it.
+  const host = address.replace(/%.*\]/, "]");
+  const to = { ...dial, ...splitAddress(address) } as { readonly port: number };
+  const createConnection = () => (secureDial === null ? connect(to) : connectSecurely(to));
+  return new WebSocket(`${secureDial === null ? "ws" : "wss"}://${host}${CLIENT_PATH}`, {
     ...dial,
+    ...(host === address ? {} : { createConnection }),
     headers: isRelayed ? { [RELAY_HEADER]: "leader" } : {},
     perMessageDeflate: false,
     autoPong: false,

@@ -52,8 +52,10 @@ export interface Survey {
   readonly clusters: readonly ClusterBackup[];
   /** One sentence for each member and for the backup. */
   readonly findings: readonly string[];
-  /** The name of the member with the newest entries, or null if only the backup has them. */
+  /** The name of the member with the newest entries, or null if no log has them. */
   readonly newest: string | null;
+  /** Whether nothing is newer than the survivor's store, which may be ahead of its log. */
+  readonly endsWithStore: boolean;
   readonly end: Position;
   readonly lastWrite: Pick<LastWrite, "timeMs" | "isEarlier">;
   readonly obstacle: RecoveryError | null;
@@ -125,7 +127,8 @@ async function surveyOf(sources: Sources, destination: Destination | null): Prom
 
   const isInPlace =
     record.members.find((one) => one.name === name)?.peer === formatHostPort(options.advertisePeer);
-  const found = { record, remains, isInPlace, clusters, newest, end, lastWrite };
+  const endsWithStore = start.snapshot === null && end.index === start.index;
+  const found = { record, remains, isInPlace, clusters, newest, endsWithStore, end, lastWrite };
   const ofLogs = logs.map((one) => `${one.name}: its log ends at ${positionText(one.end)}`);
   const ofBackup = backupText(destination, backup, end);
   if (sources.drill === true)

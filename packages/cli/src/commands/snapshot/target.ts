@@ -6,6 +6,7 @@ import { basename, dirname, join } from "node:path";
 import type { Context } from "../../base/context.js";
 import { removingAfterwards } from "../../base/ending-signals.js";
 import { usageError } from "../../base/errors.js";
+import { linkTarget } from "../../base/link-target.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { requireReader } from "../../output/reader-gone.js";
 
@@ -42,7 +43,7 @@ export function snapshotTarget(context: Context, file: string, force: boolean): 
       throw usageError(`${file} exists: choose another file, or use --force to replace it`, "FILE_EXISTS");
   };
   requireWritable();
-  return atomicFile(path, requireWritable);
+  return { path, fill: async (body) => atomicFile(await linkTarget(path), requireWritable).fill(body) };
 }
 
 function standardOutput(context: Context): SnapshotTarget {

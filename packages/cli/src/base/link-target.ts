@@ -1,0 +1,13 @@
+import { readlink, realpath } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+
+/** Returns the file that a path leads to, which a rename must replace in place of a link. It need not exist yet. */
+export async function linkTarget(path: string): Promise<string> {
+  try {
+    return await realpath(path);
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
+    const next = isMissing ? await readlink(path).catch(() => null) : null;
+    return next === null ? path : linkTarget(resolve(await realpath(dirname(path)), next));
+  }
+}
