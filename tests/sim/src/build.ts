@@ -33,8 +33,9 @@ export function build(
   mutant: Mutant | null,
   first: readonly Patch[] = [],
   released?: string,
+  unsharing?: string,
 ): Promise<Bundle> {
-  return sim.bundle({ guest: GUEST, released, patches: [...first, ...patchesOf(mutant)] });
+  return sim.bundle({ guest: GUEST, released, unsharing, patches: [...first, ...patchesOf(mutant)] });
 }
 
 /** Ambushes need the marks, so a mutant's build lacks only the marks that would change the text that the bug quotes. */

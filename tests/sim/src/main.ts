@@ -4,7 +4,7 @@ import { UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
 import type { Mutant, Values } from "@raftkv/kit";
 import { formatLine } from "@raftkv/kit/sim";
 import type { Bundle } from "@raftkv/kit/sim";
-import { releasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
+import { UNSHARING, releasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { build, load } from "./build.js";
 import type { Outcome } from "./outcome.js";
 import { MARKS } from "./patches/marks/all.js";
@@ -29,7 +29,9 @@ const OPTIONS = {
   traces: option.flag("print the trace of each seed"),
   workloads: option.list("run these workloads instead of the seed's", []),
   faults: option.list("cause these faults instead of the seed's, or none", []),
-  released: option.flag("give the queue producers and workers of 0.3.0 too, built from git's history"),
+  released: option.flag(
+    "give the queue producers and workers of 0.3.0 too, and `sharing` a client of 0.10.0, built from git's history",
+  ),
   mutant: option.text("put in the bug whose description contains this text", null),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
 };
@@ -45,7 +47,8 @@ function mutantOf({ mutant }: Options): Mutant | null {
 }
 
 async function bundleOf(options: Options): Promise<Bundle> {
-  return build(mutantOf(options), [], options.released ? await releasedClient() : undefined);
+  if (!options.released) return build(mutantOf(options));
+  return build(mutantOf(options), [], await releasedClient(), await releasedClient(UNSHARING));
 }
 
 function explain(

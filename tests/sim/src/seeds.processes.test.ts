@@ -72,6 +72,20 @@ describe("The simulator of whole nodes", function () {
     expect(code, output).to.equal(0);
   });
 
+  it("finds no crowd and no empty place in a lock that it shares with 0.10.0 and etcd's clients (C32) @long", async function () {
+    if (!hasReleasedClient()) this.skip();
+    const seeds = ["--from", from, "--seeds", 6, "--jobs", 1];
+    const { code, output } = await run(
+      "main.js",
+      "--whole",
+      "--workloads",
+      "sharing",
+      "--released",
+      ...seeds,
+    );
+    expect(code, output).to.equal(0);
+  });
+
   it("finds that deleting and compacting frees full disks of unequal size (W12, W14, W15) @ci", async () => {
     // CI's only seed runs without other faults, because they can keep the disks from filling.
     const seeds = ["--from", from, "--seeds", ...byTier([1, "--faults", "none"], [4]), "--jobs", 1];

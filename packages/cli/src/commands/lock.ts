@@ -17,6 +17,7 @@ import { clusterOptions, flagOption, textOption, timeoutOption } from "../input/
 interface LockArguments extends ClusterOptions {
   readonly name: string;
   readonly ttl: string;
+  readonly holders: string;
   readonly wait: string | undefined;
   readonly noWait: boolean;
   readonly skipCode: string | undefined;
@@ -47,12 +48,15 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   if (argv.noWait && argv.wait !== undefined)
     throw usageError("--wait and --no-wait cannot be used together");
   const skipCode = skipCodeOf(argv);
+  const holders = /^infinity$/i.test(argv.holders) ? Infinity : wholeNumber("--holders", argv.holders, 1);
+  // A reservation is a second entry, which would take a second place.
+  if (holders > 1 && atLeastMs !== null) throw usageError("--at-least and --holders cannot be used together");
   return withClient(context, argv, async (client) => {
     const waited = new AbortController();
     // A signal aborts the wait instead of killing the process at once. The client can then leave the lock's queue,
     // where it would otherwise block later waiters.
     const lock = await untilSignalled<Lock | null>(async (signal) => {
-      const options = { ttlSeconds, marginPercent, signal };
+      const options = { ttlSeconds, marginPercent, signal, holders };
       if (!argv.noWait) {
         void keepRemovingOverdue(client, name, waited.signal);
         try {
@@ -109,6 +113,12 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
       clusterOptions(command, "how long to try to connect; see --wait")
         .usage("$0 lock <name> -- COMMAND…\n\nRuns a command while holding a lock.")
         .positional("name", { type: "string", demandOption: true, describe: "the name of the lock" })
+        .option("holders", {
+          type: "string",
+          requiresArg: true,
+          default: "1",
+          describe: "how many may hold the lock at once: a number, or Infinity for a reader",
+        })
         .option("wait", textOption("how long to wait for the lock: 500ms, 5s, 1m", "no limit"))
         .option("no-wait", flagOption("exit immediately with 5 (LOCK_HELD) if the lock is taken"))
         .option("skip-code", textOption("exit silently with this code if the lock stays taken", "none"))
@@ -125,6 +135,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             "the signal number if it was killed, 127 if it was not found, or 126 if it could not be run.",
         )
         .example("$0 lock locks/backup -- ./backup.sh --full", "run one backup at a time across all machines")
+        .example("$0 lock locks/deploy --holders 3 -- ./deploy.sh", "run at most three deployments at a time")
         .example("$0 lock locks/job --wait 5s -- sh -c 'echo $RAFTKV_LOCK_TOKEN'", "print the fencing token")
         .example(
           "$0 lock locks/nightly --no-wait --skip-code 0 --at-least 10m -- ./nightly.sh",

@@ -36,6 +36,18 @@ describe("raftkv lock", () => {
     expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
   });
 
+  it("shares the lock with as many as --holders allows (C32)", async () => {
+    const codeWith = async (...args: string[]) =>
+      (await lock("shared", "--no-wait", ...args, "--", "true")).code;
+    const holder = await client.lock("shared", { holders: Infinity });
+    expect([await codeWith("--holders", "2"), await codeWith()]).to.deep.equal([0, 5]);
+    const second = await client.lock("shared", { holders: Infinity });
+    expect([await codeWith("--holders", "2"), await codeWith("--holders", "Infinity")]).to.deep.equal([5, 0]);
+    for (const wrong of [["0"], ["1.5"], ["3", "--at-least", "1s"]])
+      expect(await codeWith("--holders", ...wrong)).to.equal(2);
+    await Promise.all([holder.release(), second.release()]);
+  });
+
   it("excludes others (exit code 3 after --wait, 5 with --no-wait, or --skip-code), and forwards SIGTERM", async () => {
     const holder = lockProcess("held", "--", "sh", "-c", "echo held; exec sleep 100");
     try {

@@ -106,7 +106,7 @@ export const GET_NAMES: NamesOf<GetOptions> = { ...REQUEST_NAMES, consistency: t
 export const LISTING_NAMES = ["order", "keysOnly", "pageSize"];
 export const WRITE_NAMES = ["lease", "previous"];
 /** Options for acquiring a lease, lock or leadership. The same object may be passed to the call that releases it. */
-export const ACQUIRE_NAMES = ["ttlSeconds", "marginPercent", "onLost", "wait"];
+export const ACQUIRE_NAMES = ["ttlSeconds", "marginPercent", "onLost", "wait", "holders"];
 
 export const REQUEST_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES);
 /** The options of calls that release or inspect a lease, lock or leadership. */

@@ -9,11 +9,13 @@ import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, liveLease } from "./leased-keys.js";
 import { LocalWaiters } from "./local-waiters.js";
-import { isInLine } from "./waiting-line.js";
+import { leavesNoPlace } from "./holders.js";
+import { isInLine, keyAfter } from "./waiting-line.js";
 import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
 import { limitMetUnder, reportLimitsUnder } from "../base/met-limits.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { RENEWALS } from "../base/renewals.js";
+import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { AT_LEADER } from "../calls/range-call.js";
 import { pause, willPass } from "../base/passing.js";
@@ -39,7 +41,7 @@ export interface Candidacy {
   readonly wasInLine?: boolean;
 }
 
-/** Waits to reach the head of a queue. Each candidate watches only its predecessor, so a release wakes one waiter. */
+/** Waits for a place at the head of a queue. It watches only the entries just ahead, so a release wakes few waiters. */
 class Candidate {
   readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
@@ -92,14 +94,14 @@ class Candidate {
     }
   }
 
-  /** Joins the queue only if it is empty, and returns null otherwise. */
+  /** Joins the queue only if a place is free, and returns null otherwise. */
   async tryNow(): Promise<LineEntry | null> {
-    // Join the queue only if it is empty. An entry that was added just to test the lock would become the head of the
+    // The queue is read first. An entry that was added just to test the lock would become the head of the
     // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
-    const { before } = await this.#candidacy.queue.ahead(null, null, { signal: this.#cancellation });
-    if (before !== null) return null;
+    const { blockers } = await this.#candidacy.queue.ahead(null, null, { signal: this.#cancellation });
+    if (blockers.length > 0) return null;
     const { ahead, entry } = await this.#join();
-    if (ahead.before === null) return entry;
+    if (ahead.blockers.length === 0) return entry;
     await this.leave();
     return null;
   }
@@ -145,28 +147,36 @@ class Candidate {
     signal: AbortSignal,
     waiters: LocalWaiters,
   ): Promise<void> {
-    for (let ahead = first; ahead.before !== null; ahead = await this.#lookAhead(entry, ahead.end, signal)) {
+    const { queue } = this.#candidacy;
+    for (let ahead = first; ahead.blockers.length > 0; ahead = await this.#lookAhead(entry, ahead, signal)) {
       if (this.#longWaitTimer === undefined) this.#armWarning(waiters);
-      const watch = this.#client.watch(ahead.before, { fromRevision: ahead.revision + 1, signal, ...INNER });
-      for await (const { kv, revision } of watch) {
+      let { blockers } = ahead;
+      // One watch covers all blockers, because a connection's watches are limited.
+      const keys = blockers.map(({ key }) => key).sort(Buffer.compare);
+      const range = { start: keys[0] as Uint8Array, end: keyAfter(keys.at(-1) as Uint8Array) };
+      const watch = this.#client.watch(range, { fromRevision: ahead.revision + 1, signal, ...INNER });
+      for await (const { key, kv, revision } of watch) {
         // A put without the lease turns an entry into data, which nobody will delete.
-        if (kv !== null && this.#candidacy.queue.isEntry(kv)) continue;
+        if (kv !== null && queue.isEntry(kv)) continue;
         this.#lastSeenRevision = revision;
-        break;
+        blockers = blockers.filter((one) => Buffer.compare(one.key, key) !== 0);
+        if (!leavesNoPlace(blockers, queue.holders)) break;
       }
       signal.throwIfAborted();
+      // Only closing the client ends the loop early.
+      if (leavesNoPlace(blockers, queue.holders)) throw closedError();
     }
   }
 
   /** @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone. */
-  async #lookAhead(entry: LineEntry, end: Uint8Array | null, signal: AbortSignal): Promise<Ahead> {
+  async #lookAhead(entry: LineEntry, earlier: Ahead | null, signal: AbortSignal): Promise<Ahead> {
     const { queue } = this.#candidacy;
     // Nobody can join ahead of this entry, so a view that is recent enough needs no confirmation by a majority (C22).
-    const unconfirmedView = await queue.ahead(entry, end, { signal, ...UNCONFIRMED });
+    const unconfirmedView = await queue.ahead(entry, earlier, { signal, ...UNCONFIRMED });
     const view =
       unconfirmedView.revision >= this.#lastSeenRevision
         ? unconfirmedView
-        : await queue.ahead(entry, end, { signal });
+        : await queue.ahead(entry, earlier, { signal });
     // Check the lease's remaining time too. If this process stalled after the read, the lease may have expired and
     // another candidate may hold the lock, before any timer has reported the loss.
     if (!view.hasOwn || entry.lease.remainingMs === 0) throw lostError(entry);
@@ -246,7 +256,7 @@ export function takeTurn(
   return withCandidate(client, candidacy, options, (candidate) => candidate.wait());
 }
 
-/** Like `takeTurn`, but returns null instead of waiting if the queue is not empty. Fails like `put`. */
+/** Like `takeTurn`, but returns null instead of waiting if no place is free. Fails like `put`. */
 export function tryTurn(
   client: RecipeClient,
   candidacy: Candidacy,

@@ -1,6 +1,7 @@
 import { invalid } from "../base/invalid.js";
 import { takeTurn, tryTurn } from "./candidate.js";
 import type { Candidacy } from "./candidate.js";
+import { valueFor } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { MarginOption } from "../model/lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
@@ -11,6 +12,8 @@ import { WaitingLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
 export interface LockOptions extends MarginOption {
+  /** How many may hold the lock while this caller does, itself included. Defaults to 1, and readers pass `Infinity`. */
+  readonly holders?: number | undefined;
   /** How long the lock stays held after its holder becomes unresponsive. Defaults to 10 seconds. */
   readonly ttlSeconds?: number | undefined;
   /** How long to wait for the lock before failing with TIMEOUT. By default there is no limit. */
@@ -26,19 +29,17 @@ export interface TryLockOptions extends Omit<LockOptions, "wait"> {
   readonly wait: false;
 }
 
-const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>({
-  ...REQUEST_NAMES,
-  ttlSeconds: true,
-  marginPercent: true,
-  wait: true,
-});
+const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>(
+  { ...REQUEST_NAMES, ttlSeconds: true, marginPercent: true, wait: true, holders: true },
+  { recent: ["holders"] },
+);
 
 export class Lock {
   readonly name: string;
   /**
    * The fencing token, which is the revision at which the holder joined the queue. Every later holder has a larger
    * token. A protected resource should reject any token below the largest it has seen, so that a holder whose lock
-   * expired during a pause can do no harm.
+   * expired during a pause can do no harm. Holders that share the lock have different tokens, all of them valid.
    */
   readonly token: number;
   /** The holder's key. To fence a transaction, compare this key's create revision with `token`. */
@@ -105,13 +106,18 @@ function candidacyFor(
   options: LockOptions | TryLockOptions,
 ): Omit<Candidacy, "timeoutMessage"> {
   const { marginPercent, ttlSeconds } = options;
+  const holders = options.holders ?? 1;
+  if (holders !== Infinity && !(Number.isSafeInteger(holders) && holders >= 1)) {
+    const given = typeof holders === "number" ? holders : `of type ${typeof holders}`;
+    throw invalid(`holders is ${given}: a whole number from 1, or Infinity, is expected`);
+  }
   noteLeaseOptions(options);
   const longWaitMessage = (holder: string): string =>
     `still waiting for the lock ${JSON.stringify(name)}, whose holder has the key ${JSON.stringify(holder)}. ` +
     "If that is the caller itself, it waits for ever, because locks are not re-entrant";
   return {
-    queue: new WaitingLine(client, "lock", name),
-    value: "",
+    queue: new WaitingLine(client, "lock", name, holders),
+    value: valueFor(holders),
     ttlSeconds,
     marginPercent,
     longWaitMessage,

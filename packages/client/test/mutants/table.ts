@@ -333,6 +333,51 @@ export const MUTANTS: readonly Mutant[] = [
     "a line counts as empty until after the holder's entry",
     ["lines.set(this.prefix, revision)", "lines.set(this.prefix, revision + 1)"],
   ),
+  mutantsIn("recipes/holders.ts", "recipes/holders")("C32", "one more than the number holds the lock", [
+    "ahead.length >= leastHolders",
+    "ahead.length > leastHolders",
+  ]),
+  mutantsIn("recipes/holders.ts", "recipes/holders")("C32", "only the contender's own number counts", [
+    "Math.min(least, holders), own)",
+    "Math.min(least, holders + own), own)",
+  ]),
+  mutantsIn("recipes/holders.ts", "recipes/holders")("C32", "only the numbers ahead count", [
+    "Math.min(least, holders), own)",
+    "Math.min(least, holders), own * Infinity)",
+  ]),
+  mutantsIn("recipes/holders.ts", "recipes/holders")("C32", "an entry without a number shares the lock", [
+    "?.[1] ?? 1)",
+    "?.[1] ?? Infinity)",
+  ]),
+  mutantsIn("recipes/candidate.ts", "recipes/holders")(
+    "C32",
+    "a waiter watches only one of the entries that block it",
+    ["keyAfter(keys.at(-1) as", "keyAfter(keys.at(0) as"],
+  ),
+  mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
+    "C32",
+    "a reader takes the nearest writer for the last, without having read the rest",
+    ["hasReadAll &&= !hasEnough", "hasReadAll &&= true"],
+  ),
+  mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
+    "C32",
+    "a reader overlooks a second writer that it has read",
+    ["!leavesNoPlace(others, holders)", "others.length >= 0"],
+  ),
+  mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
+    "C32",
+    "a reader that reads only its own entry takes the line for empty",
+    [" && !seeksOnlyOwn", ""],
+  ),
+  mutantsIn("base/lease-clock.ts", "suspend")("C33", "a lease does not age during a suspend", [
+    "this.suspendedMs += gainMs",
+    "this.suspendedMs += 0",
+  ]),
+  mutantsIn("requests/lease-keeper.ts", "suspend")(
+    "C33",
+    "a lease's timers are not set anew after a suspend",
+    ["lease.woke()", "void lease"],
+  ),
   mutantsIn("queue/claims.ts", "queue/claims")("C15", "claims are read in the order of their keys", [
     "keys.toSorted((a, b) => a.createRevision - b.createRevision)",
     "keys",

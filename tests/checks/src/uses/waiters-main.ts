@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import type { Client } from "@raftkv/client";
+import type { Client, Lock } from "@raftkv/client";
 import { log, option, runProgram } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { processorMs } from "../age/measures.js";
@@ -13,20 +13,29 @@ function bytesMoved(): number {
   return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-/** Lets a burst of waiters take one lock. @throws {Error} if two hold it together, or out of order. */
-async function burst(clients: readonly Client[], name: string, waiters: number): Promise<void> {
-  let [isHeld, lastToken] = [false, 0];
+/** Lets a burst of waiters take one lock. @throws {Error} if too many hold it together, or a single holder out of order. */
+async function burst(
+  clients: readonly Client[],
+  name: string,
+  waiters: number,
+  holders: number,
+): Promise<void> {
+  let [inside, lastToken] = [0, 0];
+  const work = async ({ token }: Lock): Promise<void> => {
+    if (inside >= holders || (holders === 1 && token <= lastToken))
+      throw new Error(`token ${token} has ${name} out of turn`);
+    [inside, lastToken] = [inside + 1, token];
+    await new Promise(setImmediate);
+    inside -= 1;
+  };
   const turn = (at: number): Promise<void> =>
-    (clients[at % clients.length] as Client).withLock(name, async ({ token }) => {
-      if (isHeld || token <= lastToken) throw new Error(`token ${token} has ${name} out of turn`);
-      [isHeld, lastToken] = [true, token];
-      await new Promise(setImmediate);
-      isHeld = false;
-    });
+    (clients[at % clients.length] as Client).withLock(name, work, { holders });
   await Promise.all(Array.from({ length: waiters }, (_, at) => turn(at)));
 }
 
-async function check(settings: { readonly waiters: number; readonly clients: number }): Promise<boolean> {
+async function check(
+  settings: Readonly<Record<"waiters" | "clients" | "holders", number>>,
+): Promise<boolean> {
   const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
   const clients = await Promise.all(Array.from({ length: settings.clients }, () => nodes.connect()));
   const pids = [process.pid, ...nodes.names.map((name) => nodes.pid(name))];
@@ -37,7 +46,7 @@ async function check(settings: { readonly waiters: number; readonly clients: num
     const [msBefore, bytesBefore] = [spentMs(), bytesMoved()];
     let turns = 0;
     for (; turns < settings.waiters; turns += waiters)
-      await burst(clients, `locks/${(bursts += 1)}`, waiters);
+      await burst(clients, `locks/${(bursts += 1)}`, waiters, settings.holders);
     const bytes = (bytesMoved() - bytesBefore) / turns;
     return { ms: (spentMs() - msBefore) / turns, bytes };
   };
@@ -59,6 +68,7 @@ process.exitCode = await runProgram({
 than twice the processor time or bytes of a turn among ${SHORT_LINE}. Needs Linux.`,
   options: {
     waiters: option.integer("waiters in the long line", 5_000, SHORT_LINE, 10_000),
+    holders: option.integer("holders that the lock has at a time", 1, 1, 1_000),
     clients: option.integer("clients that the waiters are spread over", 1, 1, 1_000),
   },
   run: check,

@@ -47,6 +47,8 @@ export interface BundleOptions {
   readonly patches?: readonly Patch[];
   /** The URL of a release's compiled client library, whose sources are then bundled too. */
   readonly released?: string | undefined;
+  /** The same for 0.10.0. */
+  readonly unsharing?: string | undefined;
 }
 
 /** Returns a message if the patch does not apply to its file, and otherwise null. */
@@ -58,9 +60,17 @@ export function misfitOf(
   return count === 1 ? null : `${file} has this text ${count} times instead of once: ${original}`;
 }
 
-export async function bundle({ guest, patches = [], released }: BundleOptions = {}): Promise<Bundle> {
+export async function bundle({
+  guest,
+  patches = [],
+  released,
+  unsharing,
+}: BundleOptions = {}): Promise<Bundle> {
   const source = (path: string): string => JSON.stringify(join(ROOT, path));
-  const older = released && fileURLToPath(released).replace(/dist\/index\.js$/, "src/index.ts");
+  const older = Object.entries({ released, unsharing }).flatMap(([name, url]) => {
+    const path = url && fileURLToPath(url).replace(/dist\/index\.js$/, "src/index.ts");
+    return path === undefined ? [] : `export * as ${name} from ${JSON.stringify(path)};`;
+  });
   const entry = `export { startNode } from ${source("packages/node/src/start-node.ts")};
     export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
     export { etcdApi } from ${source("packages/etcd/src/etcd-api.ts")};
@@ -75,7 +85,7 @@ export async function bundle({ guest, patches = [], released }: BundleOptions = 
     export { recover } from ${source("packages/node/src/recovery/recover.ts")};
     export { rejoin } from ${source("packages/node/src/recovery/rejoin.ts")};
     export { withSurvey } from ${source("packages/node/src/recovery/survey.ts")};
-    ${older === undefined ? "" : `export * as released from ${JSON.stringify(older)};`}
+    ${older.join("")}
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
   // Tests that only share a helper with simulated ones need not load the bundler.
   const { rolldown } = await import("rolldown");

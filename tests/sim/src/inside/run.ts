@@ -88,6 +88,7 @@ export async function runSeed(
           random,
           pauseMs: plan.pauseMs,
           released: product.released,
+          unsharing: product.unsharing,
         },
         plan,
         operator,

@@ -30,6 +30,7 @@ const RUNS = [
   ["keeper", "none", 10],
   ["lock", "none", 5],
   ["holders", "none", 5],
+  ["sharing", "none", 5],
   ["registry", "none", 5],
   ["appender", "none", 3],
   ["stream", "member", 10],

@@ -12,6 +12,7 @@ import { lock } from "./lock.js";
 import { queue } from "./queue.js";
 import { register } from "./register.js";
 import { set } from "./set.js";
+import { sharing } from "./sharing.js";
 import { stream } from "./stream.js";
 import { watch } from "./watch.js";
 import type { Workload } from "./workload.js";
@@ -32,5 +33,6 @@ export const WORKLOADS: readonly Workload[] = [
   deletion,
   calendar,
   queue,
+  sharing,
   busy,
 ];

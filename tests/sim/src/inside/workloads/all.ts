@@ -80,6 +80,8 @@ export function compatible(drawn: readonly Workload[]): readonly Workload[] {
     return compatible(drawn.filter((one) => one !== past));
   const first = drawn.find(({ login }) => login !== undefined);
   if (first === undefined) return drawn;
-  const withLogin = [keeper, ...REAL].map(({ name }) => name).filter((name) => name !== "etcd");
+  const withLogin = [keeper, ...REAL]
+    .map(({ name }) => name)
+    .filter((name) => name !== "etcd" && name !== "sharing");
   return [first, ...drawn.filter(({ name }) => withLogin.includes(name))];
 }

@@ -1,0 +1,41 @@
+// The rule by which several contenders share a lock (C32). An entry's value says how many holders it allows.
+import { asBuffer } from "../base/key-value-forms.js";
+import type { KeyValue } from "../model/key-value.js";
+
+const NUMBERED = /^raftkv-holders=([1-9]\d*|Infinity)$/;
+
+export interface Contender {
+  readonly key: Uint8Array;
+  readonly createRevision: number;
+  readonly holders: number;
+}
+
+/** Returns the value of a lock's entry. It is no JSON, so that listings of JSON values leave the entry out. */
+export function valueFor(holders: number): string {
+  return holders === 1 ? "" : `raftkv-holders=${holders}`;
+}
+
+/** Reads an entry's number. Any other value counts as 1, such as an election's or that of an older client. */
+export function toContender({ createRevision, key, value }: KeyValue<Uint8Array>): Contender {
+  return { key, createRevision, holders: Number(NUMBERED.exec(asBuffer(value).toString())?.[1] ?? 1) };
+}
+
+export function leastHolders(ahead: readonly Contender[], own: number): number {
+  return ahead.reduce((least, { holders }) => Math.min(least, holders), own);
+}
+
+/** Returns whether these entries keep a contender behind them waiting. Further entries ahead cannot change a yes. */
+export function leavesNoPlace(ahead: readonly Contender[], own: number): boolean {
+  return ahead.length >= leastHolders(ahead, own);
+}
+
+/**
+ * Chooses a few entries that leave no place by themselves, or none if there is a place. They are nearly twice as many
+ * as that takes, so that a waiter need not search again after each release. `ahead` begins with the youngest.
+ */
+export function blockersAmong(ahead: readonly Contender[], own: number): Contender[] {
+  if (!leavesNoPlace(ahead, own)) return [];
+  const least = leastHolders(ahead, own);
+  const strictest = least === own ? ahead[0] : ahead.find(({ holders }) => holders === least);
+  return [strictest as Contender, ...ahead.filter((one) => one !== strictest).slice(0, 2 * least - 2)];
+}
