@@ -177,7 +177,7 @@ export class Lease {
   woke(): void {
     if (this.#msUntilLost > 0 || this[RENEWALS].mayHaveSaved(this.#expiresAtMs, this.#marginMs))
       return this.#rearm(0);
-    const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms: the machine was suspended`;
+    const message = `the machine was suspended, so lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
     this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
   }
 

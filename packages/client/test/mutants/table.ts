@@ -97,8 +97,8 @@ export const MUTANTS: readonly Mutant[] = [
     rule: "F5",
     says: "places stand in the order of their leases, not of their arrival",
     file: "recipes/waiting-line.ts",
-    original: "let unreadEnd = end ?? Buffer.from(`${this.prefix}g`);",
-    replacement: "let unreadEnd = end ?? (own === null ? Buffer.from(`${this.prefix}g`) : keyAfter(ownKey));",
+    original: "earlier?.end ?? Buffer.from(`${this.prefix}g`)",
+    replacement: "earlier?.end ?? (own === null ? Buffer.from(`${this.prefix}g`) : keyAfter(ownKey))",
     tests: ["recipes/several-waiters"],
   },
   {

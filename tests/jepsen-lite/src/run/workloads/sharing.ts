@@ -11,7 +11,7 @@ import type { Stage, Workload } from "./workload.js";
 
 const NAME = "sharing";
 const PROCESSES = 7;
-const NUMBERS = [undefined, 2, 2, 3, 3, 3, Infinity, Infinity, Infinity];
+const NUMBERS = [1, 2, 2, 3, 3, 3, Infinity, Infinity, Infinity];
 const TTL_SECONDS = 2;
 /** A holder counts only while it has more time left than its clock can be wrong by. */
 const CERTAIN_MS = 200;
@@ -43,7 +43,7 @@ export const sharing: Workload = {
     const client = await load.client();
     const older = await load.client({}, undefined, unsharing);
     const member = new EtcdMember(load, stage.random.fork());
-    contend(stage, client, room, (random) => ofLibrary(older, random, undefined));
+    contend(stage, client, room, (random) => ofLibrary(older, random, 1));
     contend(stage, client, room, () => ofEtcd(client, member));
     for (let at = 0; at < PROCESSES; at += 1) {
       const own = at % 2 === 0 ? client : await load.client();
@@ -56,8 +56,8 @@ export const sharing: Workload = {
   },
 };
 
-async function ofLibrary(client: Client, random: Random, holders: number | undefined): Promise<Hold | null> {
-  const options = { ttlSeconds: TTL_SECONDS, ...(holders === undefined ? {} : { holders }) };
+async function ofLibrary(client: Client, random: Random, holders: number): Promise<Hold | null> {
+  const options = { ttlSeconds: TTL_SECONDS, ...(holders === 1 ? {} : { holders }) };
   const timeoutMs = random.chance(0.2) ? random.between(1, 2 * HELD_MS_MAX) : PATIENT_MS;
   const lock = await (random.chance(0.15)
     ? client.lock(NAME, { ...options, timeoutMs, wait: false })
@@ -65,7 +65,7 @@ async function ofLibrary(client: Client, random: Random, holders: number | undef
   if (lock === null) return null;
   const { key, token } = lock;
   const remainingMs = (): number => lock.remainingMs;
-  return { key, token, holders: holders ?? 1, remainingMs, release: () => lock.release() };
+  return { key, token, holders, remainingMs, release: () => lock.release() };
 }
 
 async function ofEtcd(client: Client, member: EtcdMember): Promise<Hold> {

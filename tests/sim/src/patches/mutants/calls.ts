@@ -45,7 +45,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("C23", "a waiter sleeps through a put over its predecessor", CANDIDATE, [
-    "kv !== null && this.#candidacy.queue.isEntry(kv)",
+    "kv !== null && queue.isEntry(kv)",
     "kv !== null",
   ]),
   mutant("C24", "two instances fight over their key", REGISTRATION, [
