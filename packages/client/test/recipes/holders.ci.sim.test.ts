@@ -141,8 +141,9 @@ describe("a lock with several holders (C32)", () => {
 
   it("does not forget the other readers when a reader has woken among data", () =>
     alone(async (client) => {
+      const line = await lineOf(client, [undefined, Infinity]);
       await Promise.all(Array.from({ length: 40 }, (_, at) => client.put(`l/${at * 1000 + 1000}`, "")));
-      const line = await lineOf(client, [undefined, Infinity, Infinity]);
+      line.push(await join(client, Infinity));
       await line.shift()?.leave();
       expect(await holding(line)).to.equal("HH");
       await line.pop()?.leave();
