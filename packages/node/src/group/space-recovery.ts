@@ -13,7 +13,7 @@ const UNMEASURED = NaN;
 /** A snapshot that did not fit is tried again once the leader's store has shrunk to this fraction of its size. */
 const SHRUNK_PART = 3 / 4;
 
-interface CrowdedGroup extends Pick<Group, "leads" | "appliedIndex" | "status" | "checkpoint" | "happened"> {
+interface CrowdedGroup extends Pick<Group, "leads" | "appliedIndex" | "status" | "checkpoint" | "step"> {
   readonly healing: { giveUpStore(): void } | null;
   readonly data: {
     readonly snapshots: Pick<GroupSnapshots, "lacksRoom" | "retry">;

@@ -64,7 +64,7 @@ function member({
     data: { replica: { store }, snapshots: { lacksRoom, retry: () => actions.push("retry") } },
     healing: { giveUpStore: () => actions.push("give up store") },
     checkpoint: async () => logIndex(actions.push("checkpoint")),
-    happened: (event: RaftEvent<LogProposal>) =>
+    step: (event: RaftEvent<LogProposal>) =>
       actions.push("peer" in event ? `${event.kind} ${event.peer}` : event.kind),
   };
   const recovery = new SpaceRecovery(
