@@ -34,8 +34,9 @@ const LAYERS = {
   cli: [
     ".",
     "commands",
-    "chaos config server",
-    "embed formats lock migration setup top txn",
+    "server",
+    "chaos config",
+    "embed formats lock migration report setup top txn",
     "child cluster export",
     "connect",
     "input",

@@ -1,4 +1,7 @@
-// Jepsen-lite shares the faults, the schedule and the proxies of `raftkv chaos`. They are not part of the public API.
+// Jepsen-lite shares the faults, the schedule, the proxies and the charts of `raftkv chaos`. They are not public.
+export * from "../report/html.js";
+export * from "../report/latency.js";
+export * from "../report/svg.js";
 export { Door } from "./door.js";
 export { FAULTS, both, cut, healing, killed, listed, paused } from "./faults.js";
 export type { Cut } from "./faults.js";

@@ -1,5 +1,5 @@
+import { quantile } from "@raftkv/cli/internal/chaos";
 import { assert } from "chai";
-import { quantile } from "./charts.js";
 import { renderReport } from "./page.js";
 import type { ReportOperation, RunReport } from "./run-report.js";
 

@@ -1,4 +1,7 @@
 import type { Outcome } from "@raftkv/checker";
+import type { ReportFault } from "@raftkv/cli/internal/chaos";
+
+export type { ReportFault };
 
 /** One operation as the report draws it. */
 export interface ReportOperation {
@@ -13,17 +16,6 @@ export interface ReportOperation {
   readonly end: number | null;
   /** Whether the operation is part of the violation. */
   readonly isOffending: boolean;
-}
-
-export interface ReportFault {
-  /** The kind of fault, such as `kill` or `partition`. Faults of one kind share a colour. */
-  readonly kind: string;
-  readonly label: string;
-  readonly start: number;
-  /** Null if the fault lasted until the end of the run. */
-  readonly end: number | null;
-  /** When the first later write was acknowledged, or null if none was. The fault is shaded at least until then. */
-  readonly resumed?: number | null;
 }
 
 export interface ReportVerdict {

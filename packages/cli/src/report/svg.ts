@@ -1,4 +1,13 @@
-import type { ReportFault, RunReport } from "./run-report.js";
+export interface ReportFault {
+  /** The kind of fault, such as `kill` or `partition`. Faults of one kind share a colour. */
+  readonly kind: string;
+  readonly label: string;
+  readonly start: number;
+  /** Null if the fault lasted until the end of the run. */
+  readonly end: number | null;
+  /** When the first later write was acknowledged, or null if none was. The fault is shaded at least until then. */
+  readonly resumed?: number | null;
+}
 
 export const WIDTH = 1120;
 /** The left margin for labels. It is the same in every chart, so that their time axes line up. */
@@ -9,14 +18,18 @@ export const RIGHT = 16;
 export interface TimeAxis {
   readonly from: number;
   readonly to: number;
-  readonly unit: RunReport["unit"];
+  /** With `position`, times are only the order of calls and returns. */
+  readonly unit: "ms" | "position";
   x(time: number): number;
 }
 
-export function timeAxis({ faults, history, unit }: RunReport): TimeAxis {
+export function timeAxis(
+  spans: readonly Pick<ReportFault, "start" | "end">[],
+  unit: TimeAxis["unit"],
+): TimeAxis {
   let from = Number.POSITIVE_INFINITY;
   let to = Number.NEGATIVE_INFINITY;
-  for (const { end, start } of [...history, ...faults]) {
+  for (const { end, start } of spans) {
     from = Math.min(from, start);
     to = Math.max(to, end ?? start);
   }
@@ -112,7 +125,7 @@ export function timeTicks(axis: TimeAxis, height: number): string {
   return marks.join("");
 }
 
-function niceStep(least: number, unit: RunReport["unit"]): number {
+function niceStep(least: number, unit: TimeAxis["unit"]): number {
   let step = 10 ** Math.floor(Math.log10(least));
   for (const factor of [1, 2, 5, 10]) {
     if (step * factor < least) continue;
