@@ -46,4 +46,15 @@ describe("the examples", () => {
       .to.match(/pass 3\n/)
       .and.to.match(/fail 0\n/);
   });
+
+  it("link.test passes, and both of its careless forms fail @long", async () => {
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+    const outputOf = (CARELESS: string): Promise<string> =>
+      run(process.execPath, ["--test", programOf("link.test")], { env: { ...env, CARELESS } }).then(
+        ({ stdout }) => stdout,
+        (error: { stdout: string }) => error.stdout,
+      );
+    expect(await outputOf("0")).to.match(/pass 2\n/);
+    expect(await outputOf("1")).to.match(/fail 2\n/);
+  });
 });

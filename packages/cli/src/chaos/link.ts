@@ -1,5 +1,9 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
+import { realTimers } from "@raftkv/client/internal";
+
+// A link also runs inside other people's tests, which may fake the global timers.
+const { clearTimeout, performance, setTimeout } = realTimers;
 
 /** `there` is from the dialling side to the listening side, and `back` is the reverse. */
 export type Direction = "there" | "back";
@@ -26,6 +30,14 @@ export const CLEAR: Quality = { cut: false, delayMs: 0, bytesPerSecond: null };
 const QUEUED_BYTES_MAX = 1024 * 1024;
 const DIRECTIONS: readonly Direction[] = ["there", "back"];
 
+/** Resets a plain connection whose caller has had no answer. After an orderly close, the caller would suspect TLS. */
+function resetIfUnanswered(socket: Socket): boolean {
+  const isUnanswered = socket.bytesRead > 0 && socket.bytesWritten === 0;
+  if (!isUnanswered || socket.destroyed || socket.writableEnded || "encrypted" in socket) return false;
+  socket.resetAndDestroy();
+  return true;
+}
+
 /** One direction of one connection. It never reorders bytes. */
 class Pipe {
   quality: Quality;
@@ -37,7 +49,7 @@ class Pipe {
   #queuedBytes = 0;
   #lastDueMs = 0;
   #hasEnded = false;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: realTimers.Timer | null = null;
 
   constructor(from: Socket, into: Socket, { held, windowBytes }: Link, quality: Quality) {
     this.#windowBytes = windowBytes;
@@ -80,14 +92,14 @@ class Pipe {
     }
     if (this.#queuedBytes < this.#windowBytes) this.#from.resume();
     // A close is treated like data: it neither overtakes earlier bytes nor crosses a cut.
-    if (this.#hasEnded && this.#queue.length === 0) this.#into.destroySoon();
+    if (this.#hasEnded && this.#queue.length === 0 && !resetIfUnanswered(this.#into))
+      this.#into.destroySoon();
   }
 
   drop(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#queue.length = 0;
-    this.#from.destroy();
-    this.#into.destroy();
+    for (const socket of [this.#from, this.#into]) if (!resetIfUnanswered(socket)) socket.destroy();
   }
 
   #take(data: Buffer): void {
