@@ -19,13 +19,23 @@ const FALL_BEHIND_MS = 2_000;
 const AT_WORK_MS = 50;
 /** One process stays paused for this much longer, so that the others can take what it believes it holds. */
 const OVERTAKE_MS = 3_000;
+/** What a program sent before its pause has arrived within this time. */
+const IN_FLIGHT_MS = 1_000;
+/** Each crash comes after another number of writes, so that the crashes hit different steps of the service's work. */
+const WRITES_BEFORE_CRASH = [1, 2, 3, 4, 5, 6, 7, 8];
+/** A service that was killed may have to wait for its old lock before it writes again. */
+const RESUME_MS = 12_000;
+const CRASHING_MS = 30_000;
 
 export interface ProgramTarget {
   readonly nodes: Target;
   readonly links: ProgramLinks;
+  /** Returns null between two runs. */
   program(): Child | null;
-  /** Resolves when the program changes a key, or after `limitMs`. */
-  nextWrite(limitMs: number): Promise<void>;
+  /** Kills the service, which is then started again. */
+  crash(): Promise<void>;
+  /** Resolves when the program has written `count` times, or after `limitMs`. */
+  nextWrite(limitMs: number, count?: number): Promise<void>;
 }
 
 type ProgramScene = Scene<ProgramTarget>;
@@ -72,10 +82,35 @@ async function lag(scene: ProgramScene): Promise<string> {
   return `let ${laggard} fall behind, and left the program only that node`;
 }
 
+/** Kills the service again and again, each time before it has learned the result of a write. Returns whether it had a connection. */
+async function crashRepeatedly(scene: ProgramScene): Promise<boolean> {
+  const { cluster, random, signal } = scene;
+  const endMs = performance.now() + CRASHING_MS;
+  let wasConnected = false;
+  for (const count of random.shuffled(WRITES_BEFORE_CRASH)) {
+    await cluster.nextWrite(RESUME_MS, count);
+    await written(scene);
+    if (signal.aborted) break;
+    wasConnected ||= cluster.links.opened > cluster.links.closed;
+    await cluster.crash();
+    cluster.links.heal();
+    if (performance.now() > endMs) break;
+  }
+  cluster.links.heal();
+  return wasConnected;
+}
+
+/** Tells at a fault's end whether its effect was seen. `held` dates from before the fault, and `atMs` is its start. */
+type Witness = (links: ProgramLinks, before: { readonly held: number; readonly atMs: number }) => boolean;
+
+const heldBack: Witness = (links, { held }) => links.held > held;
+const fellSilent: Witness = (links, { atMs }) => links.heardMs < atMs + IN_FLIGHT_MS;
+
 function fault(
   name: string,
   about: string,
   lastsMs: Nemesis["lastsMs"],
+  witness: Witness,
   strike: (scene: ProgramScene) => Promise<string>,
 ): Nemesis<ProgramTarget> {
   return {
@@ -84,40 +119,69 @@ function fault(
     lastsMs,
     groups: ["processes", "links"],
     isRequired: true,
-    strike: async (scene) => ({
-      label: await strike(scene),
-      async end() {
+    async strike(scene) {
+      const { held } = scene.cluster.links;
+      const label = await strike(scene);
+      const atMs = performance.now();
+      const end = async (): Promise<boolean> => {
+        const hadEffect = witness(scene.cluster.links, { held, atMs });
         const program = scene.cluster.program();
         if (program?.isPaused && program.resumeAllBut((pids) => scene.random.pick(pids)))
           await rest(scene, OVERTAKE_MS);
         program?.setPaused(false);
         scene.cluster.links.heal();
         scene.cluster.nodes.network.heal({ dropHeld: false });
-        return true;
-      },
-    }),
+        return hadEffect;
+      };
+      return { label, end };
+    },
   };
 }
 
 export const PROGRAM_FAULTS: readonly Nemesis<ProgramTarget>[] = [
-  fault("cut-off", "no message passes between COMMAND and the cluster", BEYOND_LEASE_MS, async (scene) => {
-    await atWork(scene);
-    scene.cluster.links.set("there", { cut: true });
-    scene.cluster.links.set("back", { cut: true });
-    return "cut the program off";
-  }),
-  fault("lose-replies", "COMMAND's requests arrive, but no reply does", BEYOND_LEASE_MS, async (scene) => {
-    await written(scene);
-    scene.cluster.links.set("back", { cut: true });
-    return "lost the replies to the program";
-  }),
-  fault("freeze", "SIGSTOP to COMMAND and its processes", BEYOND_LEASE_MS, async (scene) => {
+  fault(
+    "cut-off",
+    "no message passes between COMMAND and the cluster",
+    BEYOND_LEASE_MS,
+    heldBack,
+    async (scene) => {
+      await atWork(scene);
+      scene.cluster.links.set("there", { cut: true });
+      scene.cluster.links.set("back", { cut: true });
+      return "cut the program off";
+    },
+  ),
+  fault(
+    "lose-replies",
+    "COMMAND's requests arrive, but no reply does",
+    BEYOND_LEASE_MS,
+    heldBack,
+    async (scene) => {
+      await written(scene);
+      scene.cluster.links.set("back", { cut: true });
+      return "lost the replies to the program";
+    },
+  ),
+  fault("freeze", "SIGSTOP to COMMAND and its processes", BEYOND_LEASE_MS, fellSilent, async (scene) => {
     await atWork(scene);
     scene.cluster.program()?.setPaused(true);
     return "paused the program";
   }),
   {
-    ...fault("lag", "COMMAND reaches only a node that has fallen behind", BEYOND_TIMEOUT_MS, lag),
+    ...fault("lag", "COMMAND reaches only a node that has fallen behind", BEYOND_TIMEOUT_MS, () => true, lag),
     isGradual: true,
   },
 ];
+
+/** Only a service can be crashed, because any other program would fail by it. */
+export const CRASH: Nemesis<ProgramTarget> = {
+  name: "crash",
+  about: "SIGKILL to the service just after a write, several times; needs --check",
+  lastsMs: [1, 2],
+  groups: ["processes", "links"],
+  isRequired: true,
+  async strike(scene) {
+    const crashes = crashRepeatedly(scene);
+    return { label: "began to crash the service", end: () => crashes };
+  },
+};

@@ -17,6 +17,8 @@ export class ProgramLinks {
   /** These count the program's connections so far. */
   opened = 0;
   closed = 0;
+  /** The time of `performance.now()` at which the program last connected or sent something. */
+  heardMs = 0;
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** A door is open only while its node listens, because a refused connection tells a program that nothing was sent. */
   readonly #doors = new Map<string, Promise<Door>>();
@@ -42,6 +44,11 @@ export class ProgramLinks {
     );
   }
 
+  /** Counts how often a cut has held data back. */
+  get held(): number {
+    return [...this.#nodes.values()].reduce((sum, { link }) => sum + link.held.cut, 0);
+  }
+
   address(name: string): string {
     return `127.0.0.1:${this.#nodes.get(name)?.port}`;
   }
@@ -61,6 +68,8 @@ export class ProgramLinks {
       inner.once("close", () => (this.closed += 1));
       if (this.#barred.includes(name)) inner.destroy();
       else node.link.take(inner);
+      this.heardMs = performance.now();
+      inner.on("data", () => (this.heardMs = performance.now()));
     }, node.port);
     this.#doors.set(name, door);
     await door;

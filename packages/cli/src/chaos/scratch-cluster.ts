@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "@raftkv/node";
 import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal/light";
+import { writeCluster } from "../cluster-dir/directory.js";
 import { waitUntil } from "../cluster-dir/wait.js";
 import type { Environment } from "../cluster/node-environment.js";
 import { BIN, describeEnding } from "../cluster/spawn.js";
@@ -140,8 +141,34 @@ export class ScratchCluster implements Target {
     throw new Error(`the nodes did not agree on a leader within ${RECOVERY_MS / 1_000} s`);
   }
 
+  /** Returns the node that says it leads, or null. If two do, the later term wins. */
+  async leaderNow(timeoutMs: number): Promise<string | null> {
+    const answers = await Promise.all(this.endpoints.map((one) => probeStatus(one, { timeoutMs })));
+    const leaders = answers.flatMap((answer) =>
+      answer.ok && answer.value.role === "leader" ? answer.value : [],
+    );
+    return leaders.sort((a, b) => b.term - a.term)[0]?.name ?? null;
+  }
+
+  /** Lets `raftkv cluster start` resume the nodes. They then listen at their proxies' addresses, which the members know. */
+  #writeClusterFile(): void {
+    const nodes = [...this.#places].map(([name, { client }]) => ({
+      name,
+      client: this.#links?.address(name) ?? client,
+      peer: this.network.peerAddress(name),
+      pid: null,
+      created: this.#created.has(name),
+    }));
+    try {
+      writeCluster(this.dir, { nodes, stopRequested: true });
+    } catch {
+      // A full disk must not cost the verdict.
+    }
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
+    if (this.isKept && this.#created.size > 0) this.#writeClusterFile();
     await this.kill(this.names);
     await this.network.close();
     process.off("exit", this.#discard);

@@ -51,6 +51,10 @@ export interface ChildOptions {
   readonly isLeavingLeftovers?: boolean;
   /** If true, signals go where service.ts sends them, and a failure of the command terminates its other processes. */
   readonly isService?: boolean;
+  /** If true, the command's daemons are paused and stopped with it. They outlive only its own exit, unless it is a service. */
+  readonly hasDaemons?: boolean;
+  /** The command gets these descriptors as its standard output and error, in place of ours. */
+  readonly output?: readonly [out: number, err: number];
   /** Is called once when the stop begins. SIGTERM waits for it, unless the command has failed or time is short. */
   readonly beforeStop?: (skipped: AbortSignal) => Promise<void>;
   /** These variables are added to the context's. */
@@ -163,6 +167,12 @@ export class Child {
     this.#onSigtermSent();
   }
 
+  /** Sends SIGKILL to the job at once. */
+  kill(): void {
+    this.#sentSigkill = true;
+    this.#job?.signal("SIGKILL");
+  }
+
   get isPaused(): boolean {
     return this.#isPaused;
   }
@@ -209,6 +219,7 @@ export class Child {
       sharedSession: detached ? null : (processRow(process.pid)?.session ?? 0),
       isCommandOnly: this.#options.isCommandOnly === true,
       isService: this.#options.isService === true,
+      hasDaemons: this.#options.hasDaemons === true,
     };
     this.#instructGuard(plan);
     const [program = "", ...args] = [...this.#pidSetter(env), ...command];
@@ -216,6 +227,7 @@ export class Child {
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
       passed.includes(fd) ? fd : "ignore",
     );
+    stdio.splice(1, 2, ...(this.#options.output ?? [1, 2]));
     stdio[0] = input ??= inputOf(process.pid) === BACKGROUND_INPUT ? openSync("/dev/null", "r+") : 0;
     if (
       this.#context.env["LISTEN_PID"] === String(process.pid) &&
@@ -237,6 +249,8 @@ export class Child {
     // A start script exits with 0, unasked, and leaves its server running.
     const wasAsked = this.#mayBeEnding || performance.now() - this.#hungUpMs < this.#options.graceMs;
     const hasServiceEnded = plan.isService && (code !== 0 || wasAsked);
+    this.setPaused(false);
+    if (plan.hasDaemons && !plan.isService && !wasAsked && !this.#sentSigterm) job.releaseDaemons();
     if (hasServiceEnded || this.#options.endsWithCommand === true) this.terminate();
     if (this.#options.isLeavingLeftovers !== true || this.#hasHadSigterm || this.#mayBeEnding)
       await this.#waitForLeftovers(job);
@@ -322,8 +336,7 @@ export class Child {
       const hasSentSigterm = this.#service?.continueStop(true) === true;
       if (hasSentSigterm) this.#say(`${warning} SIGTERM to its children`);
       if (hasSentSigterm || this.#job?.grantsSecondGrace() === true) return void this.#killTimer?.refresh();
-      this.#sentSigkill = true;
-      this.#job?.signal("SIGKILL");
+      this.kill();
       this.#say(`${warning} SIGKILL to ${processesText(this.#job?.processes ?? [])}`);
     }, this.#options.graceMs);
   }

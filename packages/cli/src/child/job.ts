@@ -7,6 +7,7 @@
 //   finds until they are empty. If anybody else kills `su`, its orphans are daemons.
 // - A raftkv within the job gives its own command a session. Its guard lives as long as that command, and stands for it.
 //   If that command is a service, the job gets a second grace period.
+// - With `hasDaemons`, the job is every descendant, and every orphan that has the mark, whatever its session.
 //
 // The processes are looked up only for a signal, and after the command has exited. Of a process outside the job, this
 // file reads only its row in the process table, because its other files block whenever it hangs (C24).
@@ -41,6 +42,8 @@ export interface JobPlan {
   readonly isCommandOnly?: boolean;
   /** If true, signals go where service.ts sends them. */
   readonly isService?: boolean;
+  /** If true, the job includes the daemons that it has started. */
+  readonly hasDaemons?: boolean;
 }
 
 export type JobIdentity = JobPlan & ProcessId;
@@ -58,6 +61,7 @@ export class Job {
   readonly #unsignallablePids = new Set<number>();
   #hasHadSecondGrace = false;
   #hasOwnSession: boolean;
+  #hasDaemons: boolean;
   /** What the last scan found, with zombies. Parents come first, or a script would go on when its child is killed. */
   #found: readonly ProcessRow[];
   #innerGuards: readonly ProcessRow[] = [];
@@ -69,6 +73,7 @@ export class Job {
     this.#say = say;
     this.marks = new Marks(identity.mark);
     this.#hasOwnSession = identity.sharedSession === null;
+    this.#hasDaemons = identity.hasDaemons === true;
     this.#found = rowsOfPid(identity).filter((row) => idOf(row) === idOf(identity));
   }
 
@@ -90,6 +95,13 @@ export class Job {
     const rows = this.list();
     this.held = [...this.held, ...this.#found.filter((row) => isLeader(row) && !this.#keeps(row.session))];
     return rows;
+  }
+
+  /** Lets the daemons go, so that they outlive the job. */
+  releaseDaemons(): void {
+    this.#hasDaemons = false;
+    this.held = [];
+    this.#found = this.#found.filter(({ session }) => session === this.identity.sharedSession);
   }
 
   /** Tells the raftkv commands within the job that a lock is lost, so that their services have no time to drain. */
@@ -140,7 +152,7 @@ export class Job {
     if (signal === "SIGKILL") return this.#innerGuards.forEach((guard) => this.send(guard.pid, HURRY));
     this.marks.whenFound((orphans) => {
       this.hold();
-      sendTo(withTheirJobs(orphans, this.#found).filter((row) => !isGuard(row)));
+      sendTo(withTheirJobs(orphans, this.#found, this.#hasDaemons).filter((row) => !isGuard(row)));
     });
   }
 
@@ -174,7 +186,8 @@ export class Job {
     const shared = table.filter(({ session }) => session === sharedSession);
     const kept = table.filter(({ session }) => this.#keeps(session));
     const command = table.filter((row) => idOf(row) === idOf(this.identity));
-    this.#found = withTheirJobs([...command, ...shared.filter(isKnown), ...kept], table);
+    const recognized = (this.#hasDaemons ? table : shared).filter(isKnown);
+    this.#found = withTheirJobs([...command, ...recognized, ...kept], table, this.#hasDaemons);
 
     // A guard belongs to the job through its raftkv, or else through the session in which that raftkv was.
     const pids = new Set(this.#found.map((row) => row.pid));
@@ -189,6 +202,7 @@ export class Job {
     const isOrphan = ({ parent }: ProcessRow): boolean =>
       parent === 1 || !shared.some((row) => row.pid === parent);
     const near = [...shared, ...guards.filter((guard) => sessionOfGuard(guard) === sharedSession)];
+    if (this.#hasDaemons) near.push(...possibleOrphans(table));
     const strange = near.filter((row) => !pids.has(row.pid) && Number(row.started) >= Number(started));
     void this.marks.ask(strange.filter(isOrphan));
 
@@ -199,14 +213,28 @@ export class Job {
 }
 
 /** Applies the rule: adds children in the same session, the children of `su`, and the sessions that these lead. */
-function withTheirJobs(rows: readonly ProcessRow[], table: readonly ProcessRow[]): ProcessRow[] {
+function withTheirJobs(
+  rows: readonly ProcessRow[],
+  table: readonly ProcessRow[],
+  hasDaemons: boolean,
+): ProcessRow[] {
   const found = new Map(rows.map((row) => [row.pid, row]));
   // Iterating over a Map also visits the entries that are added during the loop.
   for (const { name, pid, session } of found.values())
     for (const row of table)
-      if (row.session === pid || (row.parent === pid && (row.session === session || SWITCHES_USER.has(name))))
+      if (
+        row.session === pid ||
+        (row.parent === pid && (hasDaemons || row.session === session || SWITCHES_USER.has(name)))
+      )
         found.set(row.pid, row);
   return [...found.values()];
+}
+
+/** The kernel gives an orphan to process 1, or to an ancestor that has asked for orphans, as systemd does. */
+function possibleOrphans(table: readonly ProcessRow[]): ProcessRow[] {
+  const ancestors = new Set([1, process.ppid]);
+  for (const pid of ancestors) ancestors.add(table.find((row) => row.pid === pid)?.parent ?? 1);
+  return table.filter((row) => isAlive(row) && ancestors.has(row.parent));
 }
 
 const isGuard = ({ name }: ProcessRow): boolean => name.startsWith(GUARD_NAME);

@@ -1,4 +1,6 @@
 import { randomInt } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
 import type { Chosen, Context, Heading } from "../base/context.js";
@@ -6,14 +8,16 @@ import { untilSignalled } from "../base/ending-signals.js";
 import { usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { FAULTS } from "../chaos/faults.js";
-import { PROGRAM_FAULTS } from "../chaos/program-faults.js";
+import { CRASH, PROGRAM_FAULTS } from "../chaos/program-faults.js";
 import { at } from "../chaos/pauses.js";
 import { textArgument } from "../input/byte-text.js";
 import { parseDuration } from "../input/duration.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { flagOption, jsonOption, textOption } from "../input/shared-options.js";
 import { say, sayJson } from "../output/output.js";
-import type { Plan, Run } from "./chaos/run.js";
+import { renderPage } from "./chaos/page.js";
+import type { Plan } from "./chaos/plan.js";
+import type { Run } from "./chaos/run.js";
 
 const NODES_MAX = 7;
 const SEED_MAX = 2 ** 32 - 1;
@@ -21,10 +25,12 @@ const CLUSTER_FAULTS = FAULTS.map((fault): Plan["faults"][number] => ({
   ...fault,
   strike: (scene) => fault.strike({ ...scene, cluster: scene.cluster.nodes }),
 }));
-const ALL_FAULTS = [...CLUSTER_FAULTS, ...PROGRAM_FAULTS];
+const ALL_FAULTS = [...CLUSTER_FAULTS, ...PROGRAM_FAULTS, CRASH];
 const DEFAULT_TIME = "1m";
 
-type ChaosArguments = Readonly<Record<"time" | "seed" | "faults", string | undefined>> & {
+type ChaosArguments = Readonly<
+  Record<"time" | "seed" | "faults" | "check" | "report", string | undefined>
+> & {
   readonly nodes: string;
   readonly repeat: boolean;
   readonly json: boolean;
@@ -32,112 +38,167 @@ type ChaosArguments = Readonly<Record<"time" | "seed" | "faults", string | undef
 
 const namesOf = (faults: Plan["faults"]): string[] => faults.map(({ name }) => name);
 
-function faultsOf(text: string | undefined, hasProgram: boolean): Plan["faults"] {
+/** Returns what `all` stands for. */
+function possibleFaults({ check, program }: Pick<Plan, "check" | "program">): Plan["faults"] {
+  return program.length === 0
+    ? CLUSTER_FAULTS
+    : ALL_FAULTS.filter((fault) => fault !== CRASH || check !== null);
+}
+
+function faultsOf(text: string | undefined, possible: Plan["faults"]): Plan["faults"] {
   if (text === undefined) return CLUSTER_FAULTS;
   const kinds = textArgument("--faults", text).split(/\s*,\s*/);
-  const possible = hasProgram ? ALL_FAULTS : CLUSTER_FAULTS;
   const wrong = kinds.find((kind) => kind !== "all" && !namesOf(possible).includes(kind));
   if (wrong === undefined)
     return possible.filter(({ name }) => kinds.includes(name) || kinds.includes("all"));
   const known = namesOf(ALL_FAULTS);
+  if (wrong === CRASH.name) throw usageError("crash needs a service: raftkv chaos --check CHECK -- COMMAND…");
   if (known.includes(wrong)) throw usageError(`${wrong} needs a program: raftkv chaos -- COMMAND…`);
   throw usageError(`--faults has "${wrong}", but knows only ${known.join(", ")} and all`);
 }
 
-function planOf(argv: ChaosArguments, afterDashes: readonly string[]): Plan {
+function planOf({ cwd }: Context, argv: ChaosArguments, afterDashes: readonly string[]): Plan {
   const program = afterDashes.map((word, index) => textArgument(`word ${index + 1} of COMMAND`, word));
   if (program[0] === "") throw usageError("COMMAND is empty: raftkv chaos -- COMMAND…");
   const hasProgram = program.length > 0;
   if (argv.repeat && !hasProgram) throw usageError("--repeat needs a program: raftkv chaos -- COMMAND…");
-  const faults = faultsOf(argv.faults, hasProgram);
+  const check = argv.check === undefined ? null : textArgument("--check", argv.check);
+  if (check?.trim() === "") throw usageError("--check is empty");
+  if (check !== null && !hasProgram)
+    throw usageError("--check needs a service: raftkv chaos --check CHECK -- COMMAND…");
+  if (check !== null && argv.repeat)
+    throw usageError("--check runs the service until it has met every fault: omit --repeat");
+  const report = argv.report === undefined ? null : resolve(cwd, textArgument("--report", argv.report));
+  const faults = faultsOf(argv.faults, possibleFaults({ check, program }));
   const nodes = wholeNumber("--nodes", argv.nodes, 3);
   if (nodes > NODES_MAX) throw usageError(`--nodes is ${nodes}, but must be at most ${NODES_MAX}`);
   const seed = argv.seed === undefined ? randomInt(1_000_000) : wholeNumber("--seed", argv.seed);
   if (seed > SEED_MAX) throw usageError(`--seed is ${seed}, but must be at most ${SEED_MAX}`);
   const timeMs =
     hasProgram && argv.time === undefined ? null : parseDuration("--time", argv.time ?? DEFAULT_TIME);
-  return { seed, nodes, timeMs, program, faults, repeats: argv.repeat };
+  return { seed, nodes, timeMs, program, faults, repeats: argv.repeat, check, report };
 }
 
 /** Returns the line that repeats the schedule. */
 function commandOf(
   { commandName, env }: Context,
-  { faults, nodes, program, repeats, seed, timeMs }: Plan,
+  { check, faults, nodes, program, repeats, seed, timeMs }: Plan,
 ): string {
   const mode = env["FSM_SYNC_MODE"] ? `FSM_SYNC_MODE=${shellWord(env["FSM_SYNC_MODE"])} ` : "";
-  const kinds = faults.length === ALL_FAULTS.length ? "all" : namesOf(faults).join();
+  const kinds =
+    program.length > 0 && faults.length === possibleFaults({ check, program }).length
+      ? "all"
+      : namesOf(faults).join();
   return [
     `${mode}${commandName ?? "raftkv"} chaos --seed ${seed} --nodes ${nodes}`,
     ...(kinds === namesOf(CLUSTER_FAULTS).join() ? [] : ["--faults", kinds]),
     ...(repeats ? ["--repeat"] : []),
+    ...(check === null ? [] : ["--check", shellWord(check)]),
     ...(timeMs === null ? [] : ["--time", `${timeMs / 1_000}s`]),
     ...(program.length === 0 ? [] : ["--", ...program.map(shellWord)]),
   ].join(" ");
 }
 
-function sayVerdict(
-  context: Context,
-  json: boolean,
-  plan: Plan,
-  { cluster, failure, lastFaults, load, met }: Run,
-): number {
+function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
+  if (failure?.of === null) return `INCOMPLETE: ${visible(failure.reason)}`;
+  const hasProgram = plan.program.length > 0;
+  const only = met.size === 0 ? "no fault" : `only ${[...met].join(", ")}`;
+  const early = hasProgram && met.size < plan.faults.length ? `; the program met ${only}` : "";
+  const judge = hasProgram ? `the ${plan.check === null ? "program" : "check"} exited with 0; ` : "";
+  if (failure === null)
+    return `PASS: ${judge}every acknowledged write was applied exactly once, and no read was stale${early}`;
+  const after = suspects.length === 0 ? early : `; that came after ${suspects.join(", ")}`;
+  return `FAIL: the ${failure.of} failed: ${visible(failure.reason)}${after}`;
+}
+
+/** Returns false, after a warning, if the file cannot be written. That must not cost the verdict. */
+function tryWriting(context: Context, write: () => void): boolean {
+  try {
+    write();
+    return true;
+  } catch (error) {
+    context.err.write(`warning: ${visible((error as Error).message)}\n`);
+    return false;
+  }
+}
+
+function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): number {
+  const { cluster, failure, load, met } = run;
   const again = commandOf(context, plan);
   const logs = cluster.isKept ? cluster.dir : null;
   const failed = failure?.of ?? null;
-  const after = failed === null ? [] : lastFaults.map(({ kind }) => kind);
   const verdict = failure === null ? "pass" : failed === null ? "incomplete" : "fail";
-  const missed = plan.faults.flatMap(({ name }) => (met.has(name) ? [] : name));
+  const headline = headlineOf(plan, run);
+  const start =
+    verdict === "fail" && logs !== null
+      ? `${context.commandName ?? "raftkv"} cluster start --dir ${shellWord(logs)}`
+      : null;
+  const hints = [
+    ...(logs === null ? [] : [`logs:  ${logs}`]),
+    ...(start === null ? [] : [`start: ${start}`]),
+    `again: ${again}`,
+  ];
+  const lacksOutput = plan.program.length > 0 && !run.hasRecordedOutput;
+  const page = (): string => renderPage(run.timeline, { verdict, headline, hints, lacksOutput });
+  const files = [plan.report, start === null ? null : join(cluster.dir, "report.html")];
+  const [report = null] = files.filter(
+    (file) => file !== null && tryWriting(context, () => writeFileSync(file, page())),
+  );
   const { gets, puts } = load?.totals() ?? {};
-  const longestPauseMs = load?.longestGapMs ?? 0;
-  const totals = { puts: puts?.count ?? 0, gets: gets?.count ?? 0, longestPauseMs };
-  const reason = failure?.reason ?? null;
-  if (json)
+  const totals = { puts: puts?.count ?? 0, gets: gets?.count ?? 0, longestPauseMs: load?.longestGapMs ?? 0 };
+  const unmet = (faults: Plan["faults"]): string[] => namesOf(faults).filter((name) => !met.has(name));
+  if (json) {
+    const faults = { met: [...met], missed: unmet(plan.faults), after: failed === null ? [] : run.suspects };
+    const reason = failure?.reason ?? null;
     sayJson(context, {
       verdict,
       failed,
       reason,
-      met: [...met],
-      missed,
-      after,
+      ...faults,
       ...totals,
       seed: plan.seed,
       again,
       logs,
+      report,
+      start,
     });
-  else {
-    const hasProgram = plan.program.length > 0;
-    const kept = "every acknowledged write was applied exactly once, and no read was stale";
-    const text = reason ?? (hasProgram ? `the program exited with 0; ${kept}` : kept);
-    const faults = met.size === 0 ? "no fault" : `only ${[...met].join(", ")}`;
-    const early =
-      hasProgram && failure?.of !== null && missed.length > 0 ? `; the program met ${faults}` : "";
-    const circumstances = after.length === 0 ? early : `; that came after ${after.join(" and then ")}`;
-    const untried = namesOf(ALL_FAULTS).filter((name) => !met.has(name));
+  } else {
+    const untried = unmet(possibleFaults(plan));
     if (load !== null)
       say(
         context,
-        `checked ${counted(totals.puts, "put")} and ${counted(totals.gets, "get")}; the longest pause was ${longestPauseMs} ms`,
+        `checked ${counted(totals.puts, "put")} and ${counted(totals.gets, "get")}; the longest pause was ${totals.longestPauseMs} ms`,
       );
-    if (hasProgram && failure === null && untried.length > 0)
-      say(context, `not tried: ${untried.join(", ")}; use --faults all --repeat`);
-    if (logs !== null) say(context, `logs:  ${logs}`);
-    say(context, `again: ${again}`);
-    say(
-      context,
-      `${verdict.toUpperCase()}: ${failed === null ? "" : `the ${failed} failed: `}${visible(text)}${circumstances}`,
-    );
+    if (plan.program.length > 0 && failure === null && untried.length > 0)
+      say(
+        context,
+        `not tried: ${untried.join(", ")}; use --faults all${plan.check === null ? " --repeat" : ""}`,
+      );
+    for (const line of [...(report === null ? [] : [`page:  ${report}`]), ...hints, headline])
+      say(context, line);
   }
   return { pass: EXIT.done, fail: EXIT.negative, incomplete: EXIT.unavailable }[verdict];
 }
 
 async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortSignal): Promise<number> {
   (await import("@raftkv/node/internal/platform")).checkPlatform();
-  const run = new (await import("./chaos/run.js")).Run(context, plan);
+  try {
+    if (plan.report !== null) writeFileSync(plan.report, "");
+  } catch (error) {
+    throw usageError(`--report cannot be written: ${(error as Error).message}`);
+  }
+  const { Run, isAimed } = await import("./chaos/run.js");
+  const run = new Run(context, plan, {
+    fault(told) {
+      if (json) sayJson(context, told);
+      // The outcome is about the load, which a fault at the program leaves alone.
+      else say(context, `${at(told.atMs)} ${told.did}${isAimed(told.fault) ? "" : `; ${told.outcome}`}`);
+    },
+    // A reader of the JSON takes every line but the last for a fault.
+    mark: (atMs, text) => void (json ? context.err : context.out).write(`${at(atMs)} ${text}\n`),
+  });
   context.err.write(`seed ${plan.seed}: starting ${plan.nodes} nodes in ${run.cluster.dir}\n`);
-  await run.run((told) => {
-    if (json) sayJson(context, told);
-    else say(context, `${at(told.atMs)} ${told.did}; ${told.outcome}`);
-  }, signal);
+  await run.run(signal);
   return sayVerdict(context, json, plan, run);
 }
 
@@ -151,13 +212,18 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option(
           "time",
           textOption(
-            "how long to run; with a COMMAND, the limit for each of its runs",
+            "how long to run; with a COMMAND, the limit for each of its runs, or for the check",
             `${DEFAULT_TIME}; with a COMMAND, none`,
           ),
         )
         .option("seed", textOption("repeats the schedule of an earlier run", "a new one"))
         .option("faults", textOption("the kinds of fault, with commas between, or all", "the first four"))
         .option("repeat", flagOption("run COMMAND again until it has met every fault, or fails"))
+        .option(
+          "check",
+          textOption("treat COMMAND as a service, and let this shell command judge it afterwards"),
+        )
+        .option("report", textOption("write a page of what happened to this HTML file"))
         .option("nodes", { ...textOption(`the number of nodes, 3 to ${NODES_MAX}`), default: "3" })
         .option("json", jsonOption)
         .epilogue(
@@ -168,9 +234,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .example(
           "$0 chaos --faults all --repeat -- npm run e2e",
           "does my program survive? It gets RAFTKV_ENDPOINTS",
-        ),
+        )
+        .example('$0 chaos --faults all --check "npm run verify" -- node server.js', "does my service?"),
     chosen.runs(async (context, argv) => {
-      const plan = planOf(argv, chosen.afterDashes);
+      const plan = planOf(context, argv, chosen.afterDashes);
       return untilSignalled((signal) => chaos(context, argv.json, plan, signal));
     }),
   );

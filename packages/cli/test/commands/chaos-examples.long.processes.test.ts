@@ -1,4 +1,4 @@
-import { chaos, example, onlyOnLinux } from "../support/chaos.js";
+import { chaos, example, onlyOnLinux, service } from "../support/chaos.js";
 
 describe("raftkv chaos", () => {
   onlyOnLinux();
@@ -10,4 +10,11 @@ describe("raftkv chaos", () => {
         chaos([...more, ...args, "careless"]).ends(1, /^FAIL: the program failed/m);
       await Promise.all([exposed([]).catch(() => exposed(["--seed=2"])), chaos(args).ends(0, /^PASS: /m)]);
     });
+
+  it("exposes the service that makes two writes, and passes the mended one", async () => {
+    await Promise.all([
+      chaos(["--faults=all", ...service(), "careless"]).ends(1, /^FAIL: the program failed: the check/m),
+      chaos(["--faults=all", ...service()]).ends(0, /^PASS: the check exited with 0/m),
+    ]);
+  });
 });

@@ -94,6 +94,18 @@ describe("raftkv chaos", () => {
       await run.ends(3, new RegExp(`^get 127[^]*^put unset$[^]*^del ${byPath}`, "m"));
     });
 
+  it("works with a team's wrapper that passes --endpoints", async () => {
+    const bin = temporaryDirectory();
+    writeFileSync(join(bin, "real"), '#!/bin/sh\necho "got $* ${ETCDCTL_ENDPOINTS:-unset}"\n', {
+      mode: 0o755,
+    });
+    writeFileSync(join(bin, "etcdctl"), `#!/bin/sh\nexec ${bin}/real --endpoints own "$@"\n`, {
+      mode: 0o755,
+    });
+    const run = chaos(script("etcdctl get > /dev/stderr"), { PATH: `${bin}:${process.env["PATH"]}` });
+    await run.ends(3, /^got --endpoints own --endpoints=127\S+ get unset$/m);
+  });
+
   it("does not take its own load's connections for the program's @long", () =>
     chaos(["--faults=kill-leader", "--", "sleep", "15"]).ends(
       3,
@@ -134,7 +146,7 @@ describe("raftkv chaos", () => {
             : spawn("sh", ["-c", line], options);
           let output = "";
           child.stdout.on("data", (piece: Buffer) => (output += String(piece)));
-          await until("the fault has struck", () => output.includes("; writes "));
+          await until("the fault has struck", () => / s [a-z ,\d]* the program/.test(output));
           if (isTerminal && signal === "SIGINT") child.stdin.write("\u0003");
           else process.kill(Number(/pid (\d+)/.exec(output)?.[1]), signal);
           await until(

@@ -4,13 +4,19 @@ import { seed, temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
 import { startCommand } from "./process.js";
 
-/** Returns the arguments that run one of the guide's examples again and again. */
-export const example = (name: string): string[] => [
-  "--repeat",
+export const examplePath = (name: string): string =>
+  fileURLToPath(new URL(`../../../../examples/dist/chaos/${name}.js`, import.meta.url));
+
+/** Returns the arguments that run the guide's service with its check. */
+export const service = (): string[] => [
+  `--check='${process.execPath}' '${examplePath("two-writes")}' check`,
   "--",
   process.execPath,
-  fileURLToPath(new URL(`../../../../examples/dist/chaos/${name}.js`, import.meta.url)),
+  examplePath("two-writes"),
 ];
+
+/** Returns the arguments that run one of the guide's examples again and again. */
+export const example = (name: string): string[] => ["--repeat", "--", process.execPath, examplePath(name)];
 
 export function fileOf(pid: string, name: string): string {
   try {

@@ -5,6 +5,7 @@ import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
 import { KEYS_PER_CALLER, runLoad } from "../bench/load.js";
 import { Meter } from "../bench/meter.js";
 import { Registers } from "../bench/registers.js";
+import type { Timeline } from "./timeline.js";
 
 /** The load is light, so that it leaves the machine to the program. It puts every 40 ms, which times the pauses. */
 const LOAD = { callers: 10, rate: 250, putBytes: 0, timeMs: DURATION_MS_MAX, timeoutMs: RECOVERY_MS };
@@ -16,17 +17,24 @@ export class CheckedLoad extends Meter implements Load {
   waitingSinceMs = 0;
   /** The longest time between two acknowledged puts. */
   longestGapMs = 0;
-  readonly #originMs = performance.now();
+  readonly #timeline: Timeline;
+
+  constructor(timeline: Timeline) {
+    super();
+    this.#timeline = timeline;
+  }
 
   nowMs(): number {
-    return performance.now() - this.#originMs;
+    return this.#timeline.nowMs();
   }
 
   override answered(kind: "put" | "get", sentMs: number): void {
     super.answered(kind, sentMs);
     if (kind === "get") return;
     const endMs = this.nowMs();
-    this.writes.push({ startMs: sentMs - this.#originMs, sinceMs: this.waitingSinceMs, endMs });
+    const startMs = sentMs - this.#timeline.originMs;
+    this.#timeline.addPut(startMs, endMs);
+    this.writes.push({ startMs, sinceMs: this.waitingSinceMs, endMs });
     this.longestGapMs = Math.max(this.longestGapMs, Math.round(endMs - this.waitingSinceMs));
     this.waitingSinceMs = endMs;
   }

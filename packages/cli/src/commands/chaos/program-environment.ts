@@ -1,11 +1,15 @@
-import { accessSync, constants, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { accessSync, constants, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 
+/** A larger file is the real etcdctl, and no script around it. */
+const SCRIPT_BYTES_MAX = 64 * 1024;
+
 /**
  * Returns the variables that lead a program to the scratch cluster. etcdctl exits if it gets both its variable and
- * `--endpoints`, which scripts for 0.9.0 pass, so a wrapper in `directory` gives the variable only to the other calls.
+ * `--endpoints`, which a program or a team's own wrapper may add. It accepts the flag twice, so our wrapper in
+ * `directory` passes the flag. Only a script that names the variable gets the variable.
  * @param namesEtcdctl the program gets the variable too, for an etcdctl that it calls by its path.
  */
 export function programEnvironment(
@@ -19,14 +23,19 @@ export function programEnvironment(
   const etcdctl = folders.map((folder) => resolve(cwd, folder, "etcdctl")).find(isProgram);
   if (etcdctl === undefined) return variables;
   const bin = join(directory, "bin");
+  const readsVariable =
+    statSync(etcdctl).size < SCRIPT_BYTES_MAX && readFileSync(etcdctl).includes("ETCDCTL_ENDPOINTS");
+  const call = `exec ${shellWord(etcdctl)}`;
   const lines = [
     "#!/bin/sh",
-    `export ETCDCTL_ENDPOINTS="\${ETCDCTL_ENDPOINTS:-${endpoints}}"`,
-    "for word; do case $word in --endpoints | --endpoints=*) unset ETCDCTL_ENDPOINTS ;; esac; done",
-    `exec ${shellWord(etcdctl)} "$@"\n`,
+    `to="\${ETCDCTL_ENDPOINTS:-${endpoints}}"; unset ETCDCTL_ENDPOINTS`,
+    `for word; do case $word in --endpoints | --endpoints=*) ${call} "$@" ;; esac; done`,
+    readsVariable ? `export ETCDCTL_ENDPOINTS="$to"; ${call} "$@"\n` : `${call} --endpoints="$to" "$@"\n`,
   ];
   mkdirSync(bin);
   writeFileSync(join(bin, "etcdctl"), lines.join("\n"), { mode: 0o755 });
+  // A shell skips the wrapper on a `noexec` mount, and etcdctl would then use its default address.
+  if (!isProgram(join(bin, "etcdctl"))) return { ...variables, ETCDCTL_ENDPOINTS: endpoints };
   return { ...variables, PATH: [bin, ...folders].join(delimiter) };
 }
 

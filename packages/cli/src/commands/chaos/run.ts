@@ -4,109 +4,127 @@ import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { Random } from "@raftkv/node/internal/random";
 import type { Context } from "../../base/context.js";
-import type { Nemesis, StruckFault } from "../../chaos/nemesis.js";
+import { FAULTS } from "../../chaos/faults.js";
 import { LOOK_EVERY_MS, Pauses } from "../../chaos/pauses.js";
-import { PROGRAM_FAULTS } from "../../chaos/program-faults.js";
+import { CRASH } from "../../chaos/program-faults.js";
 import type { ProgramTarget } from "../../chaos/program-faults.js";
 import { ProgramLinks } from "../../chaos/program-links.js";
 import { planRound } from "../../chaos/schedule.js";
 import type { PlannedFault } from "../../chaos/schedule.js";
 import { RECOVERY_MS, ScratchCluster } from "../../chaos/scratch-cluster.js";
-import { Child } from "../../child/child.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
-import { CheckedLoad, PREFIX } from "./checked-load.js";
+import { CheckedLoad } from "./checked-load.js";
 import { LOAD_NAME, findInterference } from "./interference.js";
+import type { Failure, Plan } from "./plan.js";
 import { programEnvironment } from "./program-environment.js";
+import { ProgramWrites } from "./program-writes.js";
+import { GRACE_MS, Supervisor } from "./supervisor.js";
+import { Timeline } from "./timeline.js";
 
-const GRACE_MS = 5_000;
-/** Each new leader renews all leases, so a default lease of 10 s can expire only in a calm. */
+/** Each new leader renews all leases, so a default lease of 10 s can expire only in a calm, which follows each span. */
 const CALM_MS = 15_000;
+const SPAN_MS = 40_000;
 /** A program gets this long to get to work, and again after a fault, so that two do not add up to one outage. */
 const SETTLE_MS = 3_000;
-const CLOCK_MS = 100;
-/** --repeat gives up on a fault that the program has not met in this many rounds. */
+const LEADER_POLL_MS = 300;
+/** The command gives up on a fault that the program has not met after both this many rounds and this time. */
 const ROUNDS_MAX = 5;
+const PATIENCE_MS = 120_000;
 const NEVER_CONNECTED =
   "never connected to the scratch cluster, so it may not take its addresses from RAFTKV_ENDPOINTS";
-/** Shells and `Child` give these exit codes for a program that is missing or not executable. */
-const CANNOT_RUN = [126, 127];
 /** These variables could lead a node or the program to another cluster, or to its backup. */
 const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)|^ETCDCTL_/;
 
-export interface Plan {
-  readonly seed: number;
-  readonly nodes: number;
-  readonly faults: readonly Nemesis<ProgramTarget>[];
-  /** With a program, this limits each of its runs, and may be null. */
-  readonly timeMs: number | null;
-  readonly program: readonly string[];
-  readonly repeats: boolean;
+/** Tells a fault at the program from one at the cluster. */
+export const isAimed = (kind: string): boolean => !FAULTS.some(({ name }) => name === kind);
+
+export interface Reporter {
+  /** Gets each fault once its cost to the load is known. */
+  fault(fault: { atMs: number; fault: string; did: string; outcome: string }): void;
+  /** Gets the other events, such as the end of a fault or the start of a run. */
+  mark(atMs: number, text: string): void;
 }
 
-export interface Failure {
-  /** Null if the run shows nothing about either. */
-  readonly of: "cluster" | "program" | null;
-  readonly reason: string;
-}
-
-export type FaultReporter = (fault: { atMs: number; fault: string; did: string; outcome: string }) => void;
-
-/** One run of `raftkv chaos`. The first failure ends it. */
+/** One run of `raftkv chaos`: it starts the cluster, the load and the program, and plays the faults. The first failure ends it. */
 export class Run {
   readonly cluster: ScratchCluster;
-  /** The kinds of fault that have struck, with a program only those during which it had a connection. */
+  readonly timeline = new Timeline();
+  /** The kinds of fault that have struck. With a program, it must have had a connection, and the effect must have been seen. */
   readonly met = new Set<string>();
-  /** The last two faults that struck before the end. */
-  lastFaults: readonly StruckFault[] = [];
   failure: Failure | null = null;
   /** Null until the cluster has started. */
   load: CheckedLoad | null = null;
+  hasRecordedOutput = false;
   readonly #plan: Plan;
   readonly #context: Context;
+  readonly #reporter: Reporter;
   /** The variable would break an etcdctl with `--endpoints`, so a command line of 0.9.0 only replaces the caller's. */
   readonly #namesEtcdctl: boolean;
+  readonly #hasAimedFaults: boolean;
   readonly #faultsOver = new AbortController();
   /** Fires when there is nothing more to learn from the cluster. */
   readonly #abandoned = new AbortController();
   #client: Client | null = null;
   readonly #links = new ProgramLinks();
-  #child: Child | null = null;
+  readonly #writes = new ProgramWrites();
+  #supervisor: Supervisor | null = null;
   #programEnded: Promise<void> | null = null;
 
-  constructor(context: Context, plan: Plan) {
+  constructor(context: Context, plan: Plan, reporter: Reporter) {
     const env = Object.fromEntries(
       Object.entries(context.env).filter(([name]) => !FOREIGN_VARIABLE.test(name)),
     );
     this.#plan = plan;
     this.#context = { ...context, env };
-    this.#namesEtcdctl =
-      Boolean(context.env["ETCDCTL_ENDPOINTS"]) || plan.faults.some((one) => PROGRAM_FAULTS.includes(one));
+    this.#reporter = reporter;
+    this.#hasAimedFaults = plan.faults.some(({ name }) => isAimed(name));
+    this.#namesEtcdctl = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || this.#hasAimedFaults;
     this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#abandon(what, blame));
   }
 
-  async run(tell: FaultReporter, signal: AbortSignal): Promise<void> {
+  /** The kinds of fault that may explain a failure. Those before the failed run of a program do not. */
+  get suspects(): string[] {
+    const { faults, runs } = this.timeline.spans;
+    const run = this.failure?.of === "program" && this.#plan.check === null ? runs.at(-1) : undefined;
+    const during = faults.filter(
+      ({ end, start }) => (end ?? Infinity) >= (run?.start ?? 0) && start <= (run?.end ?? Infinity),
+    );
+    return [...new Set(during.flatMap(({ isMissed, kind }) => (isMissed ? [] : kind)))];
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.#abandon("the run was interrupted", null));
-    const tested = this.#test(tell).catch((error: Error) => this.#abandon(error.message));
+    const tested = this.#test().catch((error: Error) => this.#abandon(error.message));
     await Promise.race([tested, once(this.#abandoned.signal, "abort")]);
     // A program that has got the signal too may still need the cluster, and time to act on it.
-    const timer = setTimeout(() => this.#child?.terminate(), signal.aborted ? GRACE_MS : 0);
+    const timer = setTimeout(() => this.#supervisor?.stop(), signal.aborted ? GRACE_MS : 0);
     await this.#programEnded;
     clearTimeout(timer);
+    this.#supervisor?.close();
     this.cluster.isKept = this.failure !== null && !signal.aborted;
-    if (this.failure === null && this.met.size < (this.#plan.repeats ? this.#plan.faults.length : 1))
+    if (this.failure === null && this.met.size < (this.#mustMeetAll ? this.#plan.faults.length : 1))
       this.failure = { of: null, reason: this.#whyUntested() };
     this.#abandoned.abort();
     await Promise.all([this.#client?.close(), this.cluster.close(), this.#links.close()]);
   }
 
+  get #mustMeetAll(): boolean {
+    return this.#plan.repeats || this.#plan.check !== null;
+  }
+
   #whyUntested(): string {
     if (this.#links.opened === 0) return `the program ${NEVER_CONNECTED}`;
+    if (this.timeline.spans.faults.length === 0 && !this.#mustMeetAll)
+      return "the program ended before the first fault, so nothing was tested: add --repeat";
     const missed = this.#plan.faults.flatMap(({ name }) => (this.met.has(name) ? [] : name));
-    if (this.#plan.repeats)
-      return `the program had no connection during ${missed.join(", ")}. Does each run use the cluster?`;
-    const cause =
-      this.lastFaults.length === 0 ? "ended before the first fault" : "had no connection during any fault";
-    return `the program ${cause}, so nothing was tested: add --repeat`;
+    const advice = this.#mustMeetAll ? "" : "; nothing was tested: add --repeat";
+    return `the program did not meet ${missed.join(", ")}: it had no connection then, or no effect was seen${advice}`;
+  }
+
+  #mark(text: string): void {
+    if (this.#abandoned.signal.aborted) return;
+    this.timeline.mark(text);
+    this.#reporter.mark(this.timeline.nowMs(), text);
   }
 
   #abandon(reason: string, of: Failure["of"] = this.load === null ? null : "cluster"): void {
@@ -117,7 +135,7 @@ export class Run {
     this.#faultsOver.abort();
   }
 
-  async #test(tell: FaultReporter): Promise<void> {
+  async #test(): Promise<void> {
     const { cluster } = this;
     const { signal } = this.#abandoned;
     const hasProgram = this.#plan.program.length > 0;
@@ -132,7 +150,9 @@ export class Run {
     });
     if (signal.aborted) return client.close();
     this.#client = client;
-    const load = (this.load = new CheckedLoad());
+    this.timeline.originMs = performance.now();
+    const load = (this.load = new CheckedLoad(this.timeline));
+    void this.#followLeader();
     const loadOver = new AbortController();
     const checked = load.run(client, signal, loadOver.signal).then(async (failure) => {
       if (failure === null) return;
@@ -141,143 +161,166 @@ export class Run {
       if (deed === null) return this.#abandon(failure.message);
       return this.#abandon(`${hasProgram ? "the" : "another"} program ${deed}: ${failure.message}`, null);
     });
-    if (hasProgram)
-      this.#programEnded = this.#runProgram().then(
-        () => this.#faultsOver.abort(),
-        (error: Error) => this.#abandon(`${this.#child?.program} cannot be run: ${error.message}`, null),
-      );
-    await this.#injectFaults(load, tell);
+    if (hasProgram) {
+      void this.#writes.follow(client, this.timeline, signal);
+      this.#programEnded = this.#supervise().catch((error: Error) => this.#abandon(error.message, null));
+    }
+    await this.#injectFaults(load);
     await this.#programEnded;
     loadOver.abort();
     await checked;
   }
 
-  /** Runs the program once, or with --repeat until it fails or the faults are over. */
-  async #runProgram(): Promise<void> {
-    const { program, repeats, timeMs } = this.#plan;
-    const { endpoints } = this.#links;
-    const env = programEnvironment(this.#context, endpoints.join(), this.cluster.dir, this.#namesEtcdctl);
-    do {
-      const child = (this.#child = new Child(program, this.#context, {
-        graceMs: GRACE_MS,
-        endsWithCommand: true,
-        env,
-      }));
-      const { opened } = this.#links;
-      const fail = (reason: string): void => {
-        this.failure ??= {
-          of: "program",
-          reason: this.#links.opened === 0 ? `${reason}, and ${NEVER_CONNECTED}` : reason,
-        };
-        this.#faultsOver.abort();
-        child.terminate();
-      };
-      const isHeldUp = (): boolean => child.isPaused || this.#links.isCut;
-      let leftMs = timeMs ?? Infinity;
-      // The time during which a fault holds the program up is not the program's.
-      const clock = setInterval(() => {
-        if (!isHeldUp()) leftMs -= CLOCK_MS;
-        if (leftMs <= 0 && !child.isTerminating) fail("it hung, and was stopped at the end of --time");
-      }, CLOCK_MS);
-      const code = await child.run().finally(() => clearInterval(clock));
-      if (CANNOT_RUN.includes(code) && this.lastFaults.length === 0)
-        throw new Error(`it exited with ${code}`);
-      if (code !== 0) return fail(`it exited with ${code}`);
-      if (!repeats || (this.#links.opened === opened && !isHeldUp())) return;
-      // No run begins in an outage, because few programs retry their first connection.
-      await waitUntil(() => !isHeldUp() || this.#faultsOver.signal.aborted, { limitMs: RECOVERY_MS });
-    } while (!this.#faultsOver.signal.aborted);
+  async #followLeader(): Promise<void> {
+    for (
+      const { signal } = this.#abandoned;
+      !signal.aborted;
+      await sleep(LEADER_POLL_MS, null, { ref: false })
+    ) {
+      const leader = await this.cluster.leaderNow(LEADER_POLL_MS * 2);
+      if (!signal.aborted) this.timeline.noteLeader(leader);
+    }
   }
 
-  async #nextWrite(limitMs: number): Promise<void> {
-    const watch = this.#client?.watch({ prefix: "" }, { signal: this.#faultsOver.signal });
-    const timer = setTimeout(() => watch?.close(), limitMs);
-    try {
-      for await (const { key } of watch ?? []) if (!key.startsWith(PREFIX)) return;
-    } catch {
-      // The fault then strikes at once. If the cluster is to blame, the load says so.
-    } finally {
-      clearTimeout(timer);
-    }
+  async #supervise(): Promise<void> {
+    const { cluster, timeline } = this;
+    const links = this.#links;
+    const { check } = this.#plan;
+    const added = programEnvironment(this.#context, links.endpoints.join(), cluster.dir, this.#namesEtcdctl);
+    const fail = (reason: string): void => {
+      this.failure ??= {
+        of: "program",
+        reason: links.opened === 0 ? `${reason}, and ${NEVER_CONNECTED}` : reason,
+      };
+      this.#faultsOver.abort();
+    };
+    const context = { ...this.#context, env: { ...this.#context.env, ...added } };
+    const faultsOver = this.#faultsOver.signal;
+    const mark = (text: string): void => this.#mark(text);
+    const supervisor = new Supervisor(
+      { context, plan: this.#plan, links, timeline, faultsOver, mark, fail },
+      cluster.dir,
+    );
+    this.#supervisor = supervisor;
+    this.hasRecordedOutput = supervisor.isRecordingOutput;
+    await (check === null ? supervisor.runProgram() : supervisor.runService());
+    this.#faultsOver.abort();
+    if (check !== null && this.failure === null && links.opened > 0) await supervisor.runCheck(check);
   }
 
   #rest(ms: number): Promise<void> {
     return sleep(Math.max(ms, 0), undefined, { signal: this.#faultsOver.signal }).catch(() => undefined);
   }
 
-  /** Plays round after round until the program ends, or until the time is over and the first round is complete. */
-  async #injectFaults(load: CheckedLoad, tell: FaultReporter): Promise<void> {
-    const { faults, program, repeats, seed, timeMs } = this.#plan;
+  async #injectFaults(load: CheckedLoad): Promise<void> {
+    const { check, program } = this.#plan;
     const { signal } = this.#faultsOver;
-    const random = new Random(seed);
     const pauses = new Pauses(load, ({ kind, label, start }, outcome) =>
-      tell({ atMs: Math.round(start), fault: kind, did: label, outcome }),
+      this.#reporter.fault({ atMs: Math.round(start), fault: kind, did: label, outcome }),
     );
-    let endMs = Infinity;
-    const looking = setInterval(() => {
-      pauses.look(true);
-      if (load.nowMs() >= endMs) this.#faultsOver.abort();
-    }, LOOK_EVERY_MS).unref();
+    const looking = setInterval(() => pauses.look(true), LOOK_EVERY_MS).unref();
     this.#abandoned.signal.addEventListener("abort", () => {
       clearInterval(looking);
       pauses.close();
     });
-    if (faults.some((fault) => PROGRAM_FAULTS.includes(fault))) {
+    if (program.length > 0) {
       this.#context.err.write("the faults begin once the program connects to RAFTKV_ENDPOINTS\n");
-      await waitUntil(() => this.#links.opened > 0 || signal.aborted, { limitMs: Infinity });
-      await this.#rest(SETTLE_MS);
+      // A service does not end by itself, so the wait for it needs a limit.
+      const limitMs = check === null ? Infinity : PATIENCE_MS;
+      await waitUntil(() => this.#links.opened > 0 || signal.aborted, { limitMs });
+      if (this.#hasAimedFaults) await this.#rest(SETTLE_MS);
     }
+    if (program.length === 0 || this.#links.opened > 0) await this.#playRounds(pauses);
+    if (check !== null && !signal.aborted) {
+      // The service gets a calm in which to finish what the faults have interrupted.
+      await this.#calm();
+      await waitUntil(() => this.#supervisor?.isUp === true || signal.aborted, { limitMs: Infinity });
+      if (!signal.aborted) this.#supervisor?.stop();
+    }
+    this.#faultsOver.abort();
+  }
+
+  /** Plays until the program ends or has met every fault. Without a program, it plays one round, and on until --time. */
+  async #playRounds(pauses: Pauses): Promise<void> {
+    const { faults, program, seed, timeMs } = this.#plan;
+    const { timeline } = this;
+    const { signal } = this.#faultsOver;
+    const random = new Random(seed);
+    const beganMs = timeline.nowMs();
+    let spanBeganMs = beganMs;
     for (let rounds = 1; !signal.aborted; rounds += 1) {
-      await this.#playRound(planRound(faults, random), load, pauses);
-      if (repeats && rounds === ROUNDS_MAX) this.#faultsOver.abort();
-      if (program.length === 0) endMs = timeMs ?? Infinity;
-      else await this.#rest(CALM_MS);
+      const round = planRound(faults, random);
+      // The schedule gives the rest between two faults. A fault's real end may be later than planned.
+      let plannedEndMs = 0;
+      for (const planned of round) {
+        await this.#rest(planned.startMs - plannedEndMs);
+        if (signal.aborted) return;
+        plannedEndMs = planned.startMs + planned.lastsMs;
+        const endedMs = await this.#play(planned, pauses);
+        plannedEndMs += timeline.nowMs() - endedMs - (isAimed(planned.nemesis.name) ? SETTLE_MS : 0);
+        if (this.#mustMeetAll && this.met.size === faults.length) return;
+        // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
+        const mayCalm = program.length > 0 && (!this.#hasAimedFaults || planned === round.at(-1));
+        if (!mayCalm || timeline.nowMs() - spanBeganMs < SPAN_MS) continue;
+        await this.#calm();
+        spanBeganMs = timeline.nowMs();
+      }
+      if (this.#mustMeetAll && rounds >= ROUNDS_MAX && timeline.nowMs() - beganMs >= PATIENCE_MS) return;
+      if (program.length === 0 && rounds === 1) this.#endFaultsAt(timeMs ?? Infinity);
     }
   }
 
-  async #playRound(
-    round: readonly PlannedFault<ProgramTarget>[],
-    load: CheckedLoad,
-    pauses: Pauses,
-  ): Promise<void> {
-    const { faults, program, repeats } = this.#plan;
+  #endFaultsAt(endMs: number): void {
+    const isOver = (): boolean => this.timeline.nowMs() >= endMs || this.#faultsOver.signal.aborted;
+    void waitUntil(isOver, { limitMs: Infinity }).then(() => this.#faultsOver.abort());
+  }
+
+  async #calm(): Promise<void> {
+    if (!this.#faultsOver.signal.aborted) this.#mark(`a calm of ${CALM_MS / 1_000} s began`);
+    await this.#rest(CALM_MS);
+  }
+
+  /** Strikes, undoes the fault, and waits for the cluster to recover. Returns the time at which the fault was undone. */
+  async #play({ lastsMs, nemesis, random }: PlannedFault<ProgramTarget>, pauses: Pauses): Promise<number> {
+    const { timeline } = this;
     const { signal } = this.#faultsOver;
     const links = this.#links;
+    const kind = nemesis.name;
     const cluster: ProgramTarget = {
       nodes: this.cluster,
       links,
-      program: () => this.#child,
-      nextWrite: (limitMs) => this.#nextWrite(limitMs),
+      program: () => this.#supervisor?.child ?? null,
+      crash: async () => this.#supervisor?.crash(),
+      nextWrite: (limitMs, count = 1) => this.#writes.next(count, limitMs, signal),
     };
-    // The schedule's times count from here. It moves, so that each fault follows the last one's end as planned.
-    let originMs = load.nowMs();
-    for (const { lastsMs, nemesis, random, startMs } of round) {
-      await this.#rest(originMs + startMs - load.nowMs());
-      if (signal.aborted) return;
-      const isAimed = PROGRAM_FAULTS.includes(nemesis);
-      const before = { closed: links.closed, atMs: load.nowMs() };
-      const fault = await nemesis.strike({ cluster, random, signal, over: signal });
-      // Most faults at the program wait for their moment, and so begin only now. The others have acted already.
-      const hasWaited = isAimed && nemesis.isGradual !== true;
-      const { closed } = hasWaited ? links : before;
-      const atMs = isAimed ? load.nowMs() : before.atMs;
-      const struck = { kind: nemesis.name, label: fault.label, start: atMs, end: null, hadEffect: true };
-      const isInTime = !signal.aborted || (!hasWaited && this.failure !== null);
-      if (isInTime) this.lastFaults = [...this.lastFaults.slice(-1), struck];
-      if (isInTime || !isAimed) pauses.struck(struck, false);
-      const count = (): void => {
-        if (isInTime && (links.opened > closed || program.length === 0)) this.met.add(nemesis.name);
-      };
-      count();
-      await this.#rest(atMs + lastsMs - load.nowMs());
-      count();
-      await fault.end();
-      originMs = load.nowMs() + (isAimed ? SETTLE_MS : 0) - startMs - lastsMs;
-      await this.#recovered(pauses);
-      // A fault at the cluster lasts until that has recovered.
-      if (!isAimed) count();
-      if (repeats && this.met.size === faults.length) this.#faultsOver.abort();
-    }
+    const before = { closed: links.closed, atMs: timeline.nowMs() };
+    const fault = await nemesis.strike({ cluster, random, signal, over: signal });
+    // Most faults at the program wait for their moment, and so begin only now. The others have acted already.
+    const hasWaited = isAimed(kind) && nemesis.isGradual !== true;
+    const { closed, atMs } = hasWaited ? { closed: links.closed, atMs: timeline.nowMs() } : before;
+    const struckMs = isAimed(kind) ? timeline.nowMs() : atMs;
+    // The program may have ended while the fault was taking aim.
+    const isInTime = !signal.aborted || (!hasWaited && this.failure !== null);
+    const span = isInTime ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, atMs) : null;
+    if (span !== null) timeline.mark(span.label, struckMs);
+    if (isInTime || !isAimed(kind))
+      pauses.struck({ kind, label: fault.label, start: struckMs, end: null, hadEffect: true }, false);
+    await this.#rest(struckMs + lastsMs - timeline.nowMs());
+    const wasConnected = (): boolean => links.opened > closed || this.#plan.program.length === 0;
+    const wasConnectedInTime = wasConnected();
+    const hadEffect = await fault.end();
+    const endedMs = timeline.nowMs();
+    if (span === null) return this.#recovered(pauses).then(() => endedMs);
+    span.end = endedMs;
+    span.isMissed = isAimed(kind) && !(hadEffect && (wasConnectedInTime || kind === CRASH.name));
+    const ending = `${kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
+    timeline.mark(ending);
+    // The line about the fault's start waits for its cost, and must come first.
+    await this.#recovered(pauses);
+    if (!this.#abandoned.signal.aborted) this.#reporter.mark(endedMs, ending);
+    // A fault at the cluster lasts until that has recovered, so a connection that came only then counts too.
+    if (!span.isMissed && wasConnected()) this.met.add(kind);
+    return endedMs;
   }
 
   async #recovered(pauses: Pauses): Promise<void> {

@@ -1,0 +1,64 @@
+import { execFileSync } from "node:child_process";
+import { closeSync, constants, openSync, readSync, rmSync } from "node:fs";
+import { StringDecoder } from "node:string_decoder";
+import { stripVTControlCharacters } from "node:util";
+import { LINE_LENGTH_MAX } from "./timeline.js";
+
+const POLL_MS = 10;
+
+/**
+ * Passes a program's output on, and reports its lines. The program writes to a named pipe, because the pipes of
+ * Node.js are sockets, on which `echo > /dev/stderr` fails.
+ */
+export class OutputTap {
+  /** The descriptor for the program. */
+  readonly fd: number;
+  readonly #reader: number;
+  readonly #into: NodeJS.WritableStream;
+  readonly #onLine: (line: string) => void;
+  readonly #buffer = Buffer.alloc(1024 * 1024);
+  readonly #decoder = new StringDecoder();
+  readonly #timer: NodeJS.Timeout;
+  #openLine = "";
+
+  /** @throws {Error} if no named pipe can be made at `path`. */
+  constructor(path: string, into: NodeJS.WritableStream, onLine: (line: string) => void) {
+    execFileSync("mkfifo", [path], {
+      stdio: "ignore",
+      env: { PATH: `/usr/bin:/bin:${process.env["PATH"]}` },
+    });
+    // The program can read too, so that it gets no SIGPIPE while it cleans up after this process has been killed.
+    this.fd = openSync(path, constants.O_RDWR);
+    this.#reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    rmSync(path);
+    this.#into = into;
+    this.#onLine = onLine;
+    this.#timer = setInterval(() => this.#read(), POLL_MS).unref();
+  }
+
+  /** Reports all that has been written, even a line without its end. */
+  flush(): void {
+    this.#read();
+    if (this.#openLine !== "") this.#onLine(stripVTControlCharacters(this.#openLine));
+    this.#openLine = "";
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    for (const fd of [this.fd, this.#reader]) closeSync(fd);
+  }
+
+  #read(): void {
+    let bytes: Buffer;
+    try {
+      bytes = Buffer.from(this.#buffer.subarray(0, readSync(this.#reader, this.#buffer)));
+    } catch {
+      // The pipe is empty.
+      return;
+    }
+    this.#into.write(bytes);
+    const lines = (this.#openLine + this.#decoder.write(bytes)).split(/\r?\n/);
+    this.#openLine = (lines.pop() ?? "").slice(0, LINE_LENGTH_MAX);
+    for (const line of lines) this.#onLine(stripVTControlCharacters(line));
+  }
+}

@@ -1,0 +1,22 @@
+import type { Nemesis } from "../../chaos/nemesis.js";
+import type { ProgramTarget } from "../../chaos/program-faults.js";
+
+export interface Plan {
+  readonly seed: number;
+  readonly nodes: number;
+  readonly faults: readonly Nemesis<ProgramTarget>[];
+  /** With a program, this limits each of its runs, or else the check, and may be null. */
+  readonly timeMs: number | null;
+  readonly program: readonly string[];
+  readonly repeats: boolean;
+  /** The shell command that judges a service. It is null if the program judges itself. */
+  readonly check: string | null;
+  /** The file for the page, if the user has asked for one. */
+  readonly report: string | null;
+}
+
+export interface Failure {
+  /** Null if the run shows nothing about either. */
+  readonly of: "cluster" | "program" | null;
+  readonly reason: string;
+}

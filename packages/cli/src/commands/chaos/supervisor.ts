@@ -1,0 +1,158 @@
+import { join } from "node:path";
+import type { Context } from "../../base/context.js";
+import type { ProgramLinks } from "../../chaos/program-links.js";
+import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
+import { Child } from "../../child/child.js";
+import { waitUntil } from "../../cluster-dir/wait.js";
+import { OutputTap } from "./output-tap.js";
+import type { Plan } from "./plan.js";
+import type { Span, Timeline } from "./timeline.js";
+
+export const GRACE_MS = 5_000;
+const CLOCK_MS = 100;
+/** Shells and `Child` give these exit codes for a program that is missing or not executable. */
+const CANNOT_RUN = [126, 127];
+/** A service has stayed up once it has run for this long. */
+const UP_MS = 5_000;
+/** A service that keeps exiting is restarted after these pauses. Together they outlast the lease of its old lock. */
+const RESTART_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000];
+
+export interface Supervision {
+  readonly context: Context;
+  readonly plan: Plan;
+  readonly links: ProgramLinks;
+  readonly timeline: Timeline;
+  /** Once this fires, no further run begins. */
+  readonly faultsOver: AbortSignal;
+  readonly mark: (text: string) => void;
+  readonly fail: (reason: string) => void;
+}
+
+/** Runs the user's program, or the service and its check, one process at a time. */
+export class Supervisor {
+  /** Null between two runs. */
+  child: Child | null = null;
+  readonly #scene: Supervision;
+  readonly #taps: OutputTap[] = [];
+  #runs = 0;
+  /** Says how this command has ended the current run, if it has. */
+  #endedBy: string | null = null;
+
+  constructor(scene: Supervision, directory: string) {
+    this.#scene = scene;
+    const { context, plan, timeline } = scene;
+    // A program behaves differently without its terminal, so it keeps that unless a flag asks for more.
+    if ((context.out.isTTY || context.err.isTTY) && plan.report === null && plan.check === null) return;
+    try {
+      for (const stream of [context.out, context.err])
+        this.#taps.push(
+          new OutputTap(join(directory, "pipe"), stream, (line) => timeline.addLine("output", line)),
+        );
+    } catch {
+      // The program then writes to our own streams, and the page says that it lacks the output.
+    }
+  }
+
+  get isRecordingOutput(): boolean {
+    return this.#taps.length > 0;
+  }
+
+  /** Runs the program once, or with --repeat until it fails or the faults are over. @throws {Error} if it cannot run. */
+  async runProgram(): Promise<void> {
+    const { faultsOver, links, plan } = this.#scene;
+    do {
+      const { opened } = links;
+      const code = await this.#runLimited(`run ${(this.#runs += 1)}`, plan.program);
+      if (code !== 0) return this.#scene.fail(`it exited with ${code}`);
+      if (!plan.repeats || (links.opened === opened && !links.isCut)) return;
+      await this.#awaitRestart(0);
+    } while (!faultsOver.aborted);
+  }
+
+  /** Keeps the service running until the faults are over. @throws {Error} if it cannot run. */
+  async runService(): Promise<void> {
+    const { fail, faultsOver, plan, timeline } = this.#scene;
+    for (let earlyExits = 0; !faultsOver.aborted; await this.#awaitRestart(RESTART_MS[earlyExits] ?? 0)) {
+      const startMs = timeline.nowMs();
+      const code = await this.#run(`run ${(this.#runs += 1)}`, plan.program, true);
+      // A service may exit at a fault, and leave the rest to its supervisor.
+      const wasProvoked = timeline.spans.faults.some(({ end }) => end === null || end > startMs);
+      if (timeline.nowMs() - startMs >= UP_MS) earlyExits = 0;
+      else if (!wasProvoked) earlyExits += 1;
+      if (earlyExits === RESTART_MS.length)
+        return fail(`it never stayed up for ${UP_MS / 1_000} s, and last exited with ${code}`);
+    }
+  }
+
+  get isUp(): boolean {
+    const { timeline } = this.#scene;
+    return this.child !== null && timeline.nowMs() - (timeline.spans.runs.at(-1) as Span).start >= UP_MS;
+  }
+
+  /** @throws {Error} if the check cannot run. */
+  async runCheck(check: string): Promise<void> {
+    const code = await this.#runLimited("the check", ["/bin/sh", "-c", check]);
+    if (CANNOT_RUN.includes(code)) throw new Error(`the check cannot be run: it exited with ${code}`);
+    if (code !== 0) this.#scene.fail(`the check exited with ${code}`);
+  }
+
+  async crash(): Promise<void> {
+    const { child } = this;
+    if (child === null) return;
+    this.#endedBy = "was killed by the fault crash";
+    child.kill();
+    await waitUntil(() => this.child !== child, { limitMs: RECOVERY_MS, everyMs: 5 });
+  }
+
+  stop(): void {
+    this.#endedBy ??= "was stopped with SIGTERM";
+    this.child?.terminate();
+  }
+
+  close(): void {
+    for (const tap of this.#taps.splice(0)) tap.close();
+  }
+
+  /** No run begins in an outage, because few programs retry their first connection. */
+  async #awaitRestart(pauseMs: number): Promise<void> {
+    const { faultsOver, links } = this.#scene;
+    await waitUntil(() => faultsOver.aborted, { limitMs: pauseMs });
+    await waitUntil(() => !links.isCut || faultsOver.aborted, { limitMs: RECOVERY_MS });
+  }
+
+  /** Runs a command under --time. The time during which a fault holds it up does not count. */
+  async #runLimited(name: string, command: readonly string[]): Promise<number> {
+    const { fail, links, plan } = this.#scene;
+    let leftMs = plan.timeMs ?? Infinity;
+    const clock = setInterval(() => {
+      if (!this.child?.isPaused && !links.isCut) leftMs -= CLOCK_MS;
+      if (leftMs > 0 || this.child?.isTerminating) return;
+      fail(`${plan.check === null ? "it" : name} hung, and was stopped at the end of --time`);
+      this.stop();
+    }, CLOCK_MS);
+    return this.#run(name, command, false).finally(() => clearInterval(clock));
+  }
+
+  async #run(name: string, command: readonly string[], isService: boolean): Promise<number> {
+    const { context, mark, plan, timeline } = this.#scene;
+    const output = [this.#taps[0]?.fd ?? 1, this.#taps[1]?.fd ?? 2] as const;
+    const options = { graceMs: GRACE_MS, endsWithCommand: true, hasDaemons: true, isService, output };
+    const span = timeline.begin("runs", "run", name);
+    mark(`${name} began${isService && this.#runs > 1 ? ": the service was started again" : ""}`);
+    this.#endedBy = null;
+    this.child = new Child(command, context, options);
+    const code = await this.child.run().catch((error: Error) => {
+      throw new Error(`${command[0]} cannot be run: ${error.message}`);
+    });
+    this.child = null;
+    for (const tap of this.#taps) tap.flush();
+    span.end = timeline.nowMs();
+    span.label = `${name}, which ${this.#endedBy ?? `exited with ${code}`}`;
+    if (code !== 0 && this.#endedBy === null) span.kind = "failed";
+    // With --repeat, the start of the next run says enough.
+    if (code !== 0 || !plan.repeats) mark(`${name} ${this.#endedBy ?? `exited with ${code}`}`);
+    if (CANNOT_RUN.includes(code) && command === plan.program && timeline.spans.faults.length === 0)
+      throw new Error(`${command[0]} cannot be run: it exited with ${code}`);
+    return code;
+  }
+}
