@@ -1,4 +1,4 @@
-// The client hides the cluster's faults from a program, because they end within its timeout. These outlast that.
+// These faults last longer than the client's timeout. The cluster's faults end within it, so the client hides them.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Child } from "../child/child.js";
 import { waitUntil } from "../cluster-dir/wait.js";

@@ -24,6 +24,8 @@ import {
 import type { ProcessId, ProcessRow } from "../base/process-table.js";
 
 const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
+/** A wrapper cannot pass these signals on. */
+const NOT_PASSED_ON = new Set(["SIGKILL", "SIGSTOP", "SIGCONT"]);
 /** A guard's process name is this, the session of its raftkv, and an "s" for a service. Linux keeps 15 characters. */
 export const GUARD_NAME = "guard:";
 /**
@@ -144,8 +146,10 @@ export class Job {
     this.hold();
     if (hasGroup && signal === "SIGKILL") this.send(-pid, signal);
     if (!hasGroup && this.isHidden) this.send(pid, signal);
+    const wrapped = this.#hasDaemons && !NOT_PASSED_ON.has(signal) ? this.#wrappedSessions() : [];
     const sendTo = (rows: readonly ProcessRow[]): void => {
-      for (const row of rows) if (row.group !== (hasGroup ? pid : skipGroup)) this.send(row.pid, signal);
+      for (const { group, pid: one, session } of rows)
+        if (group !== (hasGroup ? pid : skipGroup) && !wrapped.includes(session)) this.send(one, signal);
     };
     sendTo(this.#found.filter(isAlive));
     // SIGKILL is repeated, and so needs no listener.
@@ -167,6 +171,12 @@ export class Job {
       this.#unsignallablePids.add(pid);
       this.#say(`warning: process ${pid} could not be signalled: ${message}`);
     }
+  }
+
+  /** Returns the sessions of the commands that a raftkv within the job runs. That raftkv passes signals on itself. */
+  #wrappedSessions(): number[] {
+    const wrappers = this.#innerGuards.map(({ parent }) => parent);
+    return this.#found.flatMap((row) => (isLeader(row) && wrappers.includes(row.parent) ? row.pid : []));
   }
 
   #keeps(session: number): boolean {
@@ -234,7 +244,11 @@ function withTheirJobs(
 function possibleOrphans(table: readonly ProcessRow[]): ProcessRow[] {
   const ancestors = new Set([1, process.ppid]);
   for (const pid of ancestors) ancestors.add(table.find((row) => row.pid === pid)?.parent ?? 1);
-  return table.filter((row) => isAlive(row) && ancestors.has(row.parent));
+  // An ancestor's own children share its session, and a shell's loop would keep the search going for ever.
+  const sessions = new Map(table.flatMap(({ pid, session }) => (ancestors.has(pid) ? [[pid, session]] : [])));
+  return table.filter(
+    (row) => isAlive(row) && ancestors.has(row.parent) && sessions.get(row.parent) !== row.session,
+  );
 }
 
 const isGuard = ({ name }: ProcessRow): boolean => name.startsWith(GUARD_NAME);

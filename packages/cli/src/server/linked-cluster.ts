@@ -15,7 +15,7 @@ export interface TestLink {
   loseReplies(): void;
   /** Delays each reply. @throws {RangeError} unless `ms` is a finite number, 0 or more. */
   delay(ms: number): void;
-  /** Ends all faults. What a cut has held back is lost with its connection. */
+  /** Ends all faults. What a fault has held back is lost with its connection. */
   heal(): void;
 }
 
@@ -38,7 +38,7 @@ function controlsOf(links: readonly Link[], endpoints: readonly string[]): TestL
       set({ delayMs: ms }, "back");
     },
     heal() {
-      for (const link of links) if (link.quality("back").cut) link.drop({ onlyHolding: true });
+      for (const link of links) link.drop({ onlyHolding: true });
       set(CLEAR, "there", "back");
     },
   };

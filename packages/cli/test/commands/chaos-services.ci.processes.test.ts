@@ -1,5 +1,7 @@
+import { execFile } from "node:child_process";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { connect } from "@raftkv/client";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
@@ -46,6 +48,24 @@ describe("raftkv chaos", () => {
 
   it("fails a service that never stays up, without running the check @long", () =>
     chaos(["--check=true", "--", "true"]).ends(1, /^FAIL: the program failed: it never stayed up/m));
+
+  it("fails a service that boots slowly, connects and exits @long", () => {
+    const script = ["sh", "-c", 'sleep 5; "$@"; exit 1', "sh", process.execPath, ...RAFTKV, "kv", "get", "k"];
+    return chaos(["--check=true", "--faults=pause", "--", ...script]).ends(1, /it never stayed up/);
+  });
+
+  it("leaves a file as the program's output, keeps the order in a pipe, and lets a daemon go on writing @long", async () => {
+    const cwd = temporaryDirectory();
+    const program = `echo one >&2; echo two; [ -f /dev/stdout ] && echo file
+      setsid sh -c 'while kill -0 $0; do sleep 0.1; done 2>/dev/null; seq 99999' $PPID &`;
+    const script = `"$@" >file 2>&1; "$@" 2>&1 | cat >pipe`;
+    const words = ["-c", script, "sh", process.execPath, ...RAFTKV, "chaos", "--", "sh", "-c", program];
+    await promisify(execFile)("sh", words, { cwd });
+    expect(readFileSync(join(cwd, "file"), "utf8")).to.include("one\ntwo\nfile\n");
+    expect(readFileSync(join(cwd, "pipe"), "utf8"))
+      .to.include("one\ntwo\n")
+      .and.include("\n99999\n");
+  });
 
   it("names every fault of the failed run, and keeps logs that do not blame TLS @long", async () => {
     const run = chaos(["--check=false", "--faults=kill-leader,kill-all,pause", "--", ...WATCH]);

@@ -53,6 +53,13 @@ describe("a link of a test cluster", () => {
     for (const endpoint of cluster.endpoints) expect(told).not.to.include(`"${endpoint}"`);
   });
 
+  it("ends a delay when it heals", async () => {
+    link.delay(3_600_000);
+    expect(await isAnswered("late", 200)).to.equal(false);
+    link.heal();
+    expect(await app.get("late")).not.to.equal(null);
+  });
+
   it("delays replies, and rejects a delay that is no time", async () => {
     link.delay(1_000);
     expect(await isAnswered("slow", 200)).to.equal(false);

@@ -1,10 +1,20 @@
-import { execFileSync } from "node:child_process";
-import { closeSync, constants, openSync, readSync, rmSync } from "node:fs";
+import { execFileSync, spawn } from "node:child_process";
+import { closeSync, constants, fstatSync, openSync, readSync, rmSync } from "node:fs";
+import type { Stats } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
 import { LINE_LENGTH_MAX } from "./timeline.js";
 
 const POLL_MS = 10;
+const ENV = { PATH: `/usr/bin:/bin:${process.env["PATH"]}` };
+
+const fdOf = (stream: NodeJS.WritableStream): number | undefined => (stream as { fd?: number }).fd;
+
+/** Returns what a stream leads to, or null if it has no descriptor. */
+export function statsOf(stream: NodeJS.WritableStream): Stats | null {
+  const fd = fdOf(stream);
+  return fd === undefined ? null : fstatSync(fd);
+}
 
 /**
  * Passes a program's output on, and reports its lines. The program writes to a named pipe, because the pipes of
@@ -23,10 +33,7 @@ export class OutputTap {
 
   /** @throws {Error} if no named pipe can be made at `path`. */
   constructor(path: string, into: NodeJS.WritableStream, onLine: (line: string) => void) {
-    execFileSync("mkfifo", [path], {
-      stdio: "ignore",
-      env: { PATH: `/usr/bin:/bin:${process.env["PATH"]}` },
-    });
+    execFileSync("mkfifo", [path], { stdio: "ignore", env: ENV });
     // The program can read too, so that it gets no SIGPIPE while it cleans up after this process has been killed.
     this.fd = openSync(path, constants.O_RDWR);
     this.#reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -45,20 +52,31 @@ export class OutputTap {
 
   close(): void {
     clearInterval(this.#timer);
-    for (const fd of [this.fd, this.#reader]) closeSync(fd);
+    closeSync(this.fd);
+    // A daemon that outlives this process still has the pipe, and would block once that is full.
+    if (this.#read() !== 0)
+      spawn("cat", {
+        stdio: [this.#reader, fdOf(this.#into) ?? "ignore", "ignore"],
+        detached: true,
+        env: ENV,
+      })
+        .on("error", () => undefined)
+        .unref();
+    closeSync(this.#reader);
   }
 
-  #read(): void {
+  /** Returns the number of bytes, which is 0 once no writer is left, or null if the pipe is merely empty. */
+  #read(): number | null {
     let bytes: Buffer;
     try {
       bytes = Buffer.from(this.#buffer.subarray(0, readSync(this.#reader, this.#buffer)));
     } catch {
-      // The pipe is empty.
-      return;
+      return null;
     }
     this.#into.write(bytes);
     const lines = (this.#openLine + this.#decoder.write(bytes)).split(/\r?\n/);
     this.#openLine = (lines.pop() ?? "").slice(0, LINE_LENGTH_MAX);
     for (const line of lines) this.#onLine(stripVTControlCharacters(line));
+    return bytes.length;
   }
 }

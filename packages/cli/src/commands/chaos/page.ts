@@ -80,7 +80,9 @@ export function renderPage(timeline: Timeline, { headline, hints, lacksOutput, v
     "<h1>raftkv chaos</h1>",
     `<div class="verdict ${{ pass: "good", fail: "bad", incomplete: "undecided" }[verdict]}">${text(headline)}</div>`,
     lastOutput === "" ? "" : `<h2>The last output</h2><pre>${lastOutput}</pre>`,
-    lacksOutput ? "<p>The output was not recorded. On a terminal, that needs --report.</p>" : "",
+    lacksOutput
+      ? "<p>The output was not recorded. If it goes to a terminal or a file, that needs --report.</p>"
+      : "",
     "<h2>The faults, the leader, and the program's runs, writes and output</h2>",
     faultLabels(faults, axis),
     picture({ axis, faults, height: lanes.length * LANE }, lanes.join("")),

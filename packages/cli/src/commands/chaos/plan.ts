@@ -16,7 +16,7 @@ export interface Plan {
 }
 
 export interface Failure {
-  /** Null if the run shows nothing about either. */
+  /** Who is to blame, or null if that is unknown. */
   readonly of: "cluster" | "program" | null;
   readonly reason: string;
 }

@@ -7,7 +7,9 @@ const CHANGES_SHOWN = 5;
 const VALUE_LENGTH_MAX = 60;
 
 const describe = ({ key, kv }: WatchEvent<string>): string =>
-  kv === null ? `delete ${key}` : `put ${key} = ${kv.text().slice(0, VALUE_LENGTH_MAX)}`;
+  kv === null
+    ? `delete ${key}`
+    : `put ${key} = ${kv.text().slice(0, VALUE_LENGTH_MAX)}${kv.lease ? " (with a lease)" : ""}`;
 
 /** Watches all changes but the load's. They go into the timeline, and the faults take aim by them. */
 export class ProgramWrites {

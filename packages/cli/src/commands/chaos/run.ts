@@ -87,7 +87,8 @@ export class Run {
     const { faults, runs } = this.timeline.spans;
     const run = this.failure?.of === "program" && this.#plan.check === null ? runs.at(-1) : undefined;
     const during = faults.filter(
-      ({ end, start }) => (end ?? Infinity) >= (run?.start ?? 0) && start <= (run?.end ?? Infinity),
+      ({ end, resumed, start }) =>
+        (resumed ?? end ?? Infinity) >= (run?.start ?? 0) && start <= (run?.end ?? Infinity),
     );
     return [...new Set(during.flatMap(({ isMissed, kind }) => (isMissed ? [] : kind)))];
   }
@@ -265,6 +266,7 @@ export class Run {
         await this.#calm();
         spanBeganMs = timeline.nowMs();
       }
+      if (this.#hasAimedFaults) await this.#rest(SETTLE_MS);
       if (this.#mustMeetAll && rounds >= ROUNDS_MAX && timeline.nowMs() - beganMs >= PATIENCE_MS) return;
       if (program.length === 0 && rounds === 1) this.#endFaultsAt(timeMs ?? Infinity);
     }
@@ -317,6 +319,7 @@ export class Run {
     timeline.mark(ending);
     // The line about the fault's start waits for its cost, and must come first.
     await this.#recovered(pauses);
+    if (!isAimed(kind)) span.resumed = timeline.nowMs();
     if (!this.#abandoned.signal.aborted) this.#reporter.mark(endedMs, ending);
     // A fault at the cluster lasts until that has recovered, so a connection that came only then counts too.
     if (!span.isMissed && wasConnected()) this.met.add(kind);

@@ -4,16 +4,17 @@ import type { ProgramLinks } from "../../chaos/program-links.js";
 import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
 import { Child } from "../../child/child.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
-import { OutputTap } from "./output-tap.js";
+import { OutputTap, statsOf } from "./output-tap.js";
 import type { Plan } from "./plan.js";
-import type { Span, Timeline } from "./timeline.js";
+import type { Timeline } from "./timeline.js";
 
 export const GRACE_MS = 5_000;
 const CLOCK_MS = 100;
 /** Shells and `Child` give these exit codes for a program that is missing or not executable. */
 const CANNOT_RUN = [126, 127];
-/** A service has stayed up once it has run for this long. */
+/** A service has stayed up once it has run for this long after connecting. It may take `BOOT_MS` to connect. */
 const UP_MS = 5_000;
+const BOOT_MS = 60_000;
 /** A service that keeps exiting is restarted after these pauses. Together they outlast the lease of its old lock. */
 const RESTART_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000];
 
@@ -35,20 +36,27 @@ export class Supervisor {
   readonly #scene: Supervision;
   readonly #taps: OutputTap[] = [];
   #runs = 0;
+  /** The time from which the service's latest run counts as up. */
+  #upAtMs = Infinity;
   /** Says how this command has ended the current run, if it has. */
   #endedBy: string | null = null;
 
   constructor(scene: Supervision, directory: string) {
     this.#scene = scene;
     const { context, plan, timeline } = scene;
-    // A program behaves differently without its terminal, so it keeps that unless a flag asks for more.
-    if ((context.out.isTTY || context.err.isTTY) && plan.report === null && plan.check === null) return;
+    const [out, err] = [context.out, context.err].map((stream) => statsOf(stream));
+    // A program behaves differently at a pipe, so it keeps a terminal or a file unless a flag asks for more.
+    const arePipes = [out, err].every((stats) => !stats || stats.isFIFO() || stats.isSocket());
+    if (!arePipes && plan.report === null && plan.check === null) return;
+    // One pipe for both keeps the order of the lines.
+    const areOne = out && err && out.ino === err.ino && out.dev === err.dev;
     try {
-      for (const stream of [context.out, context.err])
+      for (const stream of areOne ? [context.out] : [context.out, context.err])
         this.#taps.push(
           new OutputTap(join(directory, "pipe"), stream, (line) => timeline.addLine("output", line)),
         );
     } catch {
+      this.close();
       // The program then writes to our own streams, and the page says that it lacks the output.
     }
   }
@@ -71,13 +79,19 @@ export class Supervisor {
 
   /** Keeps the service running until the faults are over. @throws {Error} if it cannot run. */
   async runService(): Promise<void> {
-    const { fail, faultsOver, plan, timeline } = this.#scene;
+    const { fail, faultsOver, links, plan, timeline } = this.#scene;
     for (let earlyExits = 0; !faultsOver.aborted; await this.#awaitRestart(RESTART_MS[earlyExits] ?? 0)) {
       const startMs = timeline.nowMs();
+      const { opened } = links;
+      this.#upAtMs = startMs + BOOT_MS;
+      const looking = setInterval(() => {
+        if (links.opened > opened) this.#upAtMs = Math.min(this.#upAtMs, timeline.nowMs() + UP_MS);
+      }, CLOCK_MS).unref();
       const code = await this.#run(`run ${(this.#runs += 1)}`, plan.program, true);
+      clearInterval(looking);
       // A service may exit at a fault, and leave the rest to its supervisor.
       const wasProvoked = timeline.spans.faults.some(({ end }) => end === null || end > startMs);
-      if (timeline.nowMs() - startMs >= UP_MS) earlyExits = 0;
+      if (timeline.nowMs() >= this.#upAtMs) earlyExits = 0;
       else if (!wasProvoked) earlyExits += 1;
       if (earlyExits === RESTART_MS.length)
         return fail(`it never stayed up for ${UP_MS / 1_000} s, and last exited with ${code}`);
@@ -85,8 +99,7 @@ export class Supervisor {
   }
 
   get isUp(): boolean {
-    const { timeline } = this.#scene;
-    return this.child !== null && timeline.nowMs() - (timeline.spans.runs.at(-1) as Span).start >= UP_MS;
+    return this.child !== null && this.#scene.timeline.nowMs() >= this.#upAtMs;
   }
 
   /** @throws {Error} if the check cannot run. */
@@ -135,7 +148,7 @@ export class Supervisor {
 
   async #run(name: string, command: readonly string[], isService: boolean): Promise<number> {
     const { context, mark, plan, timeline } = this.#scene;
-    const output = [this.#taps[0]?.fd ?? 1, this.#taps[1]?.fd ?? 2] as const;
+    const output = [this.#taps[0]?.fd ?? 1, this.#taps.at(-1)?.fd ?? 2] as const;
     const options = { graceMs: GRACE_MS, endsWithCommand: true, hasDaemons: true, isService, output };
     const span = timeline.begin("runs", "run", name);
     mark(`${name} began${isService && this.#runs > 1 ? ": the service was started again" : ""}`);
