@@ -44,6 +44,15 @@ describe("a client whose machine wakes from a suspend (C33)", () => {
       expect(lease.remainingMs).to.be.within(28_000, 30_000);
     }));
 
+  it("takes no jump of the uptime alone for one", () =>
+    alone(async (client, cluster) => {
+      const lease = await client.lease(TTL);
+      await pause(500);
+      cluster.driver.machine.bootedAtMs -= 86_400_000;
+      await pause(1_000);
+      expect(lease.remainingMs).to.be.within(27_000, 29_000);
+    }));
+
   for (const ms of [3_600_000, -3_600_000])
     it(`takes no step of the wall clock by ${ms} ms for one`, () =>
       alone(async (client, cluster) => {

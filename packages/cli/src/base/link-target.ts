@@ -1,9 +1,11 @@
-import { readlink, realpath } from "node:fs/promises";
+import { readlink, realpath, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 
 /** Returns the file that a path leads to, which a rename must replace in place of a link. It need not exist yet. */
 export async function linkTarget(path: string): Promise<string> {
   try {
+    // Linux refuses to follow a stranger's link in a folder such as /tmp, but lets `realpath` resolve it.
+    await stat(path);
     return await realpath(path);
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";

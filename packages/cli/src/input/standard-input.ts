@@ -34,6 +34,7 @@ export function standardInput(): Readable {
  */
 function openedOnUse(): Readable {
   return new Proxy({} as Readable, {
+    getPrototypeOf: () => Reflect.getPrototypeOf(process.stdin),
     get(_nothing, name) {
       const member: unknown = name === "isTTY" ? false : Reflect.get(process.stdin, name);
       return typeof member === "function" ? member.bind(process.stdin) : member;

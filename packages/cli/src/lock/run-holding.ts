@@ -65,7 +65,9 @@ export async function runHolding(
   // The guard must learn of a renewal before the old deadline passes, so the deadline is sent frequently. After a
   // stall the guard may have stopped the command, so a renewal that is read late must not save the run.
   const everyMs = Math.min(Math.max(marginMs / 4, DEADLINE_INTERVAL_MS.least), DEADLINE_INTERVAL_MS.most);
-  const timer = setInterval(() => (hasMissedDeadline() ? onLost() : moveDeadline()), everyMs);
+  // After a suspend, the next deadline would be in the past, and the guard would send a second SIGTERM.
+  const isLate = (): boolean => hasMissedDeadline() || lock.remainingMs <= marginMs / 2;
+  const timer = setInterval(() => (isLate() ? onLost() : moveDeadline()), everyMs);
   lock.signal.addEventListener("abort", onLost);
   try {
     moveDeadline();
@@ -73,7 +75,7 @@ export async function runHolding(
     if (lock.signal.aborted) onLost();
     const code = await running;
     noteStall();
-    return { code, wasStalled };
+    return { code, wasStalled: wasStalled || hasHandledLoss };
   } finally {
     clearInterval(timer);
     lock.signal.removeEventListener("abort", onLost);

@@ -30,6 +30,13 @@ describe("a command whose standard input is a pipe", () => {
     }
   });
 
+  it("tells it from a file, for which `stream append` does not wait out an outage", async () => {
+    const module = new URL("../../dist/input/standard-input.js", import.meta.url);
+    const program = `import("${module.href}").then((m) => console.log(m.standardInput() instanceof fs.ReadStream))`;
+    const node = `"$NODE" -e '${program}'`;
+    expect(await shell(`echo | ${node}; ${node} <"$BIN"`)).to.equal("false\ntrue\n");
+  });
+
   it("reads it if it is told to, and passes it on to the job of a lock", async () => {
     expect(
       await shell("printf piped | raftkv kv put k - >/dev/null; echo job | raftkv lock l -- cat"),

@@ -18,23 +18,29 @@ export class LeaseClock {
   now(): number {
     const nowMs = performance.now();
     // The uptime is read from a file, so this waits for a step of the wall clock, which every suspend causes.
-    const wallLeadMs = Date.now() - nowMs;
-    if (Math.abs(wallLeadMs - this.#wallLeadMs) < WALL_STEP_MS) return nowMs + this.suspendedMs;
-    this.#wallLeadMs = wallLeadMs;
-    this.look();
+    if (this.#hasWallStepped(nowMs)) this.look();
     return nowMs + this.suspendedMs;
   }
 
   /** Counts a suspend since the last look. It compares with `process.uptime()`, which fake timers leave alone. */
   look(): void {
+    const nowMs = performance.now();
+    const hasWallStepped = this.#hasWallStepped(nowMs);
+    this.#wallLeadMs = Date.now() - nowMs;
     if (process.platform !== "linux") return;
     try {
       const [before, machine, after] = [process.uptime(), uptime(), process.uptime()];
       const gainMs = (machine - after) * 1000 - this.#uptimeLeadMs;
+      // A container's uptime can jump by itself, when it falls back to the host's.
+      if (gainMs > SUSPEND_MS_MIN && !hasWallStepped) return;
       if (gainMs > SUSPEND_MS_MIN) this.suspendedMs += gainMs;
       this.#uptimeLeadMs = (machine - before) * 1000;
     } catch {
       // A sandbox may hide the uptime, and its leases must still work.
     }
+  }
+
+  #hasWallStepped(nowMs: number): boolean {
+    return !(Math.abs(Date.now() - nowMs - this.#wallLeadMs) < WALL_STEP_MS);
   }
 }

@@ -1,4 +1,5 @@
-import { createRequire } from "node:module";
+// A bundle may declare the name `createRequire` in its banner, as docs/platforms.md advises.
+import { createRequire as loaderFor } from "node:module";
 import { connect } from "node:net";
 import type { LookupFunction } from "node:net";
 import { connect as connectSecurely } from "node:tls";
@@ -18,7 +19,7 @@ const CLOSE_GRACE_MS = 500;
  */
 function fromPackage(): typeof ws.WebSocket {
   try {
-    const load = createRequire(import.meta.url ?? __filename);
+    const load = loaderFor(import.meta.url ?? __filename);
     return load(load.resolve("ws/package.json").replace(/package\.json$/, "index.js")) as typeof ws.WebSocket;
   } catch {
     // In a bundle the path does not exist. The first connection will report that it cannot access the socket.
