@@ -234,7 +234,7 @@ export class Run {
     if (program.length === 0 || this.#links.opened > 0) await this.#playRounds(pauses);
     if (check !== null && !signal.aborted) {
       // The service gets a calm in which to finish what the faults have interrupted.
-      await this.#calm();
+      if (this.#links.opened > 0) await this.#calm();
       await waitUntil(() => this.#supervisor?.isUp === true || signal.aborted, { limitMs: Infinity });
       if (!signal.aborted) this.#supervisor?.stop();
     }
