@@ -49,7 +49,9 @@ describe("a client whose machine wakes from a suspend (C33)", () => {
       const lease = await client.lease(TTL);
       await pause(500);
       cluster.driver.machine.bootedAtMs -= 86_400_000;
-      await pause(1_000);
+      await pause(500);
+      jump(cluster, 5_000, "setting");
+      await pause(500);
       expect(lease.remainingMs).to.be.within(27_000, 29_000);
     }));
 

@@ -175,7 +175,7 @@ export class Job {
 
   /** Returns the sessions of the commands that a raftkv within the job runs. That raftkv passes signals on itself. */
   #wrappedSessions(): number[] {
-    const wrappers = this.#innerGuards.map(({ parent }) => parent);
+    const wrappers = this.#innerGuards.map(({ parent }) => parent).filter((pid) => this.pids.includes(pid));
     return this.#found.flatMap((row) => (isLeader(row) && wrappers.includes(row.parent) ? row.pid : []));
   }
 

@@ -67,7 +67,8 @@ async function change(
 }
 
 function peerAddress(typed: string): string {
-  const address = normalAddress(unescapeText(typed));
+  // Members cannot dial an IPv6 address with a zone.
+  const address = typed.includes("%") ? null : normalAddress(unescapeText(typed));
   if (address !== null && !isWildcard(address)) return address;
   const allowed =
     address === null

@@ -86,7 +86,10 @@ function checkShape(options: EmbedOptions): void {
   for (const [name, member] of Object.entries(members)) {
     checkFields(`members.${name}`, member, ["peer", "client"]);
     for (const kind of ["peer", "client"] as const) {
-      const isAddress = typeof member[kind] === "string" && splitAddress(member[kind]) !== null;
+      const isAddress =
+        typeof member[kind] === "string" &&
+        !member[kind].includes("%") &&
+        splitAddress(member[kind]) !== null;
       requireThat(
         isAddress,
         `members.${name}.${kind} is ${JSON.stringify(member[kind])}, but must be HOST:PORT`,

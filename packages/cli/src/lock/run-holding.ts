@@ -66,7 +66,8 @@ export async function runHolding(
   // stall the guard may have stopped the command, so a renewal that is read late must not save the run.
   const everyMs = Math.min(Math.max(marginMs / 4, DEADLINE_INTERVAL_MS.least), DEADLINE_INTERVAL_MS.most);
   // After a suspend, the next deadline would be in the past, and the guard would send a second SIGTERM.
-  const isLate = (): boolean => hasMissedDeadline() || lock.remainingMs <= marginMs / 2;
+  const isLate = (): boolean =>
+    hasMissedDeadline() || (!child.isTerminating && lock.remainingMs <= marginMs / 2);
   const timer = setInterval(() => (isLate() ? onLost() : moveDeadline()), everyMs);
   lock.signal.addEventListener("abort", onLost);
   try {

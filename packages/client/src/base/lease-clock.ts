@@ -24,19 +24,19 @@ export class LeaseClock {
 
   /** Counts a suspend since the last look. It compares with `process.uptime()`, which fake timers leave alone. */
   look(): void {
-    const nowMs = performance.now();
-    const hasWallStepped = this.#hasWallStepped(nowMs);
-    this.#wallLeadMs = Date.now() - nowMs;
-    if (process.platform !== "linux") return;
+    // The wall clock is read on both sides of the uptime, so that a suspend in between shows now or at the next look.
+    const wallLeadMs = Date.now() - performance.now();
     try {
+      if (process.platform !== "linux") return;
       const [before, machine, after] = [process.uptime(), uptime(), process.uptime()];
       const gainMs = (machine - after) * 1000 - this.#uptimeLeadMs;
       // A container's uptime can jump by itself, when it falls back to the host's.
-      if (gainMs > SUSPEND_MS_MIN && !hasWallStepped) return;
-      if (gainMs > SUSPEND_MS_MIN) this.suspendedMs += gainMs;
+      if (gainMs > SUSPEND_MS_MIN && this.#hasWallStepped(performance.now())) this.suspendedMs += gainMs;
       this.#uptimeLeadMs = (machine - before) * 1000;
     } catch {
       // A sandbox may hide the uptime, and its leases must still work.
+    } finally {
+      this.#wallLeadMs = wallLeadMs;
     }
   }
 

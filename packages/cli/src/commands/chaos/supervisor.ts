@@ -14,7 +14,7 @@ const CLOCK_MS = 100;
 const CANNOT_RUN = [126, 127];
 /** A service has stayed up once it has run for this long after connecting. It may take `BOOT_MS` to connect. */
 const UP_MS = 5_000;
-const BOOT_MS = 60_000;
+const BOOT_MS = 120_000;
 /** A service that keeps exiting is restarted after these pauses. Together they outlast the lease of its old lock. */
 const RESTART_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000];
 
