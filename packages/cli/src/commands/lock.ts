@@ -117,7 +117,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           type: "string",
           requiresArg: true,
           default: "1",
-          describe: "how many may hold the lock at once: a number, or Infinity for a reader; not with --at-least",
+          describe:
+            "how many may hold the lock at once: a number, or Infinity for a reader; not with --at-least",
         })
         .option("wait", textOption("how long to wait for the lock: 500ms, 5s, 1m", "no limit"))
         .option("no-wait", flagOption("exit immediately with 5 (LOCK_HELD) if the lock is taken"))

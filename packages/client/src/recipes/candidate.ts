@@ -152,7 +152,7 @@ class Candidate {
       if (this.#longWaitTimer === undefined) this.#armWarning(waiters);
       let { blockers } = ahead;
       // One watch covers all blockers, because a connection's watches are limited.
-      const keys = blockers.map(({ key }) => key).sort(Buffer.compare);
+      const keys = blockers.map(({ key }) => key).sort((a, b) => Buffer.compare(a, b));
       const range = { start: keys[0] as Uint8Array, end: keyAfter(keys.at(-1) as Uint8Array) };
       const watch = this.#client.watch(range, { fromRevision: ahead.revision + 1, signal, ...INNER });
       for await (const { key, kv, revision } of watch) {
