@@ -1,10 +1,22 @@
-import { accessSync, constants, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import {
+  accessSync,
+  constants,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 
 /** A larger file is the real etcdctl, and no script around it. */
 const SCRIPT_BYTES_MAX = 64 * 1024;
+const SPARE_FOLDERS = ["/var/tmp", "/dev/shm", "."];
 
 /**
  * Returns the variables that lead a program to the scratch cluster. etcdctl exits if it gets both its variable and
@@ -33,10 +45,27 @@ export function programEnvironment(
     readsVariable ? `export ETCDCTL_ENDPOINTS="$to"; ${call} "$@"\n` : `${call} --endpoints="$to" "$@"\n`,
   ];
   mkdirSync(bin);
-  writeFileSync(join(bin, "etcdctl"), lines.join("\n"), { mode: 0o755 });
-  // A shell skips the wrapper on a `noexec` mount, and etcdctl would then use its default address.
-  if (!isProgram(join(bin, "etcdctl"))) return { ...variables, ETCDCTL_ENDPOINTS: endpoints };
+  // A shell skips a wrapper that it may not run, and etcdctl would then use its default address.
+  if (!install(join(bin, "etcdctl"), lines.join("\n"))) return { ...variables, ETCDCTL_ENDPOINTS: endpoints };
   return { ...variables, PATH: [bin, ...folders].join(delimiter) };
+}
+
+/** Returns whether `path` now runs the script. On a `noexec` mount it links to a file elsewhere that ends with this process. */
+function install(path: string, script: string): boolean {
+  writeFileSync(path, script, { mode: 0o755 });
+  for (const folder of SPARE_FOLDERS) {
+    if (isProgram(path)) break;
+    try {
+      const file = join(folder, `raftkv-etcdctl-${randomUUID()}`);
+      writeFileSync(file, script, { mode: 0o755, flag: "wx" });
+      const fd = openSync(file, "r");
+      for (const name of [file, path]) rmSync(name, { force: true });
+      symlinkSync(`/proc/${process.pid}/fd/${fd}`, path);
+    } catch {
+      // The folder is missing or not writable, and the next may do.
+    }
+  }
+  return isProgram(path);
 }
 
 function isProgram(path: string): boolean {
