@@ -40,7 +40,7 @@ importers:
         specifier: ^10.0.0
         version: 10.0.0
       msgpackr:
-        specifier: ^2.1.3
+        specifier: 2.1.3
         version: 2.1.3
       pino:
         specifier: ^10.4.0
@@ -195,7 +195,7 @@ importers:
         specifier: ^3.0.1
         version: 3.0.1
       msgpackr:
-        specifier: ^2.1.3
+        specifier: 2.1.3
         version: 2.1.3
       raft-ts:
         specifier: workspace:*
@@ -446,7 +446,7 @@ importers:
   packages/protocol:
     dependencies:
       msgpackr:
-        specifier: ^2.1.3
+        specifier: 2.1.3
         version: 2.1.3
       raft-ts:
         specifier: workspace:*

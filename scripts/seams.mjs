@@ -46,7 +46,7 @@ export const HARMLESS = {
   // These variables are scratch space within one synchronous call.
   "store/src/tables/entries.ts": ["restEnd"],
   "fsm/src/stream/append.ts": ["scratch"],
-  "protocol/src/wire/frame-writer.ts": ["slab", "slabFreeAt", "target", "start", "at"],
+  "protocol/src/wire/frame-writer.ts": ["slab", "slabFreeAt"],
   // These files load pure code or a constant.
   "raft/src/crc.ts": ["createRequire", "addon", "__filename"],
   "node/src/base/version.ts": ["createRequire"],

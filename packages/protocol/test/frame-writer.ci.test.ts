@@ -1,3 +1,4 @@
+import { runInNewContext } from "node:vm";
 import {
   DEFAULT_LIMITS,
   HEAD_BYTES_MAX,
@@ -17,11 +18,8 @@ import {
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 import type { GroupId } from "raft-ts";
-import type { Random } from "@raftkv/kit";
-import { withSeed } from "./support/random.js";
 
 const packr = new Packr({ useRecords: false });
-const ROUNDS = 3_000;
 /** Numbers around the points at which the encoding changes. */
 const EDGES = [
   0,
@@ -42,36 +40,8 @@ const EDGES = [
   2 ** 32,
   2 ** 53 - 1,
 ];
-const SMALL_SIZES = [0, 1, 24, 25, 31, 32, 255, 256, 4_000];
-const ALL_SIZES = [...SMALL_SIZES, 65_535, 65_536, 150_000];
-const SCALAR_KINDS = ["null", "boolean", "number", "edge", "bytes", "text"] as const;
-const ALL_KINDS = [...SCALAR_KINDS, "array"] as const;
-
-/** Draws a value of any kind that a frame can hold. Large sizes are rare, and arrays nest four deep at most. */
-function drawValue(random: Random, depth: number): unknown {
-  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)] as T;
-  const kind = pick<(typeof ALL_KINDS)[number]>(depth > 3 ? SCALAR_KINDS : ALL_KINDS);
-  const edge = pick(EDGES);
-  const size = pick(random.below(50) === 0 ? ALL_SIZES : SMALL_SIZES);
-  if (kind === "null") return null;
-  if (kind === "boolean") return random.below(2) === 0;
-  if (kind === "number") return random.below(1_000_000);
-  if (kind === "edge") return edge;
-  if (kind === "bytes") return Buffer.alloc(size, random.below(256));
-  if (kind === "text") return "aé€𝄞".repeat(size >> 3);
-  return Array.from({ length: random.below(20) }, () => drawValue(random, depth + 1));
-}
 
 describe("The writer of frames", () => {
-  it("writes the same bytes as msgpackr for random values", () =>
-    withSeed((random) => {
-      for (let round = 0; round < ROUNDS; round += 1) {
-        const messages = Array.from({ length: random.below(20) }, () => [drawValue(random, 0)]);
-        const frame = encodePeerFrame(1 as GroupId, messages);
-        expect(frame.equals(packr.pack([1, messages])), `round ${round}`).to.equal(true);
-      }
-    }));
-
   it("does not overwrite a frame when later frames, small or large, are written (J)", () => {
     const sizes = [10, 70_000, 3, 40_000, 40_000, 1_000_000, 5];
     const values = sizes.map((size, index) => Buffer.alloc(size, index + 1));
@@ -80,6 +50,30 @@ describe("The writer of frames", () => {
     for (const [index, value] of values.entries()) {
       expect(frames[index]?.equals(packr.pack([1, [[value]]])), `frame ${index}`).to.equal(true);
     }
+  });
+
+  it("keeps a frame in a buffer of about its size, or in a slab, also after a large frame", () => {
+    for (const size of [2_000_000, 10, 9_000, 10]) {
+      const frame = encodePeerFrame(1 as GroupId, [[Buffer.alloc(size)]]);
+      expect(frame.buffer.byteLength).to.be.at.most(size === 10 ? 65_536 : size + 100);
+    }
+  });
+
+  it("neither writes into the buffer of a program's own msgpackr, nor lends it one (J)", () => {
+    const own = Buffer.alloc(10_000);
+    packr.useBuffer(own);
+    const frame = encodePeerFrame(1 as GroupId, [[7]]);
+    expect(packr.pack("text").buffer).to.equal(own.buffer);
+    own.fill(0);
+    expect(frame.toString("hex")).to.equal("9201919107");
+  });
+
+  it("writes bytes from another realm, or with a toJSON of their own, as bytes", () => {
+    class Shown extends Uint8Array {
+      toJSON = (): string => "shown";
+    }
+    for (const bytes of [runInNewContext("Uint8Array.of(1, 2, 3).subarray(1)"), Shown.of(2, 3)])
+      expect(encodePeerFrame(1 as GroupId, [[bytes]]).toString("hex")).to.equal("92019191c4020203");
   });
 
   it("throws a TypeError for an unsupported value, and still writes the next frame correctly", () => {

@@ -2,7 +2,7 @@ import { ProtocolError } from "../errors.js";
 import { unpackArray } from "../wire/frame-reader.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { bytes as wireBytes, count, describe, list, packedBytesMax, tuple } from "../wire/values.js";
+import { bytes as wireBytes, count, describe, list, tuple } from "../wire/values.js";
 
 const CALLS = 1;
 const ANSWERS = 2;
@@ -38,7 +38,7 @@ export interface ForwardAnswers {
 export function encodeForwardCalls(calls: ForwardCalls): PackedFrame {
   const { answeredBelow, hasLightClients, requests, session, users, writes } = calls;
   const fields = [CALLS, hasLightClients, session, answeredBelow, writes, requests, users];
-  return pack(fields, packedBytesMax(fields));
+  return pack(fields);
 }
 
 /** @throws {ProtocolError} if the frame is malformed (C6). */
@@ -56,7 +56,7 @@ export function decodeForwardCalls(bytes: Buffer): ForwardCalls {
 
 export function encodeForwardAnswers({ hasLightClients, replies, results }: ForwardAnswers): PackedFrame {
   const fields = [ANSWERS, hasLightClients, results, replies];
-  return pack(fields, packedBytesMax(fields));
+  return pack(fields);
 }
 
 /** @throws {ProtocolError} if the frame is malformed (C6). */

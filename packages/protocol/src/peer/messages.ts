@@ -122,9 +122,6 @@ for (const [kind, { code, fields }] of Object.entries(LAYOUTS) as [MessageKind, 
   BY_CODE.set(code, layout);
 }
 
-/** The maximum size of a message without its entries. */
-const MESSAGE_BYTES_MAX = 80;
-
 export type WirePeerMessage = readonly unknown[];
 
 export function peerMessageToWire(message: PeerMessage): WirePeerMessage {
@@ -139,7 +136,7 @@ export function peerMessageToWire(message: PeerMessage): WirePeerMessage {
 }
 
 export function encodePeerFrame(group: GroupId, messages: readonly WirePeerMessage[]): PackedFrame {
-  return pack([group, messages], expectedBytes(messages));
+  return pack([group, messages]);
 }
 
 /** Like `encodePeerFrame`, but large entries at the end stay in their buffer, as the frame's `tail`. */
@@ -147,18 +144,7 @@ export function encodePeerFrameUncopied(group: GroupId, messages: readonly WireP
   const last = messages.at(-1) ?? [];
   const entries = last.at(-1);
   if (!isByteArray(entries) || entries.length < TAIL_BYTES_MIN) return encodePeerFrame(group, messages);
-  const shortened = [...messages.slice(0, -1), [...last.slice(0, -1), entries.subarray(0, 0)]];
-  return packWithTail([group, shortened], entries, expectedBytes(shortened));
-}
-
-function expectedBytes(messages: readonly WirePeerMessage[]): number {
-  let bytes = MESSAGE_BYTES_MAX;
-  for (const message of messages) {
-    // The entries, if any, are the last field.
-    const last = message.at(-1);
-    bytes += MESSAGE_BYTES_MAX + (isByteArray(last) ? last.length : 0);
-  }
-  return bytes;
+  return packWithTail(entries, (tail) => [group, [...messages.slice(0, -1), [...last.slice(0, -1), tail]]]);
 }
 
 /**

@@ -13,8 +13,6 @@ export interface KeyValue {
   readonly lease: number;
 }
 
-/** The maximum encoded size of an entry without its key and value bytes. */
-const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;
 /** The number of elements per entry in `numbers`. */
 export const COLUMNS = 8;
 
@@ -25,25 +23,6 @@ export interface KeyValueColumns {
   readonly sources: readonly Buffer[];
   /** Per entry: key start, key end, value start, value end, createRevision, modRevision, version, lease. */
   readonly numbers: Float64Array;
-}
-
-/** Wraps columns so that the frame writer can recognize them. */
-export class WireKeyValues {
-  readonly columns: KeyValueColumns;
-  readonly bytesMax: number;
-
-  constructor(columns: KeyValueColumns) {
-    this.columns = columns;
-    const { length, numbers } = columns;
-    let bytes = length * ENTRY_OVERHEAD_BYTES;
-    for (let at = 0; at < length * COLUMNS; at += COLUMNS)
-      bytes +=
-        (numbers[at + 1] as number) -
-        (numbers[at] as number) +
-        (numbers[at + 3] as number) -
-        (numbers[at + 2] as number);
-    this.bytesMax = bytes;
-  }
 }
 
 /** Columnar entries that all point into one received frame. Copy any bytes that you retain. */

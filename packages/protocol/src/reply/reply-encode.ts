@@ -1,7 +1,7 @@
 import { MARKED_CODES, factOfErrorCode, wireOfErrorCode } from "../error-codes.js";
 import type { ErrorFact, WireErrorCode } from "../error-codes.js";
 import type { LeaderHint } from "../errors.js";
-import { WireKeyValues } from "./key-value-columns.js";
+import { WireKeyValues } from "./write-columns.js";
 import type { KeyValue, KeyValueColumns } from "./key-value-columns.js";
 import { keyValueToWire } from "./key-value.js";
 import { leaderToWire } from "../cluster/leader.js";
@@ -199,30 +199,22 @@ function factToWire(code: WireErrorCode, facts: ReplyFacts): unknown {
 export function encodeReplies(replies: readonly WireReply[], frameBytes: number): readonly PackedFrame[] {
   let bytes = 0;
   for (const reply of replies) bytes += replyBytes(reply);
-  if (bytes <= frameBytes) return replies.length === 0 ? [] : [packReplies(replies, bytes)];
+  if (bytes <= frameBytes) return replies.length === 0 ? [] : [pack([NODE_FRAME_REPLIES, replies])];
   const frames: PackedFrame[] = [];
   let part: WireReply[] = [];
   bytes = 0;
   for (const reply of replies) {
     const size = replyBytes(reply);
     if (bytes + size > frameBytes && part.length > 0) {
-      frames.push(packReplies(part, bytes));
+      frames.push(pack([NODE_FRAME_REPLIES, part]));
       part = [];
       bytes = 0;
     }
     part.push(reply);
     bytes += size;
   }
-  frames.push(packReplies(part, bytes));
+  frames.push(pack([NODE_FRAME_REPLIES, part]));
   return frames;
-}
-
-/**
- * `bytes` is the sum of `replyBytes`, which includes a generous REQUEST_OVERHEAD_BYTES for every reply. To avoid
- * allocating far too much, the size hint for `pack` counts that overhead once instead of once per reply.
- */
-function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame {
-  return pack([NODE_FRAME_REPLIES, replies], bytes - (replies.length - 1) * REQUEST_OVERHEAD_BYTES);
 }
 
 /** Returns an upper bound on a reply's encoded size. */

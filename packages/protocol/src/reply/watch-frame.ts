@@ -1,8 +1,9 @@
 import { shownLease } from "../lease-numbers.js";
 import { ProtocolError } from "../errors.js";
 import { keyValueToWire, previousFromWire } from "./key-value.js";
-import { Packed, pack } from "../wire/frame-writer.js";
+import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
+import { Packed } from "../wire/self-encoding.js";
 import { bytes, count, describe, isCount, list, tuple } from "../wire/values.js";
 import { EVENTS_MORE_OF_REVISION, EVENTS_PROGRESS, NODE_FRAME_EVENTS, NODE_FRAME_WATCH_END } from "../op.js";
 import type { KeyValue } from "./key-value-columns.js";
@@ -52,7 +53,7 @@ export class EncodedEvent {
 
   constructor(event: WatchEvent) {
     this.modRevision = event.modRevision;
-    this.wire = new Packed(eventToWire(event));
+    this.wire = new Packed(pack(eventToWire(event)));
   }
 }
 

@@ -1,15 +1,18 @@
 // The fast path for encoding a range reply's entries as MessagePack, straight from the buffers that hold them. The
-// tokens are 0x90 + length for an array, 0xc4 to 0xc6 for bytes, 0xcc to 0xce for unsigned integers, and 0xcb for a
-// float 64.
+// tokens are 0x90 + length, 0xdc and 0xdd for arrays, 0xc4 to 0xc6 for bytes, 0xcc to 0xce for unsigned integers, and
+// 0xcb for a float 64.
 //
 // The input has two `sources` per entry: the buffers of its key and of its value. It also has eight `numbers` per
 // entry: key start, key end, value start, value end, createRevision, modRevision, version and lease. Every `write…`
 // function returns the offset after the bytes that it wrote.
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
+import { SelfEncoding } from "../wire/self-encoding.js";
 import { COLUMNS } from "./key-value-columns.js";
 import type { KeyValueColumns } from "./key-value-columns.js";
 
+/** The maximum encoded size of an entry without its key and value bytes. */
+const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;
 /** Entries are encoded in groups of this many. A group that lies in one buffer takes the faster `writeRun`. */
 const GROUP_ENTRIES = 32;
 /** Byte strings up to this length are copied in a loop, which is faster than a native call. */
@@ -19,13 +22,33 @@ const RUN_ENTRY_BYTES_MAX = 512;
 /** Buffer's `copy` method is cached, because the global `Buffer` is a getter that V8 would call on every access. */
 const { copy } = Buffer.prototype;
 
-/**
- * Encodes a range's entries at offset `from`, in the format of `keyValueToWire`, and returns the end offset. `target`
- * must have room for `WireKeyValues.bytesMax`.
- */
-export function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): number {
+/** A range's entries, which are encoded as an array in the format of `keyValueToWire`. */
+export class WireKeyValues extends SelfEncoding {
+  readonly columns: KeyValueColumns;
+  readonly bytesMax: number;
+
+  constructor(columns: KeyValueColumns) {
+    super();
+    this.columns = columns;
+    const { length, numbers } = columns;
+    let bytes = 5 + length * ENTRY_OVERHEAD_BYTES;
+    for (let at = 0; at < length * COLUMNS; at += COLUMNS)
+      bytes +=
+        (numbers[at + 1] as number) -
+        (numbers[at] as number) +
+        (numbers[at + 3] as number) -
+        (numbers[at + 2] as number);
+    this.bytesMax = bytes;
+  }
+
+  writeTo(target: Buffer, at: number): number {
+    return writeColumns(this.columns, target, at);
+  }
+}
+
+function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): number {
   const view = viewOf(target);
-  let at = from;
+  let at = writeArrayHead(target, from, columns.length);
   for (let first = 0; first < columns.length; first += GROUP_ENTRIES) {
     const end = Math.min(first + GROUP_ENTRIES, columns.length);
     const source = commonSource(columns, first, end);
@@ -134,6 +157,12 @@ function writeMetadata(numbers: Float64Array, column: number, view: DataView, fr
 /** Reads an offset as an integer. Without `| 0`, V8 would use floating point for all arithmetic on it. */
 function offsetAt(numbers: Float64Array, column: number): number {
   return (numbers[column] as number) | 0;
+}
+
+function writeArrayHead(target: Buffer, at: number, length: number): number {
+  if (length < 16) return target.writeUInt8(0x90 | length, at);
+  if (length < 0x1_00_00) return target.writeUInt16BE(length, target.writeUInt8(0xdc, at));
+  return target.writeUInt32BE(length, target.writeUInt8(0xdd, at));
 }
 
 function writeBytesHead(view: DataView, at: number, length: number): number {

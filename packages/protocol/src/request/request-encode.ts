@@ -219,9 +219,6 @@ export function needsVersion3(request: WireRequest): boolean {
   return op === Op.leaseGrant ? request.length > 4 : op >= Op.increment;
 }
 
-/** `requestBytes` typically overestimates a request by this much. */
-const SPARE_BYTES = REQUEST_OVERHEAD_BYTES - 32;
-
 /** Returns an upper bound on a request's encoded size. */
 export function requestBytes(request: WireRequest): number {
   const key = request[3];
@@ -247,12 +244,12 @@ export function requestWeight(request: WireRequest): number {
   }
 }
 
-/** Encodes one frame. Its writes belong to `session`, if given. `expectedBytes` is the sum of `requestBytes`. */
+/** Encodes one frame. Its writes belong to `session`, if given. The third argument is ignored. */
 export function encodeRequests(
   requests: readonly WireRequest[],
   session: SessionPlace | null = null,
-  expectedBytes = 0,
+  _expectedBytes = 0,
 ): PackedFrame {
   const place = session === null ? null : [session.session, session.answeredBelow];
-  return pack([CLIENT_FRAME_REQUESTS, place, requests], expectedBytes - requests.length * SPARE_BYTES);
+  return pack([CLIENT_FRAME_REQUESTS, place, requests]);
 }

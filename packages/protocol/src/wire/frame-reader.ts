@@ -1,8 +1,8 @@
 // The frame decoder (C6). It accepts only a subset of MessagePack: nil, booleans, integers, float 64, str, bin and
 // arrays. A frame therefore cannot define records (which msgpackr compiles into functions), build maps or extension
 // types, overflow the stack by nesting, or claim an array larger than itself.
-import { Unpackr } from "msgpackr/unpack";
 import { ProtocolError } from "../errors.js";
+import { Unpackr } from "./msgpackr.js";
 import { describe } from "./values.js";
 
 /**

@@ -1,7 +1,7 @@
 // Size estimates for values before encoding, and type checks after decoding. A failed check throws a ProtocolError.
 import { types } from "node:util";
 import { ProtocolError } from "../errors.js";
-import { WireKeyValues } from "../reply/key-value-columns.js";
+import { SelfEncoding } from "./self-encoding.js";
 
 /** Returns whether the value is a byte array. `instanceof` alone would miss a Buffer inside Jest's VM context. */
 export function isByteArray(value: unknown): value is Uint8Array {
@@ -10,13 +10,15 @@ export function isByteArray(value: unknown): value is Uint8Array {
 
 /** Returns an upper bound on the encoded size of `value`. */
 export function packedBytesMax(value: unknown): number {
+  if (Array.isArray(value)) {
+    let size = 5;
+    for (const item of value as readonly unknown[])
+      size += typeof item === "number" ? 9 : packedBytesMax(item);
+    return size;
+  }
   if (isByteArray(value)) return value.length + 5;
   if (typeof value === "string") return value.length * 3 + 5;
-  if (value instanceof WireKeyValues) return value.bytesMax + 5;
-  if (!Array.isArray(value)) return 9;
-  let size = 5;
-  for (const item of value as readonly unknown[]) size += packedBytesMax(item);
-  return size;
+  return value instanceof SelfEncoding ? value.bytesMax : 9;
 }
 
 /** Describes a value briefly for an error message. The contents of byte strings are never shown. */

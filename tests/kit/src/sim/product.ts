@@ -30,7 +30,11 @@ const SCRIPT_NAME = "simulated-product";
 /** The share of the steps that are slow on a machine that lags. */
 const LAG_CHANCE = 0.4;
 /** The packages that depend on the libraries which the node does not. */
-const USERS: Readonly<Record<string, string>> = { "msgpackr/unpack": "protocol", croner: "client" };
+const USERS: Readonly<Record<string, string>> = {
+  "msgpackr/index-no-eval": "protocol",
+  "msgpackr/unpack": "protocol",
+  croner: "client",
+};
 
 interface Exports<Guest> {
   readonly startNode: (

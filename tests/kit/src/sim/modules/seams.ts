@@ -32,6 +32,8 @@ export const PURE = [
   "node:util/types",
   "node:zlib",
   "croner",
+  "msgpackr/index-no-eval",
+  // The clients of releases import this one.
   "msgpackr/unpack",
   "prom-client",
 ];
