@@ -1,6 +1,8 @@
 import { types } from "node:util";
 import { invalid } from "./invalid.js";
 
+const LOOP_CHARACTERS_MAX = 24;
+
 /** A key or a value. Strings are stored as UTF-8. */
 export type Bytes = string | Uint8Array;
 
@@ -13,6 +15,8 @@ export type KindOf<K extends Bytes> = K extends string ? string : Uint8Array;
  */
 export function toBytes(what: string, bytes: unknown): Uint8Array {
   if (typeof bytes === "string") {
+    const ascii = shortAscii(bytes);
+    if (ascii !== null) return ascii;
     if ((bytes as WellFormedness).isWellFormed()) return Buffer.from(bytes, "utf8");
     throw invalid(`the ${what} is a string with half of a surrogate pair in it`);
   }
@@ -22,6 +26,18 @@ export function toBytes(what: string, bytes: unknown): Uint8Array {
   throw invalid(
     `the ${what} is ${bytes === null ? "null" : typeof bytes}: a string or a Uint8Array is expected`,
   );
+}
+
+/** Encodes a short ASCII string, such as most keys, faster than a native call would. Returns null for any other. */
+function shortAscii(text: string): Buffer | null {
+  if (text.length > LOOP_CHARACTERS_MAX) return null;
+  const bytes = Buffer.allocUnsafe(text.length);
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    if (code >= 0x80) return null;
+    bytes[at] = code;
+  }
+  return bytes;
 }
 
 /** Also recognizes a Uint8Array from another vm context. */

@@ -2,7 +2,7 @@
 // arrays. A frame therefore cannot define records (which msgpackr compiles into functions), build maps or extension
 // types, overflow the stack by nesting, or claim an array larger than itself.
 import { ProtocolError } from "../errors.js";
-import { Unpackr } from "./msgpackr.js";
+import { unpackr } from "./msgpackr.js";
 import { describe } from "./values.js";
 
 /**
@@ -12,9 +12,6 @@ import { describe } from "./values.js";
 const DEPTH_MAX = 16;
 /** Only arrays up to this length are preallocated, so that a false length cannot waste memory. */
 const RESERVED_ELEMENTS_MAX = 16;
-
-/** Decodes single strings and numbers. 64-bit integers become numbers, since indexes and revisions stay below 2^53. */
-const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
 /**
  * Decodes a frame, which must be an array. Byte strings are views into `bytes`, so copy any that you retain (J).

@@ -1,6 +1,6 @@
 // The frame encoder. msgpackr writes the MessagePack (docs/internals/protocol.md), into buffers that this file chooses.
 import { toUSVString } from "node:util";
-import { Packr, RESERVE_START_SPACE, REUSE_BUFFER_MODE, addExtension } from "./msgpackr.js";
+import { RESERVE_START_SPACE, REUSE_BUFFER_MODE, packr } from "./msgpackr.js";
 import { Packed, SelfEncoding } from "./self-encoding.js";
 import { isByteArray, packedBytesMax } from "./values.js";
 
@@ -29,19 +29,6 @@ export type PackedFrame = Buffer & {
   readonly tail?: Uint8Array;
 };
 
-const packr = new Packr({ useRecords: false, useToJSON: false });
-
-// An extension that returns nothing writes into msgpackr's buffer, without an extension's header. Its type is no byte,
-// so that no decoder ever looks it up.
-addExtension({
-  Class: SelfEncoding,
-  type: 256,
-  pack(value: SelfEncoding, reserve: (bytes: number) => { target: Buffer; position: number }): void {
-    const { target, position } = reserve(value.bytesMax);
-    packr.position = value.writeTo(target, position);
-  },
-} as unknown as Parameters<typeof addExtension>[0]);
-
 /** The current slab, and its first free offset. */
 let slab = NO_BUFFER;
 let slabFreeAt = 0;
@@ -51,8 +38,9 @@ let slabFreeAt = 0;
  * @throws {TypeError} for any other value, which the receiver would refuse together with the connection.
  */
 export function pack(items: readonly unknown[]): PackedFrame {
-  const value = normalizeArray(items);
-  const bytes = Math.max(packedBytesMax(value), LEFT_BYTES_MIN) + MARGIN_BYTES;
+  const plainBytes = plainBytesMax(items);
+  const value = Number.isNaN(plainBytes) ? normalize(items) : items;
+  const bytes = Math.max(value === items ? plainBytes : packedBytesMax(value), LEFT_BYTES_MIN) + MARGIN_BYTES;
   // msgpackr gets a buffer that is large enough. It would grow one fourfold, and keep that size for all later frames.
   if (bytes > SHARED_BYTES_MAX) packr.useBuffer(Buffer.allocUnsafeSlow(bytes));
   else {
@@ -74,27 +62,30 @@ export function packWithTail(tail: Uint8Array, around: (tail: unknown) => readon
   return Object.assign(pack(around(new Packed(head))), { tail });
 }
 
-/** Returns the array itself, or a copy if `normalize` replaces any of its values. */
-function normalizeArray(items: readonly unknown[]): readonly unknown[] {
-  let copy: unknown[] | null = null;
+/** Like `packedBytesMax`, but returns NaN if the array may need `normalize`. Puts and gets then take only one pass. */
+function plainBytesMax(items: readonly unknown[]): number {
+  let bytes = 5;
   for (let index = 0; index < items.length; index += 1) {
     const item = items[index];
-    if ((typeof item === "number" && item >= 0) || item instanceof Uint8Array) continue;
-    const normal = normalize(item);
-    if (normal !== item) (copy ??= [...items])[index] = normal;
+    if (typeof item === "number") bytes += item >= 0 ? 9 : NaN;
+    else if (Array.isArray(item)) bytes += plainBytesMax(item as readonly unknown[]);
+    else if (item instanceof Uint8Array) bytes += 5 + item.length;
+    else if (item instanceof SelfEncoding) bytes += item.bytesMax;
+    else bytes += item === null || typeof item === "boolean" ? 1 : NaN;
   }
-  return copy ?? items;
+  return bytes;
 }
 
-/** Replaces a value for which msgpackr would not write the bytes that every release has sent. */
+/** Returns a copy without the values for which msgpackr would not write the bytes that every release has sent. */
 function normalize(value: unknown): unknown {
-  if (Array.isArray(value)) return normalizeArray(value as readonly unknown[]);
+  if (Array.isArray(value)) return Array.from(value as readonly unknown[], normalize);
   if (value === null || typeof value === "boolean" || value instanceof SelfEncoding) return value;
   // msgpackr writes half of a surrogate pair as invalid UTF-8, where Node.js writes U+FFFD.
   if (typeof value === "string") return toUSVString(value);
   // msgpackr takes bytes from another realm, such as Jest's, for an object.
   if (isByteArray(value)) return new Uint8Array(value.buffer, value.byteOffset, value.length);
   if (typeof value !== "number") throw new TypeError(`a value of type ${typeof value} cannot be encoded`);
+  if (value >= 0) return value;
   // A negative number travels as a float 64, where msgpackr would choose a signed integer.
   const float = Buffer.allocUnsafe(9).fill(FLOAT_64);
   float.writeDoubleBE(value, 1);
