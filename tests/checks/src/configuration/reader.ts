@@ -1,4 +1,4 @@
-// Plays somebody who types the blocks of docs/configuration.md. Only the ports differ from the page.
+// Plays somebody who types the blocks of docs/configuration.md and docs/curl.md. Only the ports differ.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, symlinkSync } from "node:fs";
@@ -10,7 +10,8 @@ import { expect } from "chai";
 
 const inRepository = (path: string): string => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
 export const BIN = inRepository("packages/cli/bin/raftkv.cjs");
-const GUIDE = readFileSync(inRepository("docs/configuration.md"), "utf8");
+const PAGES = ["docs/configuration.md", "docs/curl.md"];
+const GUIDE = PAGES.map((page) => readFileSync(inRepository(page), "utf8")).join("\n");
 export const SHELL_BLOCKS = [...GUIDE.matchAll(/```sh\n(.*?)```/gs)].map(([, block = ""]) => block);
 
 function blockWith(words: string): string {
