@@ -1,6 +1,6 @@
 // Runs a command line. input/reading.ts decides what each word is, and yargs adds defaults, checks and help texts.
 //
-// A command's handler does not run inside yargs. It only records its action in `Chosen`, which runs after the parsing.
+// A command's handler does not run inside yargs. It only records its action, which runs after the parsing.
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import { recoverBytes, revealed } from "./input/arguments.js";
@@ -75,25 +75,23 @@ async function buildParser(
 }
 
 /**
- * Records the action that a command's handler chose, and is then thrown to leave yargs early. If the handler returned
- * normally, yargs would format a help text only to discard it, which costs a sixth of a node's startup time.
+ * A handler throws this to leave yargs early. If it returned normally, yargs would format a help text only to discard
+ * it, which costs a sixth of a node's startup time.
  */
-class CommandParsed extends Error implements Chosen {
-  override readonly name = "CommandParsed";
-  readonly afterDashes: readonly string[];
+const LEAVE_YARGS = new Error("the command line is understood");
+
+/** Records the action and the arguments of the command whose handler yargs calls. */
+class ChosenCommand implements Chosen {
+  afterDashes: readonly string[] = [];
   action: ((context: Context) => Promise<number>) | null = null;
   parsed: Readonly<Record<string, unknown>> = {};
-  constructor(afterDashes: readonly string[]) {
-    super("the command line is understood");
-    this.afterDashes = afterDashes;
-  }
   runs<Arguments>(run: (context: Context, argv: Arguments) => Promise<number>): (argv: Arguments) => void {
     return (argv) => {
       this.action = (context) => run(context, argv);
       const parsed = argv as Record<string, unknown>;
       for (const name of Object.keys(parsed)) parsed[name] = revealed(parsed[name]);
       this.parsed = parsed;
-      throw this;
+      throw LEAVE_YARGS;
     };
   }
 }
@@ -102,7 +100,6 @@ class CommandParsed extends Error implements Chosen {
 async function runParser(
   parser: Argv,
   args: readonly string[],
-  chosen: CommandParsed,
 ): Promise<{ failure: string | null; parserOutput: string }> {
   let failure: string | null = null;
   let parserOutput = "";
@@ -112,19 +109,20 @@ async function runParser(
       parserOutput = output;
     });
   } catch (error) {
-    if (error !== chosen) throw error;
+    if (error !== LEAVE_YARGS) throw error;
   }
   return { failure, parserOutput };
 }
 
 /** Reads the words without running anything. The result has no action if a help text or the version was printed. */
-export async function parseWords(args: readonly string[], context: Context): Promise<CommandParsed> {
+export async function parseWords(args: readonly string[], context: Context): Promise<ChosenCommand> {
   // Like git and kubectl, raftkv accepts `raftkv help kv put`.
   const isHelp = args[0] === "help";
   // Shell completion passes an unfinished command line, which only yargs reads.
   const isCompletion = args[0] === "--get-yargs-completions";
   const typed = recoverBytes(isHelp ? args.slice(1) : args);
-  const chosen = new CommandParsed(typed.includes("--") ? typed.slice(typed.indexOf("--") + 1) : []);
+  const chosen = new ChosenCommand();
+  if (typed.includes("--")) chosen.afterDashes = typed.slice(typed.indexOf("--") + 1);
   const name = isCompletion
     ? typed.find((word) => Object.hasOwn(COMMANDS, word))
     : typed[nextCommandAt(typed, 0)];
@@ -133,7 +131,7 @@ export async function parseWords(args: readonly string[], context: Context): Pro
   if (!isHelp && !isCompletion) words = readWords(typed, syntaxOf(define), context);
   const examples = new Examples();
   const parser = await buildParser(words, context, define, examples);
-  const { failure, parserOutput } = await runParser(parser, words, chosen);
+  const { failure, parserOutput } = await runParser(parser, words);
   if (failure !== null) throw usageError(showKeyOption(explain(failure, parserOutput)));
   if (parserOutput !== "")
     context.out.write(`${showKeyOption(examples.putInto(groupCommands(parserOutput), helpColumns()))}\n`);

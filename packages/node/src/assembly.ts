@@ -13,7 +13,7 @@ import { Fitness } from "./group/fitness.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { PreferredLeader } from "./group/preferred-leader.js";
 import type { Serving } from "./group/serving.js";
-import { SnapshotRoom } from "./group/snapshot/snapshot-room.js";
+import { SnapshotSpace } from "./group/snapshot/snapshot-space.js";
 import { SpaceRecovery } from "./group/space-recovery.js";
 import { httpRoutes } from "./http/http-routes.js";
 import type { Logger } from "./log-lines/logger.js";
@@ -112,8 +112,8 @@ export function assemble(
       serving()?.group.step({ kind: "connectionLost", peer });
     },
     onCopyChanged: () => (condition.calls === "elsewhere" ? frontend.address.disconnect() : undefined),
-    onRoom: () => clusterSpace.count(serving()?.group),
-    onStanding: (peer, standing) => preferredLeader.heard(peer, standing),
+    onSpaceReport: () => clusterSpace.count(serving()?.group),
+    onFitnessReport: (peer, fitness) => preferredLeader.heard(peer, fitness),
     onUnreachable: (peer) => serving()?.group.step({ kind: "unreachable", peer }),
     onRemoved,
     status: () => serving()?.group.status ?? null,
@@ -178,8 +178,9 @@ export function assemble(
     vitalsOf: (id) => frontend.vitals.of(id),
     onLess: () => frontend.admission.spaceLost(),
   });
-  const recovery = new SpaceRecovery(space, transport.rooms, () => frontend.vitals.intactStores(), onFailed);
-  const snapshotRoom = new SnapshotRoom(space, transport.rooms, onFailed);
+  const { spaceReports } = transport;
+  const recovery = new SpaceRecovery(space, spaceReports, () => frontend.vitals.intactStores(), onFailed);
+  const snapshotSpace = new SnapshotSpace(space, spaceReports, onFailed);
   const holderFigures: HolderFigures = {
     limits: () => sharedLimits(frontend.holders),
     largest: (count) => largestHolders(frontend.holders, count),
@@ -215,7 +216,7 @@ export function assemble(
     formation,
     space: () => space,
     hungDisks: () => hungDisks.folders,
-    snapshotShortage: () => snapshotRoom.shortage,
+    snapshotShortage: () => snapshotSpace.shortage,
     serving,
     failure,
     backup,
@@ -270,7 +271,7 @@ export function assemble(
     space,
     clusterSpace,
     recovery,
-    snapshotRoom,
+    snapshotSpace,
     hungDisks,
     fitness,
     preferredLeader,

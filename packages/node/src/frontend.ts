@@ -294,7 +294,7 @@ export class Frontend {
     this.#flushProtocols();
   }
 
-  /** `hasSpare` is true while the disk has room to keep compacted history for slow readers. */
+  /** `hasSpare` is true while the disk has space to keep compacted history for slow readers. */
   tick(nowMs: number, hasSpare: boolean): void {
     this.#options.condition.tick(nowMs);
     this.holders.look();

@@ -11,7 +11,7 @@ import { isMemoryTight } from "./settings/memory-limit.js";
 /**
  * Makes V8 run a full garbage collection only once the heap has grown by 300%. V8 counts new buffers as heap growth,
  * and a node's heap is small. With the default setting, a follower under load would collect every second and spend a
- * sixth of its CPU time on it. The flag is not set in a small container, which has no room for the extra garbage.
+ * sixth of its CPU time on it. The flag is not set in a small container, which has no space for the extra garbage.
  */
 const GROWTH_FLAG = "--heap-growing-percent=300";
 
@@ -51,15 +51,15 @@ export function tuneCollector(memoryBytes: number, collectMs = COLLECT_MS): Peri
   }, collectMs);
 }
 
-/** Collects dead buffers early while the cgroup has no room for as many as V8 would keep. */
+/** Collects dead buffers early while the cgroup has no space for as many as V8 would keep. */
 function collectNear(limitBytes: number, lowestBytes = 0): void {
-  const roomBytes = limitBytes - heldBytes();
+  const freeBytes = limitBytes - heldBytes();
   const bytes = getHeapStatistics().external_memory;
-  const isDue = roomBytes < DEAD_BYTES.ofV8 && bytes - lowestBytes >= DEAD_BYTES.nearLimit;
+  const isDue = freeBytes < DEAD_BYTES.ofV8 && bytes - lowestBytes >= DEAD_BYTES.nearLimit;
   if (isDue) collect();
   // V8 frees buffers some time after a collection, so the lowest figure since then stands for the live ones.
   const next = (): void => collectNear(limitBytes, isDue ? bytes : Math.min(lowestBytes, bytes));
-  setTimeout(next, roomBytes < 1.5 * DEAD_BYTES.ofV8 ? LOOK_MS.near : LOOK_MS.far).unref();
+  setTimeout(next, freeBytes < 1.5 * DEAD_BYTES.ofV8 ? LOOK_MS.near : LOOK_MS.far).unref();
 }
 
 /** Returns the resident memory without mapped files, which the kernel can reclaim. It is 0 if Linux does not tell. */

@@ -188,7 +188,7 @@ export class Node implements RunningNode {
       logger: this.#logger,
       timings: this.#timings,
       space: this.#assembly.space,
-      room: () => this.#assembly.clusterSpace.room,
+      spaceLevel: () => this.#assembly.clusterSpace.level,
       isStranded: (member) => this.#assembly.recovery.isStranded(member),
       watermarkOf: (member) => this.#transport.watermarkOf(member),
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
@@ -263,7 +263,7 @@ export class Node implements RunningNode {
   #quarantine(error: ReplicaDiffersError): void {
     if (!this.#stopServing(error)) return;
     this.#transport.leave();
-    void this.#sayFarewell();
+    void this.#sendLastHash();
     try {
       saveQuarantine(this.#options.dataDir, error);
       this.#frontend.address.disconnect();
@@ -273,8 +273,8 @@ export class Node implements RunningNode {
   }
 
   /** Sends this replica's hash to the peers, and then disconnects from them. */
-  async #sayFarewell(): Promise<void> {
-    await this.#serving?.data?.hashChecks.farewell();
+  async #sendLastHash(): Promise<void> {
+    await this.#serving?.data?.hashChecks.repeatLastHash();
     await this.#transport.close();
   }
 

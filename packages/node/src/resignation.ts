@@ -62,9 +62,9 @@ export class Resignation {
   /** Returns a reason to go, and the best member that would do better in that respect, if there is one. */
   #reason(nowMs: number): [string, Candidate | undefined] | null {
     const { backup, clusterSpace, hungDisks } = this.#parts;
-    const roomier = clusterSpace.betterLeaders(this.#group);
-    if (roomier.length > 0)
-      return ["a majority has more disk space", this.#best(FLAW.fullDisk, ({ id }) => roomier.includes(id))];
+    const better = clusterSpace.betterLeaders(this.#group);
+    if (better.length > 0)
+      return ["a majority has more disk space", this.#best(FLAW.fullDisk, ({ id }) => better.includes(id))];
     const isStuck = this.#isStuck(nowMs);
     if (hungDisks.folders.length > 0) {
       // If the others commit nothing without this log, they could elect nobody either, and reads would end too.

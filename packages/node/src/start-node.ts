@@ -38,7 +38,7 @@ export async function startNode(
   mayHaveCluster = false,
 ): Promise<Node> {
   checkPlatform();
-  // The installation may be gone by the first large value (C31).
+  // The addon is loaded now, because the installation may be gone by the first large value (C31).
   loadAddon();
   const unresolved = withDefaults(givenOptions);
   // Such a node waits for a running cluster to call it before it forms one, so that no second cluster arises (R33).

@@ -6,7 +6,7 @@ import type { Group } from "./group/group.js";
 import type { PreferredLeader } from "./group/preferred-leader.js";
 import { Resignation } from "./resignation.js";
 import type { ResignationParts } from "./resignation.js";
-import type { SnapshotRoom } from "./group/snapshot/snapshot-room.js";
+import type { SnapshotSpace } from "./group/snapshot/snapshot-space.js";
 import type { SpaceRecovery } from "./group/space-recovery.js";
 import { Ticker } from "./pace/ticker.js";
 import type { PeerTransport } from "./peer/transport.js";
@@ -19,14 +19,15 @@ interface Ticked extends ResignationParts {
   readonly hungDisks: HungDisks;
   readonly clusterSpace: ClusterSpace;
   readonly recovery: SpaceRecovery;
-  readonly snapshotRoom: SnapshotRoom;
+  readonly snapshotSpace: SnapshotSpace;
   readonly preferredLeader: PreferredLeader;
   readonly frontend: Frontend;
 }
 
 /** Starts the ticker for all parts of a node. It ticks less often while every part is idle. */
 export function startTicks(group: Group, parts: Ticked): Ticker {
-  const { backup, clusterSpace, frontend, preferredLeader, recovery, snapshotRoom, space, transport } = parts;
+  const { backup, clusterSpace, frontend, preferredLeader, recovery, snapshotSpace, space, transport } =
+    parts;
   const { fitness, hungDisks } = parts;
   const resignation = new Resignation(group, parts);
   return new Ticker({
@@ -38,7 +39,7 @@ export function startTicks(group: Group, parts: Ticked): Ticker {
       transport.tick(nowMs);
       backup?.tick(nowMs);
       recovery.tick(nowMs, group);
-      snapshotRoom.tick(nowMs, group);
+      snapshotSpace.tick(nowMs, group);
       clusterSpace.tick(nowMs, group, recovery.storeBytes);
       hungDisks.tick(ticks, group);
       fitness.tick(nowMs, group);

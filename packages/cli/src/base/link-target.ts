@@ -4,7 +4,7 @@ import { dirname, resolve } from "node:path";
 /** Returns the file that a path leads to, which a rename must replace in place of a link. It need not exist yet. */
 export async function linkTarget(path: string): Promise<string> {
   try {
-    // Linux refuses to follow a stranger's link in a folder such as /tmp, but lets `realpath` resolve it.
+    // `stat` comes first, because it lets Linux refuse another user's link in a folder such as /tmp. `realpath` does not.
     await stat(path);
     return await realpath(path);
   } catch (error) {

@@ -43,14 +43,14 @@ export class Door {
 export interface Reception {
   /** Called with the sender's name. All of the connection's bytes can still be read from the socket. */
   readonly onSender: (name: string) => void;
-  readonly onStranger: (why: string) => void;
+  readonly onUnknownSender: (why: string) => void;
 }
 
 /**
  * Identifies the calling node from a header of its upgrade request. The address cannot identify it, because all members
  * dial a node at the same address.
  */
-export function readSender(inner: Socket, { onSender, onStranger }: Reception): void {
+export function readSender(inner: Socket, { onSender, onUnknownSender }: Reception): void {
   let head = Buffer.alloc(0);
   const onData = (data: Buffer): void => {
     head = Buffer.concat([head, data]);
@@ -60,7 +60,7 @@ export function readSender(inner: Socket, { onSender, onStranger }: Reception): 
     inner.pause();
     const name = end < 0 ? undefined : NAME.exec(head.toString("latin1", 0, end))?.[1];
     if (name === undefined) {
-      onStranger(`begins with ${JSON.stringify(head.toString("latin1", 0, 60))}`);
+      onUnknownSender(`begins with ${JSON.stringify(head.toString("latin1", 0, 60))}`);
       return;
     }
     inner.unshift(head);

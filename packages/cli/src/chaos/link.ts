@@ -2,7 +2,7 @@ import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { realTimers } from "@raftkv/client/internal";
 
-// A link also runs inside other people's tests, which may fake the global timers.
+// A link uses the real timers, because it also runs inside other people's tests, which may fake the global ones.
 const { clearTimeout, performance, setTimeout } = realTimers;
 
 /** `there` is from the dialling side to the listening side, and `back` is the reverse. */

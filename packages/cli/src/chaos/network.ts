@@ -33,12 +33,12 @@ export class Network {
   readonly #nodes = new Map<string, Node>();
   /** The links, indexed by "caller callee". */
   readonly #peers = new Map<string, Link>();
-  readonly #onStranger: (what: string) => void;
+  readonly #onUnknownSender: (what: string) => void;
   readonly #tls: PeerTls | undefined;
 
-  /** @param onStranger is called when a peer connection does not identify a known node. */
-  constructor(onStranger: (what: string) => void, tls?: PeerTls) {
-    this.#onStranger = onStranger;
+  /** @param onUnknownSender is called when a peer connection does not identify a known node. */
+  constructor(onUnknownSender: (what: string) => void, tls?: PeerTls) {
+    this.#onUnknownSender = onUnknownSender;
     this.#tls = tls;
   }
 
@@ -127,16 +127,16 @@ export class Network {
   }
 
   #receive(inner: Socket, to: string): void {
-    const onStranger = (why: string): void => {
+    const onUnknownSender = (why: string): void => {
       inner.destroy();
-      this.#onStranger(`a connection to ${to} ${why}`);
+      this.#onUnknownSender(`a connection to ${to} ${why}`);
     };
     readSender(inner, {
       onSender: (from) => {
-        if (from === to || !this.has(from)) onStranger(`is of ${from}`);
+        if (from === to || !this.has(from)) onUnknownSender(`is of ${from}`);
         else this.#peer(from, to).take(inner, this.#tls?.dial);
       },
-      onStranger,
+      onUnknownSender,
     });
   }
 

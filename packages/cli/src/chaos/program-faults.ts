@@ -1,4 +1,6 @@
-// These faults last longer than the client's timeout. The cluster's faults end within it, so the client hides them.
+// Defines the faults that `raftkv chaos` aims at the user's program: cut-off, lose-replies, freeze, lag and crash. Most
+// last longer than the client's timeout, which would hide a shorter one. The program reaches the nodes through proxies,
+// `links`, in which "there" is the direction of requests and "back" that of replies.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Child } from "../child/child.js";
 import { waitUntil } from "../cluster-dir/wait.js";
@@ -7,30 +9,30 @@ import { CLEAR } from "./link.js";
 import type { Nemesis, Scene, Target } from "./nemesis.js";
 import type { ProgramLinks } from "./program-links.js";
 
-/** The default lease lasts 10 s, and a request that is made just before its end tries for 5 s more. */
+/** This range of durations outlasts a default lease of 10 s, and the 5 s timeout of a request made at its end. */
 const BEYOND_LEASE_MS = [16_000, 17_000] as const;
 const BEYOND_TIMEOUT_MS = [6_000, 7_000] as const;
 /** A fault waits this long for the program to connect or to write, and then strikes anyway. */
 const AIM_MS = 5_000;
-/** The command learns of a write within this time, so the write's reply is still in the proxy. */
+/** Replies are delayed this long, so that raftkv sees a write while its reply is still in the proxy. */
 const REPLY_DELAY_MS = 250;
 const FALL_BEHIND_MS = 2_000;
-/** The program has by then learned of the lock or the job that its write has taken. */
-const AT_WORK_MS = 50;
+/** A fault waits this long after a write, so that the program knows of the lock or job that it has taken. */
+const AFTER_WRITE_MS = 50;
 /** One process stays paused for this much longer, so that the others can take what it believes it holds. */
 const OVERTAKE_MS = 3_000;
 /** What a program sent before its pause has arrived within this time. */
 const IN_FLIGHT_MS = 1_000;
 /** Each crash comes after another number of writes, so that the crashes hit different steps of the service's work. */
 const WRITES_BEFORE_CRASH = [1, 2, 3, 4, 5, 6, 7, 8];
-/** A service that was killed may have to wait for its old lock before it writes again. */
+/** A restarted service gets this long to write again, because it may have to wait for its old lock. */
 const RESUME_MS = 12_000;
 const CRASHING_MS = 30_000;
 
 export interface ProgramTarget {
   readonly nodes: Target;
   readonly links: ProgramLinks;
-  /** Returns null between two runs. */
+  /** Returns the running program, or null between two runs. */
   program(): Child | null;
   /** Kills the service, which is then started again. */
   crash(): Promise<void>;
@@ -44,23 +46,23 @@ const rest = ({ signal }: ProgramScene, ms: number): Promise<void> =>
   sleep(ms, undefined, { signal }).catch(() => undefined);
 
 /** Resolves just after a write, because a program that is still connecting holds nothing that it could lose. */
-async function atWork(scene: ProgramScene): Promise<void> {
+async function afterWrite(scene: ProgramScene): Promise<void> {
   const { cluster, signal } = scene;
   const isConnected = (): boolean => cluster.links.opened > cluster.links.closed;
   await cluster.nextWrite(AIM_MS);
-  await rest(scene, AT_WORK_MS);
-  // A program that leaves right after its write can be met only before the reply.
-  if (!isConnected()) await written(scene);
+  await rest(scene, AFTER_WRITE_MS);
+  // A program that disconnects right after a write is caught at its next one, before the reply.
+  if (!isConnected()) await beforeReply(scene);
   await waitUntil(() => isConnected() || signal.aborted, { limitMs: AIM_MS, everyMs: 1 });
 }
 
 /** Resolves between a write and its reply. At a random moment, a program would mostly be sleeping or reading. */
-function written({ cluster }: ProgramScene): Promise<void> {
+function beforeReply({ cluster }: ProgramScene): Promise<void> {
   cluster.links.set("back", { delayMs: REPLY_DELAY_MS });
   return cluster.nextWrite(AIM_MS);
 }
 
-/** Lets each follower fall behind in turn, since the program may read from any. Then it can reach only the last. */
+/** Cuts off each follower in turn, since the program may read from any, and then lets it reach only the last one. */
 async function lag(scene: ProgramScene): Promise<string> {
   const { links, nodes } = scene.cluster;
   const leader = await nodes.awaitLeader();
@@ -72,7 +74,7 @@ async function lag(scene: ProgramScene): Promise<string> {
       nodes.network.setPeer(from, to, { cut: true });
     await rest(scene, FALL_BEHIND_MS);
   }
-  await written(scene);
+  await beforeReply(scene);
   // The write gets its reply, and the request after it goes to the laggard.
   links.set("there", { cut: true });
   await rest(scene, 2 * REPLY_DELAY_MS);
@@ -82,14 +84,14 @@ async function lag(scene: ProgramScene): Promise<string> {
   return `let ${laggard} fall behind, and left the program only that node`;
 }
 
-/** Kills the service again and again, each time before it has learned the result of a write. Returns whether it had a connection. */
+/** Kills the service several times, each between a write and its reply. Returns whether it was ever connected then. */
 async function crashRepeatedly(scene: ProgramScene): Promise<boolean> {
   const { cluster, random, signal } = scene;
   const endMs = performance.now() + CRASHING_MS;
   let wasConnected = false;
   for (const count of random.shuffled(WRITES_BEFORE_CRASH)) {
     await cluster.nextWrite(RESUME_MS, count);
-    await written(scene);
+    await beforeReply(scene);
     if (signal.aborted) break;
     wasConnected ||= cluster.links.opened > cluster.links.closed;
     await cluster.crash();
@@ -100,17 +102,18 @@ async function crashRepeatedly(scene: ProgramScene): Promise<boolean> {
   return wasConnected;
 }
 
-/** Tells at a fault's end whether its effect was seen. `held` dates from before the fault, and `atMs` is its start. */
-type Witness = (links: ProgramLinks, before: { readonly held: number; readonly atMs: number }) => boolean;
+/** Returns whether a fault had an effect. `held` counts the data held back before it, and `atMs` is its start. */
+type EffectCheck = (links: ProgramLinks, before: { readonly held: number; readonly atMs: number }) => boolean;
 
-const heldBack: Witness = (links, { held }) => links.held > held;
-const fellSilent: Witness = (links, { atMs }) => links.heardMs < atMs + IN_FLIGHT_MS;
+const heldBack: EffectCheck = (links, { held }) => links.held > held;
+const fellSilent: EffectCheck = (links, { atMs }) => links.heardMs < atMs + IN_FLIGHT_MS;
 
+/** Builds a fault from its `strike`. Its end checks the effect, resumes the program and heals all links. */
 function fault(
   name: string,
   about: string,
   lastsMs: Nemesis["lastsMs"],
-  witness: Witness,
+  wasEffective: EffectCheck,
   strike: (scene: ProgramScene) => Promise<string>,
 ): Nemesis<ProgramTarget> {
   return {
@@ -124,7 +127,7 @@ function fault(
       const label = await strike(scene);
       const atMs = performance.now();
       const end = async (): Promise<boolean> => {
-        const hadEffect = witness(scene.cluster.links, { held, atMs });
+        const hadEffect = wasEffective(scene.cluster.links, { held, atMs });
         const program = scene.cluster.program();
         if (program?.isPaused && program.resumeAllBut((pids) => scene.random.pick(pids)))
           await rest(scene, OVERTAKE_MS);
@@ -145,7 +148,7 @@ export const PROGRAM_FAULTS: readonly Nemesis<ProgramTarget>[] = [
     BEYOND_LEASE_MS,
     heldBack,
     async (scene) => {
-      await atWork(scene);
+      await afterWrite(scene);
       scene.cluster.links.set("there", { cut: true });
       scene.cluster.links.set("back", { cut: true });
       return "cut the program off";
@@ -157,13 +160,13 @@ export const PROGRAM_FAULTS: readonly Nemesis<ProgramTarget>[] = [
     BEYOND_LEASE_MS,
     heldBack,
     async (scene) => {
-      await written(scene);
+      await beforeReply(scene);
       scene.cluster.links.set("back", { cut: true });
       return "lost the replies to the program";
     },
   ),
   fault("freeze", "SIGSTOP to COMMAND and its processes", BEYOND_LEASE_MS, fellSilent, async (scene) => {
-    await atWork(scene);
+    await afterWrite(scene);
     scene.cluster.program()?.setPaused(true);
     return "paused the program";
   }),

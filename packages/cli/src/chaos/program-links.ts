@@ -20,7 +20,7 @@ export class ProgramLinks {
   /** The time of `performance.now()` at which the program last connected or sent something. */
   heardMs = 0;
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
-  /** A door is open only while its node listens, because a refused connection tells a program that nothing was sent. */
+  /** Each node's proxy port. It is open only while the node listens, so that a refusal still means "nothing was sent". */
   readonly #doors = new Map<string, Promise<Door>>();
   /** This process's sockets, each with its local port, which a socket forgets when it closes. */
   readonly #ownSockets = new Map<Socket, number | undefined>();
@@ -61,7 +61,7 @@ export class ProgramLinks {
     const node = this.#nodes.get(name);
     if (node === undefined) return;
     const door = Door.open((inner) => {
-      // A connection that has been reset already does not say whose it was.
+      // A connection that was reset already is dropped, because it does not say whose it was.
       if (inner.remotePort === undefined) return void inner.destroy();
       if (this.#isOwn(inner)) return node.ownLink.take(inner);
       this.opened += 1;
@@ -106,7 +106,7 @@ export class ProgramLinks {
     await Promise.all([...this.#doors.keys()].map((name) => this.closeDoor(name)));
   }
 
-  /** A socket that is still connecting does not know its remote port. */
+  /** Returns whether this process has made the connection. A socket that is still connecting has no remote port yet. */
   #isOwn(inner: Socket): boolean {
     return [...this.#ownSockets].some(
       ([{ remotePort = inner.localPort }, localPort]) =>
@@ -116,7 +116,7 @@ export class ProgramLinks {
 
   readonly #onDial = (message: unknown): void => {
     const { socket } = message as { readonly socket: Socket };
-    // Node.js binds the socket in a tick that it has yet to queue.
+    // The port is read two ticks later, because Node.js binds the socket in a tick that it has yet to queue.
     process.nextTick(() => process.nextTick(() => this.#ownSockets.set(socket, socket.localPort)));
     socket.once("close", () => setTimeout(() => this.#ownSockets.delete(socket), ACCEPT_MS).unref());
   };

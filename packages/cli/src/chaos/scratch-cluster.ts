@@ -26,7 +26,7 @@ export const RECOVERY_MS = 60_000;
  */
 export class ScratchCluster implements Target {
   readonly dir = mkdtempSync(join(tmpdir(), "raftkv-chaos-"));
-  // A stranger at a proxy's port, such as a port scanner, says nothing about the cluster.
+  // An unknown caller at a proxy's port, such as a port scanner, is ignored, since it says nothing about the cluster.
   readonly network = new Network(() => undefined);
   readonly names: readonly string[];
   /** Whether the directory outlives this process. */
@@ -162,7 +162,7 @@ export class ScratchCluster implements Target {
     try {
       writeCluster(this.dir, { nodes, stopRequested: true });
     } catch {
-      // A full disk must not cost the verdict.
+      // The error is ignored, so that the verdict is printed even on a full disk.
     }
   }
 

@@ -14,6 +14,7 @@ import { BACKGROUND_INPUT, inputOf, processRow, programOf } from "../base/proces
 import type { ProcessRow } from "../base/process-table.js";
 import { Service } from "./service.js";
 import type { HasSignal } from "./service.js";
+import { pidSetter, warnOfLostSockets } from "./systemd.js";
 import { GroupSignalProbe, hasTerminal } from "./terminal.js";
 import { HURRY, Job } from "./job.js";
 import type { JobPlan } from "./job.js";
@@ -187,7 +188,7 @@ export class Child {
     return true;
   }
 
-  /** The guard knows of a pause for as long as it lasts, so the job is resumed even if this process is killed. */
+  /** Pauses or resumes the job. The guard is told, so that it resumes the job if this process is killed. */
   setPaused(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return;
     if (!isPaused) this.#job?.signal("SIGCONT");
@@ -222,18 +223,14 @@ export class Child {
       hasDaemons: this.#options.hasDaemons === true,
     };
     this.#instructGuard(plan);
-    const [program = "", ...args] = [...this.#pidSetter(env), ...command];
     const passed = [0, 1, 2, ...(this.#context.descriptors ?? [])];
+    const [program = "", ...args] = [...pidSetter(this.#context, env), ...command];
+    warnOfLostSockets(this.#context, passed, this.program);
     const stdio = Array.from({ length: Math.max(...passed) + 1 }, (_, fd) =>
       passed.includes(fd) ? fd : "ignore",
     );
     stdio.splice(1, 2, ...(this.#options.output ?? [1, 2]));
     stdio[0] = input ??= inputOf(process.pid) === BACKGROUND_INPUT ? openSync("/dev/null", "r+") : 0;
-    if (
-      this.#context.env["LISTEN_PID"] === String(process.pid) &&
-      !passed.includes(2 + Number(this.#context.env["LISTEN_FDS"] ?? 0))
-    )
-      this.#say(`warning: the descriptors that LISTEN_FDS names cannot be passed on to ${this.program}`);
     const child = spawn(program, args, { stdio, cwd: this.#context.cwd, env, detached });
     if (child.pid === undefined) return this.#reportSpawnFailure(child);
     const identity = { ...plan, pid: child.pid, started: processRow(child.pid)?.started ?? null };
@@ -256,15 +253,6 @@ export class Child {
       await this.#waitForLeftovers(job);
     // Node.js reports the code 0 for a signal that it has no name for, which is a real-time one.
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
-  }
-
-  /** systemd addresses its sockets and its watchdog to a pid. Only a shell can learn the command's before it starts. */
-  #pidSetter(env: Context["env"]): string[] {
-    const names = ["LISTEN_PID", "WATCHDOG_PID"].filter((name) => env[name] === String(process.pid));
-    if (names.length === 0) return [];
-    for (const name of Object.keys(env).filter((one) => !/^[a-z_]\w*$/i.test(one)))
-      this.#say(`warning: /bin/sh sets ${names.join(" and ")}, and may drop the variable ${visible(name)}`);
-    return ["/bin/sh", "-c", `export ${names.map((name) => `${name}=$$`).join(" ")}; exec "$@"`, "raftkv"];
   }
 
   /**

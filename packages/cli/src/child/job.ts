@@ -24,7 +24,7 @@ import {
 import type { ProcessId, ProcessRow } from "../base/process-table.js";
 
 const SWITCHES_USER = new Set(["su", "runuser", "sudo"]);
-/** A wrapper cannot pass these signals on. */
+/** These are the signals that a wrapper cannot pass on. */
 const NOT_PASSED_ON = new Set(["SIGKILL", "SIGSTOP", "SIGCONT"]);
 /** A guard's process name is this, the session of its raftkv, and an "s" for a service. Linux keeps 15 characters. */
 export const GUARD_NAME = "guard:";

@@ -55,7 +55,7 @@ export function identityOf(pid: number | null, directory: string): string | unde
 export function nodeProcessState(pid: number, dataDir: string, identity?: string): NodeProcessState {
   if (!exists(pid)) return "gone";
   const commandLine = commandLineOf(pid);
-  // The kernel clears the command line first and closes the sockets last.
+  // A process without a command line may still be ending, because the kernel closes its sockets last.
   if (commandLine === null) return (rowFromProc(pid)?.state ?? "ended") === "ended" ? "gone" : "ending";
   if (` ${commandLine} `.includes(` node start --data-dir ${dataDir} `)) return "running";
   const startedIn = / node start --data-dir (.+) --name /s.exec(commandLine)?.[1];
@@ -68,7 +68,7 @@ export function nodeProcessState(pid: number, dataDir: string, identity?: string
   return isOurs ? "running" : "gone";
 }
 
-/** A move to another disk changes the inode. It differs from a copy in that it leaves nothing behind, or a link. */
+/** Returns whether a directory was moved, not copied: nothing or a link is left behind. Its inode may have changed. */
 function hasMoved(from: string, to: string): boolean {
   try {
     return realpathSync(from) === to;

@@ -1,3 +1,5 @@
+// Defines `raftkv chaos`, which tests a scratch cluster, and optionally the user's program, under injected faults. This
+// file turns the flags into a `Plan`, has chaos/run.ts carry it out, and prints the verdict as text, JSON or a page.
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -38,7 +40,7 @@ type ChaosArguments = Readonly<
 
 const namesOf = (faults: Plan["faults"]): string[] => faults.map(({ name }) => name);
 
-/** Returns what `all` stands for. */
+/** Returns the faults that `--faults all` stands for. Some need a program, and `crash` needs --check. */
 function possibleFaults({ check, program }: Pick<Plan, "check" | "program">): Plan["faults"] {
   return program.length === 0
     ? CLUSTER_FAULTS
@@ -79,7 +81,7 @@ function planOf({ cwd }: Context, argv: ChaosArguments, afterDashes: readonly st
   return { seed, nodes, timeMs, program, faults, repeats: argv.repeat, check, report };
 }
 
-/** Returns the line that repeats the schedule. */
+/** Returns the command line that repeats this run with the same schedule of faults. */
 function commandOf(
   { commandName, env }: Context,
   { check, faults, nodes, program, repeats, seed, timeMs }: Plan,
@@ -111,7 +113,7 @@ function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
   return `FAIL: the ${failure.of} failed: ${visible(failure.reason)}${after}`;
 }
 
-/** Returns false, after a warning, if the file cannot be written. That must not cost the verdict. */
+/** Returns whether `write` succeeded. A failure is only a warning, so that the verdict is still printed. */
 function tryWriting(context: Context, write: () => void): boolean {
   try {
     write();
@@ -122,6 +124,7 @@ function tryWriting(context: Context, write: () => void): boolean {
   }
 }
 
+/** Prints the verdict, writes the HTML report, and returns the exit code. */
 function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): number {
   const { cluster, failure, load, met } = run;
   const again = commandOf(context, plan);
@@ -150,18 +153,8 @@ function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): numb
   if (json) {
     const faults = { met: [...met], missed: unmet(plan.faults), after: failed === null ? [] : run.suspects };
     const reason = failure?.reason ?? null;
-    sayJson(context, {
-      verdict,
-      failed,
-      reason,
-      ...faults,
-      ...totals,
-      seed: plan.seed,
-      again,
-      logs,
-      report,
-      start,
-    });
+    const { seed } = plan;
+    sayJson(context, { verdict, failed, reason, ...faults, ...totals, seed, again, logs, report, start });
   } else {
     const untried = unmet(possibleFaults(plan));
     if (load !== null)
@@ -187,14 +180,15 @@ async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortS
   } catch (error) {
     throw usageError(`--report cannot be written: ${(error as Error).message}`);
   }
-  const { Run, isAimed } = await import("./chaos/run.js");
+  const { Run, isProgramFault } = await import("./chaos/run.js");
   const run = new Run(context, plan, {
     fault(told) {
       if (json) sayJson(context, told);
-      // The outcome is about the load, which a fault at the program leaves alone.
-      else say(context, `${at(told.atMs)} ${told.did}${isAimed(told.fault) ? "" : `; ${told.outcome}`}`);
+      // A fault at the program is printed without an outcome, which describes only our own client's writes.
+      else
+        say(context, `${at(told.atMs)} ${told.did}${isProgramFault(told.fault) ? "" : `; ${told.outcome}`}`);
     },
-    // A reader of the JSON takes every line but the last for a fault.
+    // With --json these events go to standard error, because readers take every line but the last for a fault.
     mark: (atMs, text) => void (json ? context.err : context.out).write(`${at(atMs)} ${text}\n`),
   });
   context.err.write(`seed ${plan.seed}: starting ${plan.nodes} nodes in ${run.cluster.dir}\n`);

@@ -243,7 +243,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         const reader = argv.json ? "program" : "person";
         const failures: unknown[] = [];
         for (const name of wanted === "all" ? stoppedNodes(directory) : [wanted]) {
-          // One broken node must not keep the others down.
+          // Failures are collected, so that one broken node does not keep the others down.
           const node = await bringBack(context, { directory, name, limitMs, reader }).catch(
             (error: unknown) => void failures.push(error),
           );

@@ -49,7 +49,7 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
     throw usageError("--wait and --no-wait cannot be used together");
   const skipCode = skipCodeOf(argv);
   const holders = /^infinity$/i.test(argv.holders) ? Infinity : wholeNumber("--holders", argv.holders, 1);
-  // A reservation is a second entry, which would take a second place.
+  // --at-least adds a second entry to the lock's line, which would take the place of another holder.
   if (holders > 1 && atLeastMs !== null) throw usageError("--at-least and --holders cannot be used together");
   return withClient(context, argv, async (client) => {
     const waited = new AbortController();

@@ -42,8 +42,8 @@ export function guarded(plan: Plan, { busyKeys, operationsMax, prefix, stored }:
   const unwritten = spansAround(prefix, parts.length > BUSY_PARTS_MAX ? [] : parts).map((span) =>
     compare(span).modRevision.lessThan(stored.revision + 1),
   );
-  const room = isLarge ? Math.max(0, operationsMax - writes.length - unwritten.length) : kept.length;
-  const undeleted = kept.slice(0, room).map(({ key }) => compare(key).version.greaterThan(0));
+  const comparesMax = isLarge ? Math.max(0, operationsMax - writes.length - unwritten.length) : kept.length;
+  const undeleted = kept.slice(0, comparesMax).map(({ key }) => compare(key).version.greaterThan(0));
   return { compares: [...unwritten, ...undeleted], writes };
 }
 

@@ -4,19 +4,21 @@ import type { NamedInput } from "../input/named-input.js";
 import { encodingOf } from "../input/text.js";
 
 /** How a file of each format begins, after its comments, and what it is called. The first match counts. */
-const BEGINNINGS = {
+const BEGINNINGS = [
   // Consul's export is a list of objects with a "flags" field.
-  consul: [/^\[\s*\{[^{}]*"flags"\s*:/i, "Consul's export"],
+  { format: "consul", name: "Consul's export", start: /^\[\s*\{[^{}]*"flags"\s*:/i },
   // The first line is an object with a key and a value, or the file is a list of such objects.
-  lines: [
-    /^\{(?=.*"key(?:Base64)?"\s*:)(?=.*"value(?:Base64)?"\s*:)|^\[\s*\{\s*"key"/,
-    "lines of keys and values",
-  ],
+  {
+    format: "lines",
+    name: "lines of keys and values",
+    start: /^\{(?=.*"key(?:Base64)?"\s*:)(?=.*"value(?:Base64)?"\s*:)|^\[\s*\{\s*"key"/,
+  },
   // A second object on the next line would mean JSON lines, so it must not match.
-  json: [/^(?:\{(?!.*\}\s*[\r\n]\{)|\/\*)/, "a JSON object"],
-  env: [/^(?:export\s+)?[\w.-]+\s*=/, "a .env file"],
-  yaml: [/^(?:---|%YAML|[\w"'/][^:\r\n]*:\s)/, "YAML"],
-} as const;
+  { format: "json", name: "a JSON object", start: /^(?:\{(?!.*\}\s*[\r\n]\{)|\/\*)/ },
+  { format: "env", name: "a .env file", start: /^(?:export\s+)?[\w.-]+\s*=/ },
+  { format: "yaml", name: "YAML", start: /^(?:---|%YAML|[\w"'/][^:\r\n]*:\s)/ },
+];
+const PROPERTIES = { format: "properties", name: "Java's properties" };
 
 export const FORMATS = ["env", "json", "yaml", "properties", "consul", "lines"] as const;
 export type Format = (typeof FORMATS)[number];
@@ -45,11 +47,8 @@ export function formatHint({ head, name: file }: NamedInput, tried?: Format): st
     .slice(0, 4_096);
   if (text.startsWith("```")) return "; remove the lines with ``` around the text";
   // Java's properties look like a .env file or like YAML, so only the file's name tells them apart.
-  const [format, [, name] = []] =
-    formatOfName(file) === "properties"
-      ? ["properties", [null, "Java's properties"]]
-      : (Object.entries(BEGINNINGS).find(([, [start]]) => start.test(text)) ?? []);
-  return format === undefined || format === tried
-    ? ""
-    : `; the file seems to be ${name}: import it with --format ${format}`;
+  const guess =
+    formatOfName(file) === "properties" ? PROPERTIES : BEGINNINGS.find(({ start }) => start.test(text));
+  if (guess === undefined || guess.format === tried) return "";
+  return `; the file seems to be ${guess.name}: import it with --format ${guess.format}`;
 }

@@ -42,7 +42,7 @@ export async function withSnapshotFile<T>(
 }
 
 async function withCopy<T>({ chunks, name }: NamedInput, body: (path: string) => Promise<T>): Promise<T> {
-  const noRoom = (error: unknown): never => {
+  const noSpace = (error: unknown): never => {
     if (error instanceof CliError) throw error;
     const why = `${name} cannot be copied to ${tmpdir()}: ${(error as Error).message}`;
     throw usageError(`${why}; set TMPDIR to a directory with room for the snapshot`, "BAD_OUTPUT");
@@ -51,11 +51,11 @@ async function withCopy<T>({ chunks, name }: NamedInput, body: (path: string) =>
   try {
     directory = mkdtempSync(join(tmpdir(), "raftkv-snapshot-"));
   } catch (error) {
-    noRoom(error);
+    noSpace(error);
   }
   const path = join(directory, "copy");
   return removingAfterwards(directory, async () => {
-    await writeFile(path, chunks).catch(noRoom);
+    await writeFile(path, chunks).catch(noSpace);
     try {
       return await body(path);
     } catch (error) {

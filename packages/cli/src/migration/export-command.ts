@@ -73,7 +73,7 @@ async function copyOnce(
   });
   const stopRenewing = new AbortController();
   // This keeps the copied leases alive, and `false` allows other clients to renew them too. Errors are ignored here,
-  // because the calls below report a lasting outage.
+  // because the calls below report a long outage.
   repeat(
     stopRenewing.signal,
     () => leases.renewDue(false),

@@ -150,7 +150,7 @@ export class Mirror {
 
   /**
    * These tasks run in the background, because a phase may wait for etcd indefinitely. They end the import only for a
-   * `Stop`. Any other lasting error is reported by the phase itself.
+   * `Stop`. Any other persistent error is reported by the phase itself.
    */
   #startBackgroundTasks(): void {
     const { source } = this.#options;

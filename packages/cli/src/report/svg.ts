@@ -1,3 +1,4 @@
+// Draws the SVG parts that the charts of a fault test's report share: the time axis, and the faults' bands and labels.
 export interface ReportFault {
   /** The kind of fault, such as `kill` or `partition`. Faults of one kind share a colour. */
   readonly kind: string;
@@ -72,7 +73,7 @@ export function faultColours(faults: readonly ReportFault[]): ReadonlyMap<string
 }
 
 /** Draws each fault as a vertical band, which lasts until writes have resumed. */
-export function faultBands(faults: readonly ReportFault[], axis: TimeAxis, height: number): string {
+function faultBands(faults: readonly ReportFault[], axis: TimeAxis, height: number): string {
   const colours = faultColours(faults);
   return faults
     .map(({ end, kind, label, start, resumed = start }) => {
@@ -84,14 +85,14 @@ export function faultBands(faults: readonly ReportFault[], axis: TimeAxis, heigh
     .join("");
 }
 
-const LABEL = { height: 17, letterWidth: 6.2, rowsMax: 8, wordyMax: 20 };
+const LABEL = { height: 17, letterWidth: 6.2, rowsMax: 8, fullLabelsMax: 20 };
 
-/** Names each fault above its band. A long run has room only for the kinds, and a very long one only for tooltips. */
+/** Names each fault above its band. Many faults are named only by kind, and labels that fit in no row are left out. */
 export function faultLabels(faults: readonly ReportFault[], axis: TimeAxis): string {
   const colours = faultColours(faults);
   const rowEnds: number[] = [];
   const labels = faults.map(({ end, kind, label, start }) => {
-    const text = faults.length > LABEL.wordyMax ? kind : label.replace(/,.*/s, "");
+    const text = faults.length > LABEL.fullLabelsMax ? kind : label.replace(/,.*/s, "");
     const [from, to, width] = [axis.x(start), axis.x(end ?? axis.to), text.length * LABEL.letterWidth];
     const x = Math.min(from, WIDTH - width);
     const row = [...rowEnds, -1].findIndex((rowEnd) => rowEnd < x);
@@ -112,26 +113,21 @@ export function timeText(time: number, { unit }: TimeAxis): string {
 const TICKS = 8;
 
 /** Draws the time axis below a chart of the given height. */
-export function timeTicks(axis: TimeAxis, height: number): string {
+function timeTicks(axis: TimeAxis, height: number): string {
   const step = niceStep((axis.to - axis.from) / TICKS, axis.unit);
-  const marks: string[] = [];
+  let marks = "";
   for (let at = Math.ceil(axis.from / step); at * step <= axis.to; at += 1) {
     const x = px(axis.x(at * step));
     const text = axis.unit === "ms" ? `${Number(((at * step) / 1000).toFixed(3))} s` : String(at * step);
-    marks.push(
-      `<line class="grid" x1="${x}" y1="0" x2="${x}" y2="${px(height)}"/><text class="tick" x="${x}" y="${px(height + 14)}" text-anchor="middle">${text}</text>`,
-    );
+    marks += `<line class="grid" x1="${x}" y1="0" x2="${x}" y2="${px(height)}"/><text class="tick" x="${x}" y="${px(height + 14)}" text-anchor="middle">${text}</text>`;
   }
-  return marks.join("");
+  return marks;
 }
 
+/** Rounds the distance between ticks up to 1, 2 or 5 times a power of ten. */
 function niceStep(least: number, unit: TimeAxis["unit"]): number {
-  let step = 10 ** Math.floor(Math.log10(least));
-  for (const factor of [1, 2, 5, 10]) {
-    if (step * factor < least) continue;
-    step *= factor;
-    break;
-  }
+  const power = 10 ** Math.floor(Math.log10(least));
+  const step = power * ([1, 2, 5].find((factor) => power * factor >= least) ?? 10);
   return unit === "position" ? Math.max(1, step) : step;
 }
 

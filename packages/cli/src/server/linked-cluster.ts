@@ -53,7 +53,7 @@ export async function startLinkedCluster(options: TestClusterOptions = {}): Prom
   const doors = [deadEnd];
   const allLinks: Link[] = [];
   const addresses = new Map<string, string>();
-  // A protocol that serves nothing is the way to learn where a node really listens.
+  // This protocol serves nothing. It only notes where each node really listens.
   const noteAddress: NonNullable<NodeParts["protocols"]>[number] = ({ options: { listenClient, name } }) => {
     addresses.set(name, `${listenClient.host}:${listenClient.port}`);
     return {};

@@ -62,7 +62,7 @@ export function parseHost(typed: string): string {
   // The URL parser reads `10.1` and `010.0.0.1` as IPv4 addresses that the user is unlikely to mean.
   const isMisread = isIP(host) === 4 && host !== typed;
   if (isWildcard(address)) throw usageError(`the host ${typed} must be one that others can connect to`);
-  // The zone of an IPv6 address means something on one machine only.
+  // An IPv6 address with a zone is refused, because the zone means something on one machine only.
   if (isMisread || host.includes("%") || parseMembers(`n=${addressOf(host, FIRST_CLIENT_PORT)}`) === null)
     throw usageError(`the host "${typed}" must be a host name, an IPv4 address or an IPv6 address`);
   return host;

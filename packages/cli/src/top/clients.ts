@@ -1,5 +1,5 @@
 // The figures and the table of `raftkv top --clients`. Nodes count requests per "author": a user, a client name and an
-// address. The entry whose address is null sums up the authors for whom a node had no room.
+// address. The entry whose address is null sums up the authors that did not fit into a node's list.
 import { visible } from "@raftkv/node/visible-text";
 import { HELD_KINDS, holdersTogether, loadBetween } from "@raftkv/node/internal/light";
 import type { ClientLoad, HolderRow } from "@raftkv/node/internal/light";

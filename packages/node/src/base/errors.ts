@@ -63,7 +63,7 @@ export class ReplicaDiffersError extends Error {
 }
 
 /** Listen errors that retrying cannot fix. After any other error, the address or port may become available. */
-const LASTING_LISTEN_FAULTS = new Set(["EACCES", "EPERM", "EINVAL", "EAFNOSUPPORT"]);
+const PERMANENT_LISTEN_FAULTS = new Set(["EACCES", "EPERM", "EINVAL", "EAFNOSUPPORT"]);
 
 export class ListenError extends Error {
   override readonly name = "ListenError";
@@ -76,7 +76,7 @@ export class ListenError extends Error {
     const why = cause.code === "EADDRINUSE" ? "the port is in use" : cause.message;
     super(`cannot listen on ${address}: ${why}`, { cause });
     this.address = address;
-    this.mayPass = !LASTING_LISTEN_FAULTS.has(cause.code ?? "");
+    this.mayPass = !PERMANENT_LISTEN_FAULTS.has(cause.code ?? "");
   }
 }
 

@@ -5,7 +5,7 @@ import type { RejectionReason } from "raft-ts";
 export interface RequestRefusal extends ReplyFacts {
   readonly code: WireRefusal["code"];
   readonly message: string;
-  /** @internal A read has lacked only a leader's confirmation. */
+  /** @internal It is set if a read has lacked only a leader's confirmation. */
   readonly lacksLeader?: true;
 }
 
@@ -80,7 +80,7 @@ export const NOT_SHOWN: RequestRefusal = {
   message: "the deadline passed before this node had caught up with the latest writes",
 };
 
-/** A restart sets the store back to its checkpoint, so it may lack writes that this node has shown before (S3). */
+/** Refuses a read after a restart, when the store is back at its checkpoint and may lack writes that it has shown (S3). */
 export const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
 /** The write was not appended, so the client can retry on another node at once (C4). */

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { fileSystemSpace } from "@raftkv/store";
 import type { FileSystemSpace } from "@raftkv/store";
-import { ROOM } from "../base/room.js";
-import type { Room } from "../base/room.js";
+import { SPACE } from "../base/space-level.js";
+import type { SpaceLevel } from "../base/space-level.js";
 import { Periodic } from "../pace/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { FileSystems } from "./file-systems.js";
@@ -22,7 +22,7 @@ export interface DiskSpaceOptions {
   readonly inflightBytes: () => number;
   /** Returns the bytes of the entries that are in the log, but not yet in the store. */
   readonly unappliedBytes: () => number;
-  /** Returns whether those entries wait for a snapshot. It may use their room, since it frees that of the old store. */
+  /** Returns whether those entries wait for a snapshot. It may use their space, since it frees that of the old store. */
   readonly isHealing?: () => boolean;
   /** Returns whether the log has already allocated the segment that the thresholds set aside for it. */
   readonly hasNextSegment: () => boolean;
@@ -137,7 +137,7 @@ export class DiskSpace {
     return this.disks[0]?.freeBytes ?? 0;
   }
 
-  /** Names the folder that is a disk of its own and has the least room, or is null if the directory's disk has. */
+  /** Names the folder that is a disk of its own and has the least space, or is null if the directory's disk has. */
   get tightestFolder(): { readonly name: string; readonly freeBytes: number } | null {
     return this.#folder === "" ? null : { name: this.#folder, freeBytes: this.#freeBytes };
   }
@@ -157,11 +157,11 @@ export class DiskSpace {
     return this.#inodes?.areLow === true ? "inodes" : "bytes";
   }
 
-  get room(): Room {
+  get level(): SpaceLevel {
     const { deletes, upkeep, writes } = this.#allows;
-    if (writes) return ROOM.writes;
-    if (deletes) return ROOM.deletes;
-    return upkeep ? ROOM.upkeep : ROOM.none;
+    if (writes) return SPACE.writes;
+    if (deletes) return SPACE.deletes;
+    return upkeep ? SPACE.upkeep : SPACE.none;
   }
 
   /** Whether client writes are accepted. */
@@ -204,7 +204,7 @@ export class DiskSpace {
     // The thresholds are 0 until a check has succeeded.
     if (this.#thresholds.writes === 0) return Infinity;
     if (this.admits && this.#otherHeadroomBytes !== null) return this.#otherHeadroomBytes - this.#spentBytes;
-    // A healing member with room to spare would count as stranded, and its transfer would begin anew (W15).
+    // Pending bytes count only during a healing, or a member with spare space would restart its transfer (W15).
     const takenBytes = this.#spentBytes + (this.#options.isHealing?.() === true ? this.#pendingBytes : 0);
     return this.#lacksInodes ? -Infinity : this.#freeBytes - takenBytes - this.neededBytes;
   }
@@ -228,7 +228,7 @@ export class DiskSpace {
     if (this.#freeBytes - this.#spentBytes < this.#recheckBelowBytes) void this.#check();
   }
 
-  /** Keeps new entries out of the room for a replay, which no check before the group's opening has seen. */
+  /** Reserves space for the log's replay, since the checks before the group's opening could not count it. */
   keepForReplay(bytes: number): void {
     if (this.#bytesForEntries === Infinity) return;
     this.#bytesForEntries = Math.min(this.#bytesForEntries, this.#freeBytes - bytes);

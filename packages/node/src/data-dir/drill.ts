@@ -10,14 +10,14 @@ import { syncDirectory } from "./durable-file.js";
 import { ownClientOf, readRecord } from "./identity.js";
 import { BEFORE_RESTORE } from "./move-aside.js";
 
-/** The drill is in `groups`, because that may be the only disk with room for a store. */
+/** The drill is in `groups`, because that may be the only disk with space for a store. */
 export const drillOf = (dataDir: string): string => join(dataDir, "groups", "drill");
 export const hasDrill = (dataDir: string): boolean => existsSync(drillOf(dataDir));
 
 /** `usualClient` is the address at which the node would listen for clients if it ran no drill. */
 export type RunOptions = NodeOptions & { readonly usualClient?: HostPort };
 
-/** The distance keeps a drill clear of the other nodes on its machine, whose ports lie close together. */
+/** Returns the first port that a drill tries. It is far from the usual one, near which other nodes may listen. */
 export const firstDrillPort = ({ port }: HostPort): number => (port < 64_000 ? port + 1_000 : port - 1_000);
 
 /** Returns whether these settings may serve at the client address that the node last had in production. */

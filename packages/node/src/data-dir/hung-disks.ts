@@ -57,7 +57,7 @@ export class HungDisks {
   }
 }
 
-/** Writes to a folder's disk without needing room there. A frozen file system holds the change, a dead disk the sync. */
+/** Writes to a folder's disk without needing space there. A frozen file system holds the change, a dead disk the sync. */
 async function touch(path: string): Promise<void> {
   // A folder that belongs to another user refuses the change, but can still be synced.
   await Promise.allSettled([utimes(path, Date.now() / 1000, Date.now() / 1000)]);

@@ -114,9 +114,9 @@ export function openRecord(options: NodeOptions, logHoldsData: boolean): NodeRec
   const record = withOptions(baseRecord, options);
   // The founding members are stored before they are sent to any peer.
   if (record.clusterId === null) saveRecord(dataDir, record);
-  // A later drill must know which client address to avoid (R40).
+  // A new client address is saved too, so that a later drill can avoid it (R40).
   else if (!readFields(recordPath(dataDir)).isChecked || ownClientOf(record) !== ownClientOf(baseRecord))
-    saveIfRoom(dataDir, record);
+    saveUnlessFull(dataDir, record);
   return record;
 }
 
@@ -125,7 +125,7 @@ export function ownClientOf({ members, name }: NodeRecord): string | null {
 }
 
 /** Adds a checksum or a new client address. If the disk is full, the node starts anyway and retries next time. */
-function saveIfRoom(dataDir: string, record: NodeRecord): void {
+function saveUnlessFull(dataDir: string, record: NodeRecord): void {
   try {
     saveRecord(dataDir, record);
   } catch (error) {

@@ -7,7 +7,7 @@ export async function missingFile(dataDir: string, log: LogWriter): Promise<stri
   const needed = (): string[] => [recordPath(dataDir), ...log.neededPaths];
   for (const path of needed()) {
     const error = await access(path).catch((cause: NodeJS.ErrnoException) => cause);
-    // The log may have compacted a segment meanwhile.
+    // The file must still be needed, because the log may have compacted a segment meanwhile.
     if (error?.code === "ENOENT" && needed().includes(path)) return path;
   }
   return null;

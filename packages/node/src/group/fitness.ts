@@ -1,8 +1,8 @@
 import type { RaftStatus, ServerId } from "raft-ts";
 import { majority } from "raft-ts";
-import { ROOM } from "../base/room.js";
-import type { RoomReport } from "../base/room.js";
-import type { Standing } from "../base/standing.js";
+import { SPACE } from "../base/space-level.js";
+import type { SpaceReport } from "../base/space-level.js";
+import type { FitnessReport } from "../base/fitness-report.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import type { Group } from "./group.js";
 
@@ -13,7 +13,7 @@ const FAR_SLOWER = { factor: 4, ms: 20 };
 /** A disk that has hung is likely to hang again within this time. */
 const LATELY_MS = 60_000;
 /** A member before 0.6.0 sends no report. */
-const UNREPORTED: Standing = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
+const UNREPORTED: FitnessReport = { priority: KNOBS.leaderPriority.default, isFit: true, isStopping: false };
 
 /** A successor can have these flaws, from the mildest to the worst. Each reason for a hand-over tolerates some. */
 export const FLAW = {
@@ -26,7 +26,7 @@ export const FLAW = {
   unfit: 6,
 } as const;
 
-export interface Candidate extends Standing {
+export interface Candidate extends FitnessReport {
   readonly id: ServerId;
   /** The worst of its flaws. */
   readonly flaw: number;
@@ -35,11 +35,11 @@ export interface Candidate extends Standing {
 }
 
 interface Peers {
-  readonly rooms: ReadonlyMap<string, RoomReport>;
-  readonly standings: ReadonlyMap<string, Standing>;
+  readonly spaceReports: ReadonlyMap<string, SpaceReport>;
+  readonly fitnessReports: ReadonlyMap<string, FitnessReport>;
   reaches(member: ServerId): boolean;
   linkTo(name: string): "both" | "one" | "none";
-  reportStanding(standing: Standing): void;
+  reportFitness(report: FitnessReport): void;
 }
 
 interface FitnessOptions {
@@ -55,7 +55,7 @@ interface FitnessOptions {
 /** Reports how fit this member is to lead, and judges the others as its successors, for every kind of hand-over (R36). */
 export class Fitness {
   readonly #options: FitnessOptions;
-  #own: Standing;
+  #own: FitnessReport;
   #nextLookMs = 0;
   #hungAtMs = -Infinity;
   /** The commit indexes of the last look and of the one before. The last may be too recent for a distant member. */
@@ -70,10 +70,10 @@ export class Fitness {
     this.#options = options;
     // Until the group is open, a leader must reckon with this member having any entry that the backup lacks.
     this.#own = { priority: options.priority, isFit: false, isStopping: false, shipsFromIndex: 0 };
-    options.peers.reportStanding(this.#own);
+    options.peers.reportFitness(this.#own);
   }
 
-  get own(): Standing {
+  get own(): FitnessReport {
     return this.#own;
   }
 
@@ -125,9 +125,9 @@ export class Fitness {
       .map((id) => {
         // Only a leader knows the others' progress.
         const { matchIndex = Infinity, recentlyActive = true } = progress.find((one) => one.id === id) ?? {};
-        const standing = this.#options.peers.standings.get(id) ?? UNREPORTED;
-        const flaw = recentlyActive ? this.#flawOf(id, standing, matchIndex < neededIndex) : FLAW.unfit;
-        return { ...standing, id, flaw, matchIndex, hasReported: standing !== UNREPORTED };
+        const report = this.#options.peers.fitnessReports.get(id) ?? UNREPORTED;
+        const flaw = recentlyActive ? this.#flawOf(id, report, matchIndex < neededIndex) : FLAW.unfit;
+        return { ...report, id, flaw, matchIndex, hasReported: report !== UNREPORTED };
       })
       .sort((a, b) => a.flaw - b.flaw || b.priority - a.priority || b.matchIndex - a.matchIndex);
   }
@@ -152,16 +152,16 @@ export class Fitness {
   }
 
   /** A figure that a member has not reported counts as good. */
-  #flawOf(id: ServerId, standing: Standing, isBehind: boolean): number {
+  #flawOf(id: ServerId, report: FitnessReport, isBehind: boolean): number {
     const { backupEnd, peers } = this.#options;
-    const { isFit, reachedVoters = Infinity, shipsFromIndex = NaN, syncMs = 0 } = standing;
+    const { isFit, reachedVoters = Infinity, shipsFromIndex = NaN, syncMs = 0 } = report;
     const { reachedVoters: ownVoters = 0, shipsFromIndex: ownIndex = NaN, syncMs: ownMs = 0 } = this.#own;
     if (!peers.reaches(id) || !isFit) return FLAW.unfit;
-    if ((peers.rooms.get(id)?.room ?? ROOM.writes) !== ROOM.writes) return FLAW.fullDisk;
+    if ((peers.spaceReports.get(id)?.level ?? SPACE.writes) !== SPACE.writes) return FLAW.fullDisk;
     if (isBehind) return FLAW.behind;
     if (reachedVoters < ownVoters) return FLAW.fewerVoters;
     if (shipsFromIndex > Math.max(ownIndex, backupEnd() ?? 0)) return FLAW.backupGap;
-    if (standing.hasHungLately === true) return FLAW.slowDisk;
+    if (report.hasHungLately === true) return FLAW.slowDisk;
     return syncMs >= Math.max(ownMs * FAR_SLOWER.factor, ownMs + FAR_SLOWER.ms) ? FLAW.slowDisk : FLAW.none;
   }
 
@@ -170,8 +170,8 @@ export class Fitness {
     return this.#voters.filter((id) => id === this.#self || peers.linkTo(nameOf(id)) === "both").length;
   }
 
-  #report(changes: Partial<Standing>): void {
+  #report(changes: Partial<FitnessReport>): void {
     this.#own = { ...this.#own, ...changes };
-    this.#options.peers.reportStanding(this.#own);
+    this.#options.peers.reportFitness(this.#own);
   }
 }

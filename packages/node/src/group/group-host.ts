@@ -1,7 +1,7 @@
 import type { Lane, PackedFrame } from "@raftkv/protocol";
 import type { GroupId, LogWriter, ServerId } from "raft-ts";
 import type { ReplicaDiffersError } from "../base/errors.js";
-import type { Room } from "../base/room.js";
+import type { SpaceLevel } from "../base/space-level.js";
 import type { Timings } from "../base/timings.js";
 import type { NodeRecord } from "../data-dir/node-record.js";
 import type { NodeOptions } from "../settings/node-options.js";
@@ -20,7 +20,7 @@ export interface GroupHost
   readonly timings: Timings;
   readonly space: SpaceForEntries;
   /** Returns the kinds of write for which the leader and a majority have disk space (W14). */
-  readonly room: () => Room;
+  readonly spaceLevel: () => SpaceLevel;
   /** Returns whether a member's disk is too full for the log, so that only a snapshot can free space there (W15). */
   readonly isStranded: (member: ServerId) => boolean;
   /** Returns the index up to which another member has said that its log is synced and committed, or 0 (R27). */

@@ -2,7 +2,7 @@ import type { PeerMessage } from "@raftkv/protocol";
 import { logIndex } from "raft-ts";
 import type { Message } from "raft-ts";
 import type { EntryBodies } from "./writes/entry-bodies.js";
-import { entriesWithin, needsRoom } from "./space-for-entries.js";
+import { entriesWithin, needsSpace } from "./space-for-entries.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
 
 /**
@@ -18,7 +18,7 @@ export function incoming(
   // Drop a snapshot of the wrong kind. A witness's snapshot has no data, and would wipe a data member's store (R24).
   if (received.kind === "installSnapshot") return received.withData === hasData ? received : null;
   if (received.kind !== "appendRequest") return received;
-  if (space.entryBytesMax <= 0 && needsRoom(received.entries)) return null;
+  if (space.entryBytesMax <= 0 && needsSpace(received.entries)) return null;
   const taken = entriesWithin(received.entries, space.entryBytesMax);
   space.spend(taken.length);
   const entries = bodies.receive(logIndex(received.prevLogIndex + 1), taken);

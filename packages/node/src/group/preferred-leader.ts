@@ -1,5 +1,5 @@
 import type { ServerId } from "raft-ts";
-import type { Standing } from "../base/standing.js";
+import type { FitnessReport } from "../base/fitness-report.js";
 import type { Logger } from "../log-lines/logger.js";
 import { FLAW } from "./fitness.js";
 import type { Candidate, Fitness } from "./fitness.js";
@@ -53,7 +53,7 @@ export class PreferredLeader {
   }
 
   /** Notes a member's report. A planned stop is no sign that the member keeps failing. */
-  heard(member: string, { isFit, isStopping }: Standing): void {
+  heard(member: string, { isFit, isStopping }: FitnessReport): void {
     const record = this.#records.get(member);
     if (isStopping) this.#records.delete(member);
     else if (!isFit && record !== undefined) record.fitSinceMs = Infinity;

@@ -57,7 +57,7 @@ export function whyReceiving(group: ServingGroup["group"]): string | null {
   if (progress !== null) return `this node is ${progress}`;
   // `missedIndex` is the leader's commit index if this node dropped the latest append for lack of space, or else 0.
   const isLeftBehind =
-    data?.snapshots.lacksRoom === true || (missedIndex > 0 && missedIndex > group.status.lastIndex);
+    data?.snapshots.lacksSpace === true || (missedIndex > 0 && missedIndex > group.status.lastIndex);
   return isLeftBehind ? "this node has no disk space to catch up with the leader" : null;
 }
 

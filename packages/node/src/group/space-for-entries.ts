@@ -18,7 +18,7 @@ export interface SpaceForEntries {
 
 /**
  * Returns the first entries, up to the one that reaches `bytesMax`. The leader sends the others again (R12). With no
- * space left it returns all entries, because the caller has then already dropped every append that `needsRoom`.
+ * space left it returns all entries, because the caller has then already dropped every append that `needsSpace`.
  */
 export function entriesWithin(entries: Buffer, bytesMax: number): Buffer {
   if (entries.length <= bytesMax || bytesMax <= 0) return entries;
@@ -36,7 +36,7 @@ export function entriesWithin(entries: Buffer, bytesMax: number): Buffer {
  * Once there is space again, the append that follows the next heartbeat resumes replication (R12).
  * @throws {FrameError} if the entries are malformed.
  */
-export function needsRoom(entries: Buffer): boolean {
+export function needsSpace(entries: Buffer): boolean {
   if (entries.length === 0) return true;
   for (const frame of readFrames(entries)) if (frame.kind === "command") return true;
   return false;

@@ -1,7 +1,7 @@
 import type { Store } from "@raftkv/store";
 import type { ServerId } from "raft-ts";
-import { ROOM } from "../base/room.js";
-import type { RoomReport } from "../base/room.js";
+import { SPACE } from "../base/space-level.js";
+import type { SpaceReport } from "../base/space-level.js";
 import type { DiskSpace } from "../data-dir/disk-space.js";
 import type { Group } from "./group.js";
 import type { GroupSnapshots } from "./snapshot/group-snapshots.js";
@@ -16,7 +16,7 @@ const SHRUNK_PART = 3 / 4;
 interface CrowdedGroup extends Pick<Group, "leads" | "appliedIndex" | "status" | "checkpoint" | "step"> {
   readonly healing: { giveUpStore(): void } | null;
   readonly data: {
-    readonly snapshots: Pick<GroupSnapshots, "lacksRoom" | "retry">;
+    readonly snapshots: Pick<GroupSnapshots, "lacksSpace" | "retry">;
     readonly replica: {
       readonly store:
         | (Pick<Store, "sizes" | "compactionFloor"> & {
@@ -38,14 +38,14 @@ type AskStores = () => Promise<number[]>;
  * - A member that is too full to accept entries never receives the `compact` command that would shrink its store. Once
  *   the leader's store is small enough to help, that member is called stranded, and gets it as a snapshot.
  *
- * Members send each other a `RoomReport`, which includes their `storeBytes`. That size is also a signal: a follower
+ * Members send each other a `SpaceReport`, which includes their `storeBytes`. That size is also a signal: a follower
  * that lacks space reports its size, the leader then reports its own, and both can tell whether a snapshot would fit.
  */
 export class SpaceRecovery {
   /** The size of this node's store. It is `UNMEASURED` unless some member may lack space. */
   storeBytes = UNMEASURED;
   readonly #disk: Disk;
-  readonly #roomReports: ReadonlyMap<string, RoomReport>;
+  readonly #spaceReports: ReadonlyMap<string, SpaceReport>;
   readonly #askStores: AskStores;
   readonly #onFailed: (error: unknown) => void;
   /** Infinity while a round is running, so that rounds do not overlap. */
@@ -58,21 +58,21 @@ export class SpaceRecovery {
 
   constructor(
     disk: Disk,
-    rooms: ReadonlyMap<string, RoomReport>,
+    spaceReports: ReadonlyMap<string, SpaceReport>,
     askStores: AskStores,
     onFailed: (error: unknown) => void,
   ) {
     this.#disk = disk;
-    this.#roomReports = rooms;
+    this.#spaceReports = spaceReports;
     this.#askStores = askStores;
     this.#onFailed = onFailed;
   }
 
-  /** Returns whether a member has no room for the log, but would have room with this node's store in place of its own. */
+  /** Returns whether a member has no space for the log, but would have space with this node's store in place of its own. */
   isStranded(member: ServerId): boolean {
     // `headroomBytes` is negative on a full disk.
-    const report = this.#roomReports.get(member);
-    return report?.room === ROOM.none && this.storeBytes < report.storeBytes + report.headroomBytes;
+    const report = this.#spaceReports.get(member);
+    return report?.level === SPACE.none && this.storeBytes < report.storeBytes + report.headroomBytes;
   }
 
   tick(nowMs: number, group: CrowdedGroup): void {
@@ -99,7 +99,7 @@ export class SpaceRecovery {
     // A follower without a usable store must still give the signal.
     else this.storeBytes = 0;
 
-    if (group.data?.snapshots.lacksRoom === true) await this.#fitSnapshot(group);
+    if (group.data?.snapshots.lacksSpace === true) await this.#fitSnapshot(group);
 
     const strandedMembers = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
     // The store keeps compacted history, and puts it into snapshots, until a checkpoint starts its removal (S4).
@@ -112,11 +112,11 @@ export class SpaceRecovery {
 
   /** Whether this member's disk is too full for client writes, or for the snapshot that it needs. */
   #lacksSpace(group: CrowdedGroup): boolean {
-    return !this.#disk.admits || group.data?.snapshots.lacksRoom === true;
+    return !this.#disk.admits || group.data?.snapshots.lacksSpace === true;
   }
 
   #reportsSize(member: ServerId): boolean {
-    return (this.#roomReports.get(member)?.storeBytes ?? UNMEASURED) >= 0;
+    return (this.#spaceReports.get(member)?.storeBytes ?? UNMEASURED) >= 0;
   }
 
   /**
@@ -125,7 +125,7 @@ export class SpaceRecovery {
    */
   async #fitSnapshot(group: CrowdedGroup): Promise<void> {
     const index = group.appliedIndex;
-    const leaderBytes = this.#roomReports.get(group.status.leader ?? "")?.storeBytes ?? UNMEASURED;
+    const leaderBytes = this.#spaceReports.get(group.status.leader ?? "")?.storeBytes ?? UNMEASURED;
     if (Number.isNaN(leaderBytes)) return;
     const hasAppliedSince = index !== this.#lastAttempt.index;
     const hasLeaderShrunk = leaderBytes < SHRUNK_PART * this.#lastAttempt.bytes;
@@ -155,5 +155,5 @@ function giveUpStoreIfRedundant(
   const hasEnoughCopies =
     2 * newerCopies > Math.max(2, configuration.voters.length, configuration.outgoing.length);
   const isOutdated = (incomingSnapshot?.index ?? 0) > lastIndex;
-  if (isOutdated && hasEnoughCopies && data?.snapshots.lacksRoom === true) healing?.giveUpStore();
+  if (isOutdated && hasEnoughCopies && data?.snapshots.lacksSpace === true) healing?.giveUpStore();
 }

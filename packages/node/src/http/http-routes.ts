@@ -1,3 +1,5 @@
+// Serves the node's own HTTP endpoints: health probes, status, metrics, snapshots and administration. It checks a request's
+// origin, method and login before it routes by path. Other paths, such as the console's, go to the protocols' handlers.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { performance } from "@raftkv/protocol/timers";
@@ -53,10 +55,6 @@ interface RouteState {
   readonly saves: ResumableSaves;
 }
 
-/**
- * Returns the handler of the node's own HTTP endpoints ("pages"): probes, status, metrics, snapshots and
- * administration.
- */
 export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
@@ -79,57 +77,41 @@ async function answer(
   if (protocols.ownPage(request, response)) return;
   request.resume();
   const url = targetOf(request);
-  if (url === null) {
-    sendJson(response, 400, { error: `${request.url} is not a valid request target` });
-    return;
-  }
+  if (url === null) return sendJson(response, 400, { error: `${request.url} is not a valid request target` });
   const denial = guardAgainstPages(request, response, url, options.options, reportsDamage(options));
-  if (denial !== null) {
-    sendJson(response, 403, denial);
-    return;
-  }
+  if (denial !== null) return sendJson(response, 403, denial);
   const allowed = METHODS[url.pathname] ?? ["GET", "HEAD"];
   if (!allowed.includes(request.method ?? "")) {
     response.setHeader("allow", allowed.join(", "));
-    sendJson(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
-    return;
+    return sendJson(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
   }
   if (sendIfRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
   switch (url.pathname) {
     case "/health":
-      health(options, protocols, response, url.searchParams);
-      return;
+      return health(options, protocols, response, url.searchParams);
     case "/ready":
     case "/voting":
     case "/reached":
-      await readiness(options, response, url.pathname.slice(1) as Readiness);
-      return;
+      return readiness(options, response, url.pathname.slice(1) as Probe);
     case "/v1/status":
-      await status(options, enqueue, request, response, url.searchParams);
-      return;
+      return status(options, enqueue, request, response, url.searchParams);
     case "/v1/clients":
-      // A node without a store has let the request pass unchecked, because it knows no users.
+      // A node without a store refuses, because it knows no users and so could not check the login.
       if (options.authority.users() === null) sendJson(response, 503, { error: "this node holds no data" });
       else sendJson(response, 200, { clients: options.service().ledger.list(), holders: options.holders() });
       return;
     case "/v1/admin/checkpoint":
-      await checkpoint(options, response);
-      return;
+      return checkpoint(options, response);
     case "/v1/admin/accept-backup":
-      await acceptBackup(options, response);
-      return;
+      return acceptBackup(options, response);
     case "/v1/admin/history":
-      await history(options, request, response, url.searchParams.get("keep") ?? "");
-      return;
+      return history(options, request, response, url.searchParams.get("keep") ?? "");
     case "/v1/admin/resume-expiry":
-      resumeExpiry(options, response);
-      return;
+      return resumeExpiry(options, response);
     case "/v1/snapshot":
-      await snapshot(options, saves, request, response, url);
-      return;
+      return snapshot(options, saves, request, response, url);
     case "/metrics":
-      await metrics(options, request, response);
-      return;
+      return metrics(options, request, response);
     default:
       if (protocols.page(request, response)) return;
       sendJson(response, 404, {
@@ -167,13 +149,9 @@ function health(
   sendJson(response, passes ? 200 : 503, body);
 }
 
-type Readiness = "ready" | "voting" | "reached";
+type Probe = "ready" | "voting" | "reached";
 
-async function readiness(
-  options: HttpRoutesOptions,
-  response: ServerResponse,
-  probe: Readiness,
-): Promise<void> {
+async function readiness(options: HttpRoutesOptions, response: ServerResponse, probe: Probe): Promise<void> {
   const { name, ...cause } = await options.condition.probe(probe === "reached");
   if (CONDITIONS[name][probe]) sendJson(response, 200, { status: probe });
   else sendJson(response, 503, { status: `not ${probe}`, ...cause, condition: name });
@@ -189,20 +167,15 @@ async function status(
   const hash = query.get("hash") === "true";
   const revisionText = query.get("revision");
   const revision = Number(revisionText);
-  if (revisionText !== null && (!/^\d+$/.test(revisionText) || !Number.isSafeInteger(revision))) {
-    sendJson(response, 400, { error: `revision is "${revisionText}", but must be a whole number` });
-    return;
-  }
+  if (revisionText !== null && (!/^\d+$/.test(revisionText) || !Number.isSafeInteger(revision)))
+    return sendJson(response, 400, { error: `revision is "${revisionText}", but must be a whole number` });
   const report = await (hash
     ? enqueue(request, () => nodeStatus(options, revisionText === null ? true : revision))
     : nodeStatus(options, false));
   const { nearLimits = [] } = report ?? {};
   const isNamed = nearLimits.length > 0 && (await maySeeHolders(request, options.authority, options.options));
-  sendJson(
-    response,
-    200,
-    report && { ...forAnybody(report, options.authority), ...(isNamed ? { nearLimits } : {}) },
-  );
+  const body = report && { ...forAnybody(report, options.authority), ...(isNamed ? { nearLimits } : {}) };
+  sendJson(response, 200, body);
 }
 
 async function metrics(
@@ -216,7 +189,7 @@ async function metrics(
   response.end(isNamed ? withHolderNames(text, options.options.name, options.holderFigures) : text);
 }
 
-/** Concurrent requests are served in sequence. Each checkpoint covers all entries applied when it starts. */
+/** Takes a checkpoint of all entries that are applied when it starts. Concurrent requests are served in sequence. */
 async function checkpoint(options: HttpRoutesOptions, response: ServerResponse): Promise<void> {
   const startMs = performance.now();
   const index = (await options.serving()?.group.checkpoint()) ?? null;
@@ -258,10 +231,8 @@ async function acceptBackup({ backup, serving }: HttpRoutesOptions, response: Se
 /** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */
 function resumeExpiry(options: HttpRoutesOptions, response: ServerResponse): void {
   const group = options.serving()?.group;
-  if (group?.leads !== true || !group.hasData || !group.time.isSettled) {
-    sendJson(response, 503, { error: "this node does not lead" });
-    return;
-  }
+  if (group?.leads !== true || !group.hasData || !group.time.isSettled)
+    return sendJson(response, 503, { error: "this node does not lead" });
   group.time.resume();
   sendJson(response, 200, { expiryHeld: group.time.isHeld });
 }
@@ -284,12 +255,9 @@ async function snapshot(
   const { condition } = options;
   if (!linearizable) await condition.whenReplayed();
   const reason = linearizable || !servesData(condition.calls) ? await unreadyReason(options) : null;
-  if (reason !== null || (options.serving()?.data ?? null) === null) {
-    sendJson(response, 503, {
-      error: reason ?? `this node holds no data: ${WORDING.witness}, or does not serve yet`,
-    });
-    return;
-  }
+  const noData = `this node holds no data: ${WORDING.witness}, or does not serve yet`;
+  if (reason !== null || (options.serving()?.data ?? null) === null)
+    return sendJson(response, 503, { error: reason ?? noData });
   // The save calls back to check the user's permission. A denial is remembered, because it gets its own HTTP status,
   // while any other refusal of the save is a 503.
   let denial: RequestRefusal | null = null;
@@ -304,7 +272,7 @@ async function snapshot(
   const isResumable = url.searchParams.get("resumable") === "true";
   const send = () => (isResumable ? saves.send(response, save) : sendSaved(response, snapshotIdleMs, save));
   let refusal = await send();
-  // The node cannot tell a save that was cancelled from one that will resume, and must not refuse others for it.
+  // An interrupted save gives way to this one, because the node cannot tell whether it will ever resume.
   if (refusal?.code === "OVERLOADED" && (await saves.makeRoom())) refusal = await send();
   if (refusal !== null && !sendIfRefused(response, denial))
     sendJson(response, 503, { error: refusal.message });
@@ -337,10 +305,7 @@ async function unreadyReason({ condition }: HttpRoutesOptions): Promise<string |
 }
 
 function sendJson(response: ServerResponse, status: number, body: unknown): void {
-  if (response.headersSent) {
-    response.end();
-    return;
-  }
+  if (response.headersSent) return void response.end();
   response.writeHead(status, { "content-type": "application/json" });
   response.end(`${JSON.stringify(body)}\n`);
 }

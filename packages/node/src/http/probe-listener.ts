@@ -39,7 +39,7 @@ export function besideDrill(address: HostPort): Refuse {
   const error = `this node runs a drill, which serves only at ${formatHostPort(address)}`;
   const refusal = {
     status: 503,
-    // The native client would take a 503 for a full node.
+    // The status is 410, because the native client would take a 503 for a full node.
     statusLine: `410 this node runs a drill, which serves only at port ${address.port}`,
     type: "application/json",
     body: `${JSON.stringify({ code: "UNAVAILABLE", error })}\n`,

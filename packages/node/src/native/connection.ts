@@ -280,7 +280,7 @@ export class ClientConnection implements Requester, InboxOwner, ThrottledSocket,
     });
   }
 
-  /** Sends this event-loop turn's replies, and starts the queued requests for which there is now room. */
+  /** Sends this event-loop turn's replies, and starts the queued requests for which there is now capacity. */
   turnEnded(): void {
     this.#isTurnEndWanted = false;
     this.flush();

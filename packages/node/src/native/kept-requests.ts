@@ -24,7 +24,7 @@ export class KeptRequests {
     this.#account = account;
   }
 
-  /** Returns a refusal if there is no room. Otherwise the caller must call `answered` once the request is answered. */
+  /** Returns a refusal if there is no capacity. Otherwise the caller must call `answered` once the request is answered. */
   keep(request: ClientRequest): RequestRefusal | null {
     const bytes = detach(request);
     if (isBulkWrite(request)) return null;

@@ -90,7 +90,7 @@ export class NativeListener implements UpgradeHandler {
       refuseWithStatus(socket, "404 Not Found");
       return;
     }
-    if (!this.#hasRoomFor(socket)) return;
+    if (!this.#hasCapacityFor(socket)) return;
     const member = request.headers[MEMBER_HEADER]?.toString();
     if (member !== undefined) {
       const isRelayed = this.#relays.takePage(member, socket);
@@ -108,7 +108,7 @@ export class NativeListener implements UpgradeHandler {
     if (this.#address.gate.wantsCertificates && !origin.isCertified) {
       this.#address.turnAway("a relayed client has shown no certificate", socket);
       refuseWithStatus(socket, `403 ${CERTIFICATE_REFUSED}none was shown`);
-    } else if (this.#hasRoomFor(socket)) {
+    } else if (this.#hasCapacityFor(socket)) {
       this.#address.gate.adopt(socket);
       // A relayed upgrade without a WebSocket key asks for a page.
       if (request.headers["sec-websocket-key"] === "") this.#pages.serve(socket, origin);
@@ -150,8 +150,8 @@ export class NativeListener implements UpgradeHandler {
   }
 
   /** Refuses the upgrade and returns false if the node has too many clients. */
-  #hasRoomFor(socket: Socket): boolean {
-    if (this.#address.hasRoom || this.#address.takesGuests) return true;
+  #hasCapacityFor(socket: Socket): boolean {
+    if (this.#address.hasCapacity || this.#address.takesGuests) return true;
     this.#address.turnAway("too many clients", socket);
     refuseUpgrade(socket, TOO_MANY_CONNECTIONS);
     return false;

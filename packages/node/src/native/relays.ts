@@ -159,7 +159,7 @@ class Relay implements MonitoredConnection {
     this.#state = "dialing";
     const { address, dial, onAnswered } = this.#options;
     // The second socket counts as a client too, because the limit on clients guards the file descriptors (C7).
-    if (!address.hasRoom && !address.takesGuests) {
+    if (!address.hasCapacity && !address.takesGuests) {
       address.turnAway("too many clients", this.#client);
       return this.refuse(`503 ${WORDING.tooManyConnections}`);
     }

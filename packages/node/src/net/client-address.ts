@@ -140,11 +140,11 @@ export class ClientAddress implements Entrance {
     return this.connections - this.guests.size - this.guests.tolerated;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.placed < this.limits.connections;
   }
 
-  /** Whether a client that finds no room may stay as a guest. */
+  /** Whether a client that finds no capacity may stay as a guest. */
   get takesGuests(): boolean {
     return this.limits.connections >= RESERVE_FROM_CONNECTIONS;
   }
@@ -193,7 +193,7 @@ export class ClientAddress implements Entrance {
   /** Returns false if a new client must be refused. On a full node, the client becomes a guest. */
   makeRoom(socket: Socket, sender: string): boolean {
     if (this.placed + this.guests.tolerated >= this.limits.connections) this.guests.displace();
-    if (this.hasRoom) return true;
+    if (this.hasCapacity) return true;
     if (this.takesGuests) this.guests.add(socket, sender);
     return this.takesGuests;
   }
@@ -314,6 +314,6 @@ export class ClientAddress implements Entrance {
     const hasHttp2 = offered.includes("h2");
     if (!offered.includes("http/1.1")) return hasHttp2 ? "h2" : undefined;
     this.#offeredHttp1.add(socket);
-    return hasHttp2 && this.hasRoom ? "h2" : "http/1.1";
+    return hasHttp2 && this.hasCapacity ? "h2" : "http/1.1";
   };
 }

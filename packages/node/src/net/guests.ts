@@ -14,7 +14,7 @@ interface Guest {
  * A *guest* is a connection that has no place within the limit on connections. A full node cannot know who connects
  * before the login, so it lets the connection stay for a short time, in which it may earn a place in the reserve (C7).
  *
- * A connection without a login on a node that has room is *tolerated*: it may stay until its place is needed. A deleted
+ * A connection without a login on a node that has capacity is *tolerated*: it may stay until its place is needed. A deleted
  * user's clients connect again by themselves, and would otherwise take their places back.
  */
 export class Guests {

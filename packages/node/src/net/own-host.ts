@@ -13,7 +13,7 @@ export function hostOf({ headers }: IncomingMessage): string {
 
 /**
  * Returns whether a request was addressed to an IP address or to a name that the operator has given this node. Any
- * other name may belong to a stranger, whose page could read the replies once the name resolves to this node.
+ * other name may belong to somebody else, whose page could read the replies once the name resolves to this node.
  */
 export function isOwnHost(request: IncomingMessage, options: NodeOptions): boolean {
   const url = `http://${hostOf(request)}`;

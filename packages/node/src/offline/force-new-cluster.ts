@@ -33,7 +33,7 @@ export interface Survivor {
   readonly committedIndex: number;
   /** The store's revision at `committedIndex`. */
   readonly revision: number;
-  /** The revision at `lastIndex`, with which the new cluster begins, or null if the disk has no room to find it. */
+  /** The revision at `lastIndex`, with which the new cluster begins, or null if the disk has no space to find it. */
   readonly lastRevision: number | null;
 }
 

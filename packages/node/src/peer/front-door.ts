@@ -1,3 +1,6 @@
+// Admits or refuses peers at their handshakes, so that only one process (a *run*) counts as each member, even if another
+// was started from a copy of its disk (R41). It gathers the facts for judge.ts, which defines the terms, and carries out
+// the verdicts. It also stops this node, or marks it as a copy, when a peer shows that it is outdated, replaced or a copy.
 import { randomBytes } from "node:crypto";
 import { LANES } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
@@ -18,7 +21,7 @@ import type { Reason } from "./reason.js";
 import type { TransportOptions } from "./transport-options.js";
 import type { Watermarks } from "./watermarks.js";
 
-/** A clone that keeps restarting must not fill the memory. */
+/** At most this many run ids of copies are kept, so that one that keeps restarting cannot fill the memory. */
 const PROVEN_COPIES_MAX = 64;
 
 interface FrontDoorOptions extends TransportOptions {
@@ -29,7 +32,6 @@ interface FrontDoorOptions extends TransportOptions {
   readonly onRoleChanged: () => void;
 }
 
-/** Acts on handshakes: it gathers the facts for `judge`, carries out its verdicts, and heeds the peers' refusals. */
 export class FrontDoor {
   readonly runId: string;
   readonly #options: FrontDoorOptions;
@@ -38,7 +40,7 @@ export class FrontDoor {
   #provenCopies: readonly string[] = [];
   /** The run that was last admitted, by its member's name. */
   readonly #countedRuns = new Map<string, Run>();
-  /** Each hello is kept with its evidence against this node, because this node's log may outgrow that. */
+  /** Hellos that would stop this node wait here for a dial, with their evidence, since the log may outgrow that. */
   readonly #deferredHellos = new Map<string, { peer: PeerIdentity; evidence: string | null }>();
 
   constructor(options: FrontDoorOptions) {
@@ -58,9 +60,9 @@ export class FrontDoor {
     return this.#role === "member" ? null : this.#copyAdvice;
   }
 
-  /** Returns whether a connected peer is the run that counts as its member. Version 0.1.0 looks like a roll call. */
+  /** Returns whether a peer is the run that counts as its member. Version 0.1.0 does, though it looks like a command. */
   counts(peer: PeerIdentity): boolean {
-    return isRollCall(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
+    return isCommand(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
   }
 
   hearsRaftFrom(peer: PeerIdentity): boolean {
@@ -101,16 +103,17 @@ export class FrontDoor {
     }
   }
 
-  /** Learns addresses from a peer that has meant to call another member, unless another run counts in its place. */
+  /** Learns addresses from a peer that has dialled this node in place of another member, if it would be admitted. */
   overhear(peer: PeerIdentity): void {
     if (this.#judge(peer, null, false) === "admit") this.#options.formation.overhear(peer);
   }
 
+  /** Notes that a member has echoed another run's id, which proves that run to be a copy. */
   echoed(runId: string): void {
     this.#provenCopies = [...this.#provenCopies.slice(1 - PROVEN_COPIES_MAX), runId];
   }
 
-  /** Acts once a member's control lane is up, or has failed at the recorded address. */
+  /** Judges a member's deferred hello once its control lane is up, or has failed at the recorded address. */
   dialled({ lanes: { control }, name }: Link): void {
     // A member that refuses this run is not out of reach, so a deferred hello goes on waiting.
     if (control.prefersOtherRun) return;
@@ -146,6 +149,7 @@ export class FrontDoor {
     if (formation.foreign.met(member, isReplaced)) logger.error(member, foreignWarning([member]) ?? "");
   }
 
+  /** Advances this node's role, and records on disk when it becomes a copy or ceases to be one. */
   step(event: RoleEvent): void {
     const { formation, logger, onCopyChanged, onFailed, onRoleChanged, options } = this.#options;
     const before = this.#role;
@@ -171,7 +175,7 @@ export class FrontDoor {
     return judge(this.#role, isMember ? link.lanes.control.presence : { state: "notAMember" }, {
       run: peer,
       isFromRecordedAddress,
-      isRollCall: isRollCall(peer),
+      isCommand: isCommand(peer),
       isProvenCopy: this.#provenCopies.includes(peer.runId ?? ""),
       isBelowItsWatermark: (peer.logEnd?.index ?? Infinity) < watermarks.indexOf(peer.serverId),
       wouldStopThisNode: evidence !== null || hasMissedRemoval(formation.record, peer),
@@ -199,7 +203,7 @@ export class FrontDoor {
     }
     formation.foreign.forget(peer.name);
     if (address !== null || this.hasTried(peer)) watermarks.meet(peer);
-    if (!isRollCall(peer) && peer.clusterId !== null) {
+    if (!isCommand(peer) && peer.clusterId !== null) {
       this.#countedRuns.set(peer.name, peer);
       cut((other) => other.name === peer.name && !this.counts(other));
     }
@@ -213,7 +217,7 @@ export class FrontDoor {
     return { code: "OLDER_COPY", message };
   }
 
-  /** A copy of a member can call this node and advertise any address, so only the committed address is believed (R38). */
+  /** Stops this node if a recovery has replaced its cluster. Only a member at its committed address is believed (R38). */
   #stopIfRecovered(name: string, address: string, clusterId: string | null): void {
     const { formation, onFailed, options } = this.#options;
     const member = formation.record.members.find((one) => one.name === name);
@@ -226,12 +230,12 @@ export class FrontDoor {
   }
 }
 
-/** A command sends no watermarks. */
-function isRollCall({ floors = [] }: PeerIdentity): boolean {
+/** Returns whether the peer is a command such as `recover`, which only asks. Unlike a node, it sends no watermarks. */
+function isCommand({ floors = [] }: PeerIdentity): boolean {
   return floors.length === 0;
 }
 
-/** No version fails its liveness probe for this code alone. */
+/** Returns a refusal with the code WRONG_NODE, for which alone no version fails its liveness probe. */
 function refusal(message: string): PeerRefusal {
   return { code: "WRONG_NODE", message };
 }

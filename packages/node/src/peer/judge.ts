@@ -1,4 +1,5 @@
-// Decides which process counts as a member (R27, R41). The functions are pure, and `FrontDoor` carries out their verdicts.
+// Decides from a peer's handshake (its *hello*) whether it counts as the member that it claims to be, or was started from
+// a copy of that member's disk (R27, R41). The functions are pure, and `FrontDoor` carries out their verdicts.
 //
 // A copy of a member's disk has that member's server id, so each process, or *run*, also draws a run id. A member's
 // *recorded address* is the one in the cluster's configuration. Its *watermark* is the term and log index that the
@@ -14,17 +15,17 @@
 // - An *older copy* is below its watermark. It stops for good when a member's handshake shows that.
 import type { PeerIdentity } from "@raftkv/protocol";
 
-/** This is what a run takes itself for. Only a member takes part in Raft, and serves clients. */
+/** What this node takes itself for. Only a member takes part in Raft, and serves clients. */
 export type Role = "member" | "copy" | "calledCopy";
 export type RoleEvent = "toldCopy" | "called" | "callersGone" | "welcomed";
 
-/** An event that a role does not list changes nothing. */
+/** The role that follows each event. An event that a role does not list changes nothing. */
 const NEXT_ROLE: Readonly<Record<Role, Partial<Record<RoleEvent, Role>>>> = {
-  // It believes that it is a copy only from a member that it has dialled at that member's recorded address.
+  // A member becomes a copy only when told so by another member that it has dialled at the recorded address.
   member: { toldCopy: "copy" },
-  // It dials nobody, also after a restart, so it can neither stop a member nor form a cluster with other copies.
+  // A copy dials nobody, also after a restart, so it can neither stop a member nor form a cluster with other copies.
   copy: { called: "calledCopy" },
-  // A member has dialled it, so it may have the recorded address by now. It dials all members to ask. It is welcomed
+  // A copy that a member has dialled may have the recorded address by now, so it asks all members. It is welcomed
   // once all were tried, one has admitted it, and none refuses it in favour of another run.
   calledCopy: { welcomed: "member", callersGone: "copy" },
 };
@@ -33,21 +34,21 @@ export function nextRole(role: Role, event: RoleEvent): Role {
   return NEXT_ROLE[role][event] ?? role;
 }
 
-/** A run is compared without its cluster id, which a founder's welcome may not have had yet. */
+/** Identifies a process. The cluster id is left out, because a founder's handshake may not have had one yet. */
 export type Run = Pick<PeerIdentity, "serverId" | "runId" | "advertisePeer">;
 
-/** This is where this node's own control lane has found the member whose server id a hello gives. */
+/** Where this node's own control lane has found the member whose server id a hello gives. */
 export type Presence =
   | { readonly state: "atRecordedAddress" | "elsewhere"; readonly run: Run }
   | { readonly state: "outOfReach" | "notAMember" };
 
-/** These are the facts about a hello, or about the welcome with which a peer has answered this node's own. */
+/** The facts about a hello, or about the welcome with which a peer has answered this node's own. */
 export interface Hello {
   readonly run: Run;
   /** Whether it is the answer to this node's control lane at the member's recorded address. */
   readonly isFromRecordedAddress: boolean;
   /** Whether it comes from a command such as `recover`, which only asks. */
-  readonly isRollCall: boolean;
+  readonly isCommand: boolean;
   /** Whether the member has echoed this run's id, and the run has not answered at the recorded address since. */
   readonly isProvenCopy: boolean;
   readonly isBelowItsWatermark: boolean;
@@ -76,19 +77,19 @@ export function judge(role: Role, member: Presence, hello: Hello): Verdict {
   if (member.state === "notAMember" || hello.isFromRecordedAddress) return believe;
   if ("run" in member ? isOtherRun(hello.run, member.run) : hello.isProvenCopy)
     return judgeOtherRun(member, hello);
-  // The caller may be a clone that has merely been quicker than its member. A copy loses nothing by believing it.
+  // A member defers a hello that would stop it, since the caller may be a clone that was quicker than the real one.
   return hello.wouldStopThisNode && member.state === "outOfReach" && role === "member" ? "defer" : believe;
 }
 
 function judgeOtherRun(member: Presence, hello: Hello): Verdict {
-  if (hello.isRollCall) return "answerOnly";
+  if (hello.isCommand) return "answerOnly";
   const canProve = member.state === "atRecordedAddress" && member.run.runId && hello.run.runId;
   if (canProve) return hello.isProvenCopy ? "refuseAsCopy" : "refuseAndProve";
   // This run cannot be told that it is a copy. If its data is outdated, the watermark in the answer stops it.
   return hello.isBelowItsWatermark ? "answerOnly" : "refuseAndDial";
 }
 
-/** Versions before 0.10.0 send no run id, so only their advertised addresses can differ. */
+/** Returns whether two processes claim one server id. Versions before 0.10.0 have no run id, and differ only by address. */
 export function isOtherRun(one: Run, other: Run): boolean {
   const isSameServer = one.serverId === other.serverId;
   return isSameServer && (one.runId !== other.runId || one.advertisePeer !== other.advertisePeer);

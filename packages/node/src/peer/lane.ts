@@ -192,7 +192,7 @@ export class LaneConnection {
       this.#warn(trouble === null ? why : `${trouble}, and at its last known address: ${why}`);
     });
     socket.on("close", (code) => {
-      // A proxy may take the upgrade, and then close in good order because nothing is behind it.
+      // An orderly close before the welcome is reported too, since a proxy with nothing behind it closes like that.
       if (!this.#up && !this.#wasRefused && code !== CLOSE_ABNORMAL)
         this.#warn("it closed the connection before its welcome");
       this.#lost(socket);
@@ -288,7 +288,7 @@ export class LaneConnection {
 
   #onWelcome(socket: WebSocket, data: Buffer): void {
     const welcome = decodePeerWelcome(data);
-    if (this.#isStranger(welcome))
+    if (this.#isUnrelatedNode(welcome))
       return this.#refused(
         socket,
         `another server has its last known address, and no lookup of ${this.#hostName} confirms that`,
@@ -314,8 +314,8 @@ export class LaneConnection {
     this.#options.onUp(welcome);
   }
 
-  /** An empty server has no identity to check, so only a name server can say that it is the member's successor (C25). */
-  #isStranger(welcome: ReturnType<typeof decodePeerWelcome>): boolean {
+  /** Returns whether another node than the member answers at an address that is only remembered, not resolved (C25). */
+  #isUnrelatedNode(welcome: ReturnType<typeof decodePeerWelcome>): boolean {
     const { identity, peerName } = this.#options;
     if (!this.#isOnlyRemembered) return false;
     if (!welcome.accepted) return welcome.code === "WRONG_CLUSTER" || welcome.code === "RECOVERED";
@@ -323,7 +323,7 @@ export class LaneConnection {
   }
 
   #refused(socket: WebSocket, message: string, cause: Reason["cause"] = null): void {
-    // The peer knows within a round trip whether the other run lives, and a copy serves clients until it is told (R41).
+    // Only a refusal in favour of another run is retried soon, because a copy serves clients until it is told (R41).
     if (cause !== "otherRun") this.#retryMs = RETRY_MS_MAX;
     this.#wasRefused = true;
     this.wasReached = true;

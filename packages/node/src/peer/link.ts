@@ -1,3 +1,5 @@
+// Holds this node's outgoing connections to one member, one per kind of traffic, or *lane*. The control lane finds the
+// member, at its recorded address or at another, and the other lanes follow it. `FrontDoor` judges each handshake.
 import { LANES } from "@raftkv/protocol";
 import type { AnyLane, Lane } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
@@ -18,7 +20,6 @@ interface LinkOptions extends TransportOptions {
   readonly onLaneUp: (link: Link) => void;
 }
 
-/** Holds the lanes that this node dials to one member. The control lane finds the member, and the others follow it. */
 export class Link {
   readonly name: string;
   /** The member's recorded address. It comes from the current configuration, which may be uncommitted. */
@@ -49,7 +50,7 @@ export class Link {
     if (member === undefined || !formation.formed) return;
     const { isUntried, prefersOtherRun } = this.lanes.control;
     const listed = options.initialCluster.map(formatHostPort);
-    // A member that refuses this run has not moved, and a copy must not find other copies.
+    // None is dialled if the member has refused us, and so has not moved, or if we are a copy, which might find others.
     const known = prefersOtherRun || door.role !== "member" ? [] : formation.elsewhere(member);
     for (const lane of LANES)
       this.lanes[lane].alsoAt(known.filter((one) => !isUntried || listed.includes(one)));
@@ -74,7 +75,7 @@ export class Link {
       onUp: (peer, address) => {
         this.#options.logger.debug({ peer: this.name, lane }, `connected to ${this.name}`);
         if (lane === "control") this.#found(peer, address, peer.version);
-        // A new member is refused until it is added. Its snapshot would otherwise wait for the slowest lane's next attempt.
+        // The other lanes dial at once, or a newly added member's snapshot would wait for the end of their backoff.
         for (const other of LANES) if (other !== lane) this.lanes[other].hurry(true);
         this.#options.onLaneUp(this);
       },
@@ -90,6 +91,7 @@ export class Link {
     this.lookElsewhere();
   }
 
+  /** Redials the lanes that lead to another process than the control lane, and warns if the member has moved. */
   #found(run: Run, address: string, version: number): void {
     const { address: configured, name } = this;
     this.#dialled();
@@ -104,7 +106,7 @@ export class Link {
     );
   }
 
-  /** A member that drops the control lane may be dead, and lanes that skip their pings would notice that late (R34). */
+  /** Reports a lost lane. After the control lane, idle lanes redial, since they would notice a dead member late (R34). */
   #laneDown(lane: Lane): void {
     const { formation, logger, onUnreachable } = this.#options;
     logger.info({ peer: this.name, lane }, `lost the connection to ${this.name}`);

@@ -2,41 +2,41 @@
 // release ignores the lengths that it does not know.
 import { decodeFloorPing } from "@raftkv/protocol";
 import type { LogFloor } from "@raftkv/protocol";
-import { ROOM } from "../base/room.js";
-import type { Room, RoomReport } from "../base/room.js";
-import type { Standing } from "../base/standing.js";
+import { SPACE } from "../base/space-level.js";
+import type { SpaceLevel, SpaceReport } from "../base/space-level.js";
+import type { FitnessReport } from "../base/fitness-report.js";
 
 export const RUN_ID_DIGITS = 24;
-const BYTES = { shortStanding: 2, standing: 13, watermark: 16, room: 17, echoRequest: 24, echo: 48 };
+const BYTES = { shortFitness: 2, fitness: 13, watermark: 16, space: 17, echoRequest: 24, echo: 48 };
 const FIT = 1;
 const STOPPING = 2;
 const HUNG_LATELY = 4;
 
 export type Ping =
-  | { readonly kind: "shortStanding" | "standing"; readonly standing: Standing }
+  | { readonly kind: "shortFitness" | "fitness"; readonly fitness: FitnessReport }
   | { readonly kind: "watermark"; readonly watermark: LogFloor }
-  | { readonly kind: "room"; readonly report: RoomReport }
+  | { readonly kind: "space"; readonly report: SpaceReport }
   // A member echoes a refused run's id behind its own. It does so in a ping, because a proxy may answer with a pong.
   | { readonly kind: "echoRequest" | "echo"; readonly runId: string };
 
 /** Returns the message in a ping from this server, or null if it has none that this version knows. */
 export function decodePing(serverId: string, bytes: Buffer): Ping | null {
   switch (bytes.length) {
-    case BYTES.shortStanding:
-      return { kind: "shortStanding", standing: decodeShortStanding(bytes) };
-    case BYTES.standing: {
+    case BYTES.shortFitness:
+      return { kind: "shortFitness", fitness: decodeShortFitness(bytes) };
+    case BYTES.fitness: {
       const [reachedVoters, syncMs] = [bytes.readUInt8(2), bytes.readUInt16BE(3)];
       const rest = { reachedVoters, syncMs, shipsFromIndex: bytes.readDoubleBE(5) };
-      return { kind: "standing", standing: { ...decodeShortStanding(bytes), ...rest } };
+      return { kind: "fitness", fitness: { ...decodeShortFitness(bytes), ...rest } };
     }
     case BYTES.watermark: {
       const watermark = decodeFloorPing(serverId, bytes);
       return watermark && { kind: "watermark", watermark };
     }
-    case BYTES.room: {
-      const room = Math.min(bytes.readUInt8(0), ROOM.writes) as Room;
-      const report = { room, headroomBytes: bytes.readDoubleBE(1), storeBytes: bytes.readDoubleBE(9) };
-      return { kind: "room", report };
+    case BYTES.space: {
+      const level = Math.min(bytes.readUInt8(0), SPACE.writes) as SpaceLevel;
+      const report = { level, headroomBytes: bytes.readDoubleBE(1), storeBytes: bytes.readDoubleBE(9) };
+      return { kind: "space", report };
     }
     case BYTES.echoRequest:
       return { kind: "echoRequest", runId: bytes.toString("latin1") };
@@ -47,7 +47,7 @@ export function decodePing(serverId: string, bytes: Buffer): Ping | null {
   }
 }
 
-function decodeShortStanding(bytes: Buffer): Standing {
+function decodeShortFitness(bytes: Buffer): FitnessReport {
   const flags = bytes.readUInt8(1);
   return {
     priority: bytes.readUInt8(0),
@@ -58,19 +58,19 @@ function decodeShortStanding(bytes: Buffer): Standing {
 }
 
 /** Returns the whole report, and its first two bytes for members before 0.7.0. */
-export function encodeStandingPings(standing: Standing): Buffer[] {
-  const { isFit, isStopping, priority, reachedVoters = 0, shipsFromIndex = NaN, syncMs = 0 } = standing;
-  const bytes = Buffer.alloc(BYTES.standing);
-  const flags = (isFit ? FIT : 0) | (isStopping ? STOPPING : 0) | (standing.hasHungLately ? HUNG_LATELY : 0);
+export function encodeFitnessPings(fitness: FitnessReport): Buffer[] {
+  const { isFit, isStopping, priority, reachedVoters = 0, shipsFromIndex = NaN, syncMs = 0 } = fitness;
+  const bytes = Buffer.alloc(BYTES.fitness);
+  const flags = (isFit ? FIT : 0) | (isStopping ? STOPPING : 0) | (fitness.hasHungLately ? HUNG_LATELY : 0);
   bytes.set([priority, flags, reachedVoters]);
   bytes.writeUInt16BE(Math.min(Math.round(syncMs), 0xffff), 3);
   bytes.writeDoubleBE(shipsFromIndex, 5);
   // The long one goes first, so that nobody takes the member for an older one in between.
-  return [bytes, bytes.subarray(0, BYTES.shortStanding)];
+  return [bytes, bytes.subarray(0, BYTES.shortFitness)];
 }
 
-export function encodeRoomPing({ headroomBytes, room, storeBytes }: RoomReport): Buffer {
-  const bytes = Buffer.alloc(BYTES.room, room);
+export function encodeSpacePing({ headroomBytes, level, storeBytes }: SpaceReport): Buffer {
+  const bytes = Buffer.alloc(BYTES.space, level);
   bytes.writeDoubleBE(headroomBytes, 1);
   bytes.writeDoubleBE(storeBytes, 9);
   return bytes;

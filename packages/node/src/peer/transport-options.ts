@@ -1,6 +1,6 @@
 import type { DataMessage, PeerFrame } from "@raftkv/protocol";
 import type { ServerId } from "raft-ts";
-import type { Standing } from "../base/standing.js";
+import type { FitnessReport } from "../base/fitness-report.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import type { AcceptorOptions } from "./acceptor.js";
@@ -21,9 +21,9 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly onConnectionLost: (peer: ServerId) => void;
   /** Called when messages in flight to this peer may have been lost. */
   readonly onUnreachable: (peer: ServerId) => void;
-  /** Called when `rooms` has changed. */
-  readonly onRoom: () => void;
-  readonly onStanding: (peer: string, standing: Standing) => void;
+  /** Called when `spaceReports` has changed. */
+  readonly onSpaceReport: () => void;
+  readonly onFitnessReport: (peer: string, fitness: FitnessReport) => void;
   /** Called when a member reports that this server was removed. */
   readonly onRemoved: () => void;
   /** Called when `whyCopy` has changed. */

@@ -1,27 +1,30 @@
+// Carries Raft's frames, and small reports in pings, between this node and the other members. It keeps a `Link` of
+// outgoing connections to each member, one per kind of traffic, or *lane*: control (heartbeats and votes), bulk (entries),
+// snapshot, and forward (clients' requests). `PeerAcceptor` takes theirs, and `FrontDoor` decides whose messages count.
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
 import { LANES, decodeDataMessage, decodePeerFrame, encodeFloorPing } from "@raftkv/protocol";
 import type { Lane, LogFloor, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
-import type { RoomReport } from "../base/room.js";
-import type { Standing } from "../base/standing.js";
+import type { SpaceReport } from "../base/space-level.js";
+import type { FitnessReport } from "../base/fitness-report.js";
 import type { MemberRecord } from "../data-dir/node-record.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/node-options.js";
 import { PeerAcceptor } from "./acceptor.js";
-import { misdialled } from "./formation/strangers.js";
+import { misdialled } from "./formation/unrelated-nodes.js";
 import type { ForwardLane } from "./forward-lane.js";
 import { FrontDoor } from "./front-door.js";
 import { Link } from "./link.js";
 import { MemberNames } from "./member-names.js";
 import { NonMemberProbe } from "./non-member-probe.js";
 import type { Greeting } from "./non-member-probe.js";
-import { decodePing, encodeRoomPing, encodeStandingPings } from "./pings.js";
+import { decodePing, encodeSpacePing, encodeFitnessPings } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
 import { Watermarks } from "./watermarks.js";
 
-/** The shortest interval at which this server reports its log's progress to the other members (see `Watermarks`). */
+/** The shortest interval between two reports of this server's *watermark*: the term and log index that it has synced. */
 const SEND_WATERMARK_MS = 250;
 
 /** Returns the size limit of a peer frame. Raft's largest message and the largest entry both fit with room to spare. */
@@ -31,16 +34,11 @@ function peerFrameBytesMax(options: NodeOptions): number {
 
 export type AcceptedPeers = Pick<PeerAcceptor, "certificateExpiresAtMs" | "waiting" | "cutCount" | "refused">;
 
-/**
- * Carries frames and pings between this node and the other members. It dials each once per kind of traffic, or "lane":
- * control (heartbeats and votes), bulk (entries), snapshot, and forward (clients' requests). Each member dials this
- * node in the same way. `FrontDoor` says whose messages count.
- */
 export class PeerTransport {
   /** Holds each connected server's last report on its disk, by server id (W14). */
-  readonly rooms = new Map<string, RoomReport>();
+  readonly spaceReports = new Map<string, SpaceReport>();
   /** Holds each connected server's last report on its fitness to lead, by server id (R36). */
-  readonly standings = new Map<string, Standing>();
+  readonly fitnessReports = new Map<string, FitnessReport>();
   readonly #options: TransportOptions;
   readonly certificates: LiveCertificates | null;
   readonly names: MemberNames;
@@ -51,8 +49,8 @@ export class PeerTransport {
   readonly #nonMembers: NonMemberProbe;
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
-  #roomPing: Buffer | null = null;
-  #standingPings: readonly Buffer[] = [];
+  #spacePing: Buffer | null = null;
+  #fitnessPings: readonly Buffer[] = [];
   #watermarkTickMs = 0;
   #hasLeft = false;
   #closing: Promise<unknown> | null = null;
@@ -111,7 +109,7 @@ export class PeerTransport {
     });
   }
 
-  /** A drill neither listens nor dials, so no node of the real cluster ever meets it (R40). */
+  /** Listens at the peer address. A rehearsed recovery (a drill) does not, nor dials, so no real member meets it (R40). */
   async listen(): Promise<HostPort> {
     const { formation, logger, options } = this.#options;
     if (this.whyCopy !== null) logger.warn(this.whyCopy);
@@ -140,25 +138,26 @@ export class PeerTransport {
       initialCluster.filter(({ name }) => name !== record.name && !otherMembers.has(name)),
     );
     for (const link of this.#links.values()) link.lookElsewhere();
-    const isUnwelcome = (peer: PeerHello): boolean =>
+    const isExcluded = (peer: PeerHello): boolean =>
       formation.member(peer.serverId) === null || peer.logFormat < formation.logFormat;
-    this.#acceptor.cut((peer) => peer.clusterId === record.clusterId && isUnwelcome(peer));
+    this.#acceptor.cut((peer) => peer.clusterId === record.clusterId && isExcluded(peer));
   }
 
-  /** Closes all connections, so that the members dial the recorded address afresh (R41). */
+  /** Closes all connections of a node that runs from a copied disk, so that the members dial the real one (R41). */
   #disconnect(): void {
     for (const [name, link] of this.#links) this.#moveOrDropLink(name, link, undefined);
     this.#nonMembers.greet([]);
     this.#acceptor.cut(() => true);
   }
 
+  /** Whether any member has a control connection to this node. */
   get #isCalled(): boolean {
     return this.#options.formation.members.some(({ serverId: id }) =>
       this.#acceptor.has(id ?? "", "control"),
     );
   }
 
-  /** A server that moved keeps its old connection until the new one is up. A different server needs a new link. */
+  /** Points a link at its server's new address, or closes it if the member is gone or is now another server. */
   #moveOrDropLink(name: string, link: Link, member: MemberRecord | undefined): void {
     if (member?.peer === link.address) return;
     const isSameServer =
@@ -218,16 +217,16 @@ export class PeerTransport {
   }
 
   /** Sends a report on this node's free disk space to all members, now and whenever one reconnects (W14). */
-  reportRoom(report: RoomReport): void {
-    this.#roomPing = encodeRoomPing(report);
-    for (const { lanes } of this.#links.values()) lanes.control.ping(this.#roomPing);
+  reportSpace(report: SpaceReport): void {
+    this.#spacePing = encodeSpacePing(report);
+    for (const { lanes } of this.#links.values()) lanes.control.ping(this.#spacePing);
   }
 
   /** Tells all members this node's fitness to lead, if that has changed, and whenever one reconnects (R36). */
-  reportStanding(standing: Standing): void {
-    const pings = encodeStandingPings(standing);
-    const changed = pings.filter((ping, at) => this.#standingPings[at]?.equals(ping) !== true);
-    this.#standingPings = pings;
+  reportFitness(fitness: FitnessReport): void {
+    const pings = encodeFitnessPings(fitness);
+    const changed = pings.filter((ping, at) => this.#fitnessPings[at]?.equals(ping) !== true);
+    this.#fitnessPings = pings;
     for (const { lanes } of this.#links.values()) for (const ping of changed) lanes.control.ping(ping);
   }
 
@@ -242,7 +241,7 @@ export class PeerTransport {
     return trips.length < needed ? null : (trips.sort((a, b) => a - b)[voters.length >> 1] ?? null);
   }
 
-  /** A sentence for the operator while this run knows that another run is the member, otherwise null (R41). */
+  /** Advice for the operator if this node is known to run from a copy of a member's disk, otherwise null (R41). */
   get whyCopy(): string | null {
     return this.#door.whyCopy;
   }
@@ -283,7 +282,7 @@ export class PeerTransport {
     return isUp ? formation.logFormatOf(server) : null;
   }
 
-  /** Drops the frame if there is no connection. Raft retransmits what it needs. */
+  /** Sends a frame, or drops it if there is no connection, since Raft retransmits what it needs. */
   send(peer: ServerId, lane: Lane, frame: PackedFrame): void {
     const member = this.#options.formation.member(peer);
     if (member !== null && this.#door.role === "member")
@@ -340,7 +339,7 @@ export class PeerTransport {
   }
 
   #pinged(peer: PeerHello, data: Buffer): void {
-    const { formation, onRoom, onStanding } = this.#options;
+    const { formation, onSpaceReport, onFitnessReport } = this.#options;
     const { lane, name, serverId: id } = peer;
     const ping = decodePing(id, data);
     if (ping === null || lane !== "control" || !this.#door.counts(peer)) return;
@@ -349,13 +348,13 @@ export class PeerTransport {
         if (formation.member(id) !== null && this.#door.hasTried(peer))
           this.#watermarks.heard(ping.watermark);
         return;
-      case "shortStanding":
-      case "standing":
-        this.standings.set(id, { ...this.standings.get(id), ...ping.standing });
-        return onStanding(id, ping.standing);
-      case "room":
-        this.rooms.set(id, ping.report);
-        return onRoom();
+      case "shortFitness":
+      case "fitness":
+        this.fitnessReports.set(id, { ...this.fitnessReports.get(id), ...ping.fitness });
+        return onFitnessReport(id, ping.fitness);
+      case "space":
+        this.spaceReports.set(id, ping.report);
+        return onSpaceReport();
       case "echoRequest":
         return this.#links
           .get(name)
@@ -366,15 +365,15 @@ export class PeerTransport {
   }
 
   /**
-   * Heartbeats use the control lane, so its loss is the first sign that a leader has died (R4). The leader's last entries
+   * Reports the loss of a peer's control lane, which is the first sign that a leader has died (R4). Its last entries
    * may arrive after that and pass for a sign of life, so the loss is reported again when the bulk lane has ended too.
    */
   #incomingLost(peer: PeerHello): void {
     const isLate = peer.lane === "bulk" && !this.#acceptor.has(peer.serverId, "control");
     if (peer.lane !== "control" && !isLate) return;
     if (!this.#isCalled) this.#door.step("callersGone");
-    this.rooms.delete(peer.serverId);
-    this.standings.delete(peer.serverId);
+    this.spaceReports.delete(peer.serverId);
+    this.fitnessReports.delete(peer.serverId);
     if (this.#closing === null) void this.#watermarks.save();
     this.#options.onConnectionLost(serverId(peer.serverId));
   }
@@ -394,6 +393,6 @@ export class PeerTransport {
   /** Sends the reports again once a lane is up. The watermark, too, may have risen since the hello was sent. */
   #repeatReports({ lanes }: Link): void {
     this.#sentWatermark = null;
-    for (const ping of [this.#roomPing, ...this.#standingPings]) if (ping !== null) lanes.control.ping(ping);
+    for (const ping of [this.#spacePing, ...this.#fitnessPings]) if (ping !== null) lanes.control.ping(ping);
   }
 }

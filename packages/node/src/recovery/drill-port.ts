@@ -25,7 +25,7 @@ export async function chooseDrillPort(
   if (drillPort === undefined) {
     const first = firstDrillPort(options.listenClient);
     for (let port = first; port < first + TRIES; port += 1) if (await isFree(port)) return port;
-    // This command may run where it cannot listen, as in a container of its own.
+    // The first port is taken untried, because this command may run where it cannot listen, as in its own container.
     return first;
   }
   const refusal = (allowed: string): Error =>

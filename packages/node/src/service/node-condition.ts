@@ -1,3 +1,5 @@
+// Works out this node's one current condition, such as "starting", "healing" or "voter", and the reason for it (C30).
+// The table in base/conditions.ts then says which calls the node serves and which health probes pass.
 import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
 import { CONDITIONS } from "../base/conditions.js";
 import type { Calls, Condition, ConditionName } from "../base/conditions.js";
@@ -13,7 +15,7 @@ import type { StatusSource } from "./status.js";
 
 const POLL_MS = 10;
 const CONFIRM_MS = 1_000;
-/** A start ends after this many election timeouts without progress, because serializable reads need no leader. */
+/** "starting" ends after this many election timeouts without progress, because serializable reads need no leader. */
 const ELECTIONS_MAX = 3;
 const CANNOT_START =
   "so this node could not start again: put the file back, or save a snapshot and replace the member";
@@ -22,10 +24,11 @@ export interface ConditionFacts extends ReachedSource, Pick<StatusSource, "failu
   readonly whyCopy: () => string | null;
   readonly missingFile: () => Promise<string | null>;
   readonly isStopping: () => boolean;
+  /** Removes stored keys from a message, because clients without a login can see it. */
   readonly forAnybody: (report: string) => string;
 }
 
-/** Finds the node's row in the table of conditions (C30). `calls`, `now` and `probe` each take a closer look. */
+/** `calls` is the cheapest check, `now` uses all that this node knows, and `probe` also asks other nodes. */
 export class NodeCondition {
   readonly #facts: ConditionFacts;
   readonly #reached: Reached;
@@ -39,7 +42,7 @@ export class NodeCondition {
     this.#reached = new Reached(facts);
   }
 
-  /** Every request reads this. It is "all" for "local" too, because a call finds out by itself that it lacks a leader. */
+  /** The calls that the node serves now. It says "all" for "local", since a call notices a missing leader by itself. */
   get calls(): Calls {
     const outage = this.#outage();
     return outage === null ? "all" : CONDITIONS[outage].calls;
@@ -52,6 +55,7 @@ export class NodeCondition {
     return name === "failed" || name === "copy" ? `this node does not serve: ${reason}` : reason;
   }
 
+  /** Ends "starting" once the applied index has stopped rising. */
   tick(nowMs: number): void {
     if (this.#start === null) return;
     const { options, serving } = this.#facts;
@@ -86,7 +90,7 @@ export class NodeCondition {
     return this.#asMember(group);
   }
 
-  /** Returns the condition after trying a read that a majority confirms. Only `/reached` also looks at files and links. */
+  /** Returns the condition after trying a read that a majority confirms. `isThorough` also checks files and links. */
   async probe(isThorough = false): Promise<Condition> {
     const group = this.#facts.serving()?.group;
     const mayRead =
@@ -105,7 +109,7 @@ export class NodeCondition {
     const beganMs = performance.now();
     const hasTime = (share: number): boolean =>
       performance.now() < beganMs + share * options.requestTimeoutMs;
-    // A node that finds its first leader after its start answers in any case, so it leaves the client half the time.
+    // A replay that begins after "starting" gets only half the timeout, because the node then answers in any case.
     while (this.calls === "later" ? hasTime(1) : serving()?.group.isReplaying === true && hasTime(0.5))
       await delay(POLL_MS);
   }

@@ -78,7 +78,7 @@ export function refusalOf(refused: Refused): RequestRefusal {
       };
     case "OVERLOADED": {
       const message = sharingMessage(refused) ?? `the limit is reached: ${named(facts)}`;
-      // A client warns of a refusal that has a limit, because only an operator may be able to free room.
+      // A client warns of a refusal that has a limit, because only an operator may be able to free space.
       const limit = facts["leasesMax"] ?? facts["sessionsMax"];
       return { code, message, retryAfterMs: TABLE_FULL_RETRY_MS, ...(limit === undefined ? {} : { limit }) };
     }

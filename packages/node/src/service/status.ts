@@ -10,7 +10,7 @@ import type { Formation } from "../peer/formation/formation.js";
 import type { LookupTrouble } from "../peer/member-names.js";
 import type { Group } from "../group/group.js";
 import type { HashChecks } from "../group/replica/hash-checks.js";
-import type { SnapshotShortage } from "../group/snapshot/snapshot-room.js";
+import type { SnapshotShortage } from "../group/snapshot/snapshot-space.js";
 import type { HistoryStatus } from "../group/upkeep/history-monitor.js";
 import { isWitness } from "../data-dir/identity.js";
 import type { DiskSpace } from "../data-dir/disk-space.js";
@@ -103,7 +103,7 @@ export interface NodeStatus {
   readonly diskFull: boolean;
   /** Names the resource that the disk is running out of, or is null while it has space to spare. */
   readonly diskLow?: "bytes" | "inodes" | null;
-  /** Names the folder, such as "wal", that is a disk of its own and has the least room. */
+  /** Names the folder, such as "wal", that is a disk of its own and has the least space. */
   readonly diskFolder?: DiskSpace["tightestFolder"];
   /** The folders whose disks have completed no write for seconds. The data directory itself is "". */
   readonly hungDisks?: readonly string[];

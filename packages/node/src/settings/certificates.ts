@@ -41,7 +41,7 @@ const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
 /** The read errors that waiting will not fix. A missing file, by contrast, may be mounted or fetched shortly. */
-const LASTING_FAULTS = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP", "ENAMETOOLONG"]);
+const PERMANENT_FAULTS = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP", "ENAMETOOLONG"]);
 
 /** @throws {ConfigurationError} with the setting, the file and the problem. */
 export function readCertificates({ ca, cert, key, who }: CertificateFiles): Certificates {
@@ -114,7 +114,7 @@ function readPemFile(file: NamedFile): Buffer {
     bytes = readFileSync(file.path);
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
-    const mayPass = !LASTING_FAULTS.has(code);
+    const mayPass = !PERMANENT_FAULTS.has(code);
     throw fileError(file, `a file that can be read, and that fails with ${code}`, { mayPass });
   }
   if (bytes.includes("-----BEGIN ")) return bytes;

@@ -35,10 +35,10 @@ export function withinFiles<T extends ConnectionLimits>(limits: T, filesMax: num
   const { connections, httpRequests, waitingConnections } = limits;
   const wanted = connections + waitingConnections + httpRequests;
   // Connections always get at least half of the descriptors, even if that leaves fewer than FILES_BESIDE.
-  const room = Math.max(filesMax - FILES_BESIDE, filesMax >> 1);
-  if (wanted <= room) return limits;
+  const spareFiles = Math.max(filesMax - FILES_BESIDE, filesMax >> 1);
+  if (wanted <= spareFiles) return limits;
   const part = (count: number): number =>
-    Math.max(Math.min(count, CONNECTIONS_MIN), Math.floor((count * room) / wanted));
+    Math.max(Math.min(count, CONNECTIONS_MIN), Math.floor((count * spareFiles) / wanted));
   return {
     ...limits,
     connections: part(connections),
@@ -52,8 +52,8 @@ export function placesMax(
   { connections, httpRequests, waitingConnections }: ConnectionLimits,
   filesMax: number | null,
 ): number {
-  const room = (filesMax ?? Infinity) - FILES_BESIDE - waitingConnections - httpRequests;
-  return Math.max(room, connections + RESERVE_FILES_MIN);
+  const spareFiles = (filesMax ?? Infinity) - FILES_BESIDE - waitingConnections - httpRequests;
+  return Math.max(spareFiles, connections + RESERVE_FILES_MIN);
 }
 
 function processLimits(): string {

@@ -22,7 +22,7 @@ const MAPPED_SHARE = 1 / 4;
 /** At this limit, `MAPPED_SHARE` reaches the store's own default of 1 GiB, which applies from there on. */
 const MAPPED_UNTIL_BYTES = 4096 * MIB;
 /** At or above this memory limit, the store's memtable and block cache get their default sizes, not these shares. */
-const ROOMY_BYTES = 1024 * MIB;
+const AMPLE_BYTES = 1024 * MIB;
 /** Memory counts as tight below this limit, since uncollected garbage would then take up a large part of it. */
 const TIGHT_BYTES = 512 * MIB;
 /** When memory is tight, Node.js itself uses much of it, so no cache gets more than this share. */
@@ -64,7 +64,7 @@ export function storeBufferSizes(memoryBytes = 0): {
 } {
   const bytes = limitOf(memoryBytes);
   const mapped = bytes < MAPPED_UNTIL_BYTES ? { mappedBytesMax: Math.floor(MAPPED_SHARE * bytes) } : {};
-  if (bytes >= ROOMY_BYTES) return mapped;
+  if (bytes >= AMPLE_BYTES) return mapped;
   return {
     ...mapped,
     memtableBytesMax: Math.floor(MEMTABLE_SHARE * bytes),

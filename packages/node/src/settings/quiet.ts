@@ -11,7 +11,7 @@ const QUIET_MS = 140;
 
 /**
  * Returns how long an idle leader may pause between heartbeats, as far as this node is concerned. It is 0 if the
- * operator has chosen the pace of heartbeats, or an election timeout that leaves no room.
+ * operator has chosen the pace of heartbeats, or an election timeout that is too short for a slower pace.
  */
 export function quietMsOf({ electionTimeoutMs, heartbeatMs, isHeartbeatGiven }: NodeOptions): number {
   const isDefault = isHeartbeatGiven !== true && heartbeatMs === KNOBS.heartbeatMs.default;

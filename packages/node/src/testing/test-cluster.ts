@@ -101,7 +101,7 @@ function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
       await nodes.start(name);
     },
     async isolate(name: string, ...more: unknown[]) {
-      // `names.map(cluster.isolate)` passes an index and an array too.
+      // Only strings count, because `names.map(cluster.isolate)` passes an index and an array too.
       const all = [name, ...more.filter((other) => typeof other === "string")].map(checkedName);
       for (const one of all) nodes.isolate(one);
     },

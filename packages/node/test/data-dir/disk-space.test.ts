@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import { closeWithTest, until } from "@raftkv/kit";
-import { ROOM } from "../../dist/base/room.js";
+import { SPACE } from "../../dist/base/space-level.js";
 import { DiskSpace, watermarks } from "../../dist/data-dir/disk-space.js";
 import { HandOver } from "../../dist/group/hand-over.js";
-import { entriesWithin, needsRoom } from "../../dist/group/space-for-entries.js";
+import { entriesWithin, needsSpace } from "../../dist/group/space-for-entries.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { exposition } from "../../dist/metrics/exposition.js";
 import { createMetrics } from "../../dist/metrics/metrics.js";
@@ -193,15 +193,15 @@ describe("DiskSpace (W12)", () => {
     const at = async (ffree: number, files = 100_000): Promise<unknown[]> => {
       disk.inodes = { files, ffree };
       await nextCheck(disk);
-      return [watched.hasSpare, watched.room, watched.low];
+      return [watched.hasSpare, watched.level, watched.low];
     };
-    expect(await at(600)).to.deep.equal([true, ROOM.writes, null]);
-    expect(await at(500)).to.deep.equal([false, ROOM.writes, "inodes"]);
-    expect(await at(250)).to.deep.equal([false, ROOM.deletes, "inodes"]);
+    expect(await at(600)).to.deep.equal([true, SPACE.writes, null]);
+    expect(await at(500)).to.deep.equal([false, SPACE.writes, "inodes"]);
+    expect(await at(250)).to.deep.equal([false, SPACE.deletes, "inodes"]);
     expect(watched.shortage).to.equal("250 inodes are free, 275 are needed");
-    expect(await at(150)).to.deep.equal([false, ROOM.upkeep, "inodes"]);
-    expect(await at(60)).to.deep.equal([false, ROOM.none, "inodes"]);
-    expect(await at(0, 0), "Btrfs has no limit").to.deep.equal([true, ROOM.writes, null]);
+    expect(await at(150)).to.deep.equal([false, SPACE.upkeep, "inodes"]);
+    expect(await at(60)).to.deep.equal([false, SPACE.none, "inodes"]);
+    expect(await at(0, 0), "Btrfs has no limit").to.deep.equal([true, SPACE.writes, null]);
   });
 
   it("does not set a second segment aside once the log has allocated its next one", async () => {
@@ -210,10 +210,10 @@ describe("DiskSpace (W12)", () => {
     hasNextSegment = true;
     disk.freeBytes = 24.5 * MIB;
     await nextCheck(disk);
-    expect(watched.room).to.equal(ROOM.upkeep);
+    expect(watched.level).to.equal(SPACE.upkeep);
     hasNextSegment = false;
     await nextCheck(disk);
-    expect(watched.room).to.equal(ROOM.none);
+    expect(watched.level).to.equal(SPACE.none);
   });
 
   it("gives up optional data well before it stops writes", async () => {
@@ -268,17 +268,17 @@ describe("DiskSpace (W12)", () => {
     expect(disk.looks).to.equal(2);
   });
 
-  it("needsRoom is false only for no-ops and configurations, and entriesWithin cuts a burst short", () => {
+  it("needsSpace is false only for no-ops and configurations, and entriesWithin cuts a burst short", () => {
     const entry = (kind: "noop" | "command" | "configuration", index: number): Buffer =>
       encodeFrame({ group: groupId(1), term: term(1), index: logIndex(index), kind }, Buffer.from("{}"))
         .bytes;
-    expect(needsRoom(entry("noop", 1))).to.equal(false);
-    expect(needsRoom(Buffer.concat([entry("noop", 1), entry("configuration", 2)]))).to.equal(false);
-    expect(needsRoom(Buffer.concat([entry("noop", 1), entry("command", 2)]))).to.equal(true);
+    expect(needsSpace(entry("noop", 1))).to.equal(false);
+    expect(needsSpace(Buffer.concat([entry("noop", 1), entry("configuration", 2)]))).to.equal(false);
+    expect(needsSpace(Buffer.concat([entry("noop", 1), entry("command", 2)]))).to.equal(true);
     const three = [1, 2, 3].map((index) => entry("command", index));
     const taken = entriesWithin(Buffer.concat(three), entry("command", 1).length + 1);
     expect(taken, "a burst is cut where the room ends").to.deep.equal(Buffer.concat(three.slice(0, 2)));
-    expect(needsRoom(Buffer.alloc(0))).to.equal(true);
+    expect(needsSpace(Buffer.alloc(0))).to.equal(true);
   });
 
   it("HandOver tries a transfer at once on a full disk, and then after doubling pauses", () => {
@@ -286,8 +286,8 @@ describe("DiskSpace (W12)", () => {
     let nowMs = 0;
     const group = { leads: true, handOver: () => void tries.push(nowMs) };
     const handOver = new HandOver(group);
-    const tick = (toMs: number, hasRoom: boolean): void => {
-      for (; nowMs < toMs; nowMs += 10) handOver.tick(nowMs, hasRoom);
+    const tick = (toMs: number, hasSpace: boolean): void => {
+      for (; nowMs < toMs; nowMs += 10) handOver.tick(nowMs, hasSpace);
     };
     tick(8_000, false);
     expect(tries).to.deep.equal([0, 1_000, 3_000, 7_000]);

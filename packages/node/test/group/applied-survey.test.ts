@@ -38,7 +38,7 @@ interface Sent {
  */
 class Member {
   applied = { index: APPLIED, term: TERM };
-  standing = {
+  raftStatus = {
     configuration: CONFIGURATION,
     configurationIndex: logIndex(1),
     currentTerm: term(TERM),
@@ -52,7 +52,7 @@ class Member {
     const survey = new AppliedSurvey({
       group: groupId(1),
       self,
-      standing: () => this.standing,
+      raftStatus: () => this.raftStatus,
       applied: () => this.applied,
       mayAsk: (member) => !this.unreachable.has(member),
       send: (to, message) =>
@@ -147,7 +147,7 @@ describe("AppliedSurvey (R29)", () => {
 
   it("grants a read without asking anybody in a single-node cluster", () => {
     const configuration = { ...CONFIGURATION, voters: [READER], learners: [], witnesses: [] };
-    Object.assign(cluster.reader.standing, { configuration, leader: READER });
+    Object.assign(cluster.reader.raftStatus, { configuration, leader: READER });
     expect(cluster.passes()).to.equal(true);
   });
 
@@ -210,7 +210,7 @@ describe("AppliedSurvey (R29)", () => {
   });
 
   it("keeps a read waiting while the leader has a newer configuration, which may add a member", () => {
-    cluster.leader.standing.configurationIndex = logIndex(COMMITTED + 1);
+    cluster.leader.raftStatus.configurationIndex = logIndex(COMMITTED + 1);
     expect(cluster.passes()).to.equal(false);
   });
 
@@ -221,21 +221,21 @@ describe("AppliedSurvey (R29)", () => {
 
   it("keeps a read waiting if its read index or a response is from another term", () => {
     expect(cluster.passes(TERM - 1)).to.equal(false);
-    cluster.leader.standing.currentTerm = term(TERM + 1);
+    cluster.leader.raftStatus.currentTerm = term(TERM + 1);
     expect(cluster.passes()).to.equal(false);
   });
 
   it("keeps a read waiting while the leader is not in this server's configuration", () => {
-    cluster.reader.standing.leader = serverId("removed");
+    cluster.reader.raftStatus.leader = serverId("removed");
     expect(cluster.passes()).to.equal(false);
   });
 
   it("requests its first read index once a leader is known, and again only after a rejection", () => {
     const member = new Member(READER, []);
-    member.standing.leader = null;
+    member.raftStatus.leader = null;
     member.standStill();
     expect(member.ownReads).to.have.length(0);
-    member.standing.leader = LEADER;
+    member.raftStatus.leader = LEADER;
     member.standStill();
     expect(member.ownReads).to.have.length(1);
     member.reads.rejected(member.ownReads[0] ?? -1);

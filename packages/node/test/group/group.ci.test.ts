@@ -107,7 +107,7 @@ describe("Group", () => {
       append(member, [put("k")], index + 1, index);
       await until("the entry is durable", () => group.status.durableIndex === index + 1);
     }
-    expect(group).to.include({ commandsCommitted: 3, lastingCommands: 2 });
+    expect(group).to.include({ commandsCommitted: 3, restorableCommands: 2 });
 
     append(member, [put("k")], 6, 5);
     group.willRead();

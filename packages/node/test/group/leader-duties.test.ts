@@ -12,9 +12,9 @@ import type { Command, DueKey, Settings } from "@raftkv/fsm";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { logIndex, term } from "raft-ts";
 import { STOPPING } from "../../dist/base/refusals.js";
-import { ROOM } from "../../dist/base/room.js";
-import type { Room } from "../../dist/base/room.js";
-import { LeaderDuties, isFleeting, isOwn } from "../../dist/group/leader-duties.js";
+import { SPACE } from "../../dist/base/space-level.js";
+import type { SpaceLevel } from "../../dist/base/space-level.js";
+import { LeaderDuties, isLostOnRestore, isOwn } from "../../dist/group/leader-duties.js";
 
 const NO_OP = logIndex(5);
 const TERM = term(2);
@@ -47,7 +47,7 @@ function justElected(ownSettings: Partial<Settings> = {}) {
   const node = {
     machine: machine as typeof machine | null,
     nowMs: 0,
-    room: ROOM.writes as Room,
+    space: SPACE.writes as SpaceLevel,
     formatOfAll: null as number | null,
     hashCheckStart: null as Uint8Array | null,
     calendarCommand: null as Command | null,
@@ -61,7 +61,7 @@ function justElected(ownSettings: Partial<Settings> = {}) {
     hashCheckDue: () => node.hashCheckStart,
     time: { began() {}, ended() {}, due: () => node.calendarCommand, agreedMs: () => null },
     historyKeepMs: () => node.historyKeepMs,
-    room: () => node.room,
+    space: () => node.space,
     floor: () => node.floor,
     nowMs: () => node.nowMs,
   });
@@ -194,11 +194,11 @@ describe("LeaderDuties", () => {
     it("stands still while the disks are too full for renewals, so that no lease expires", () => {
       const { duties, machine, node, takeCommand } = caughtUp();
       machine.nextDueMs = START_MS + 100;
-      node.room = ROOM.none;
+      node.space = SPACE.none;
       duties.next();
       node.nowMs += 5_000;
       expect(takeCommand()).to.equal(null);
-      node.room = ROOM.upkeep;
+      node.space = SPACE.upkeep;
       expect(takeCommand()).to.equal(null);
       node.nowMs += 30;
       expect(duties.leaderTimeMs).to.equal(START_MS + 30);
@@ -271,10 +271,10 @@ describe("LeaderDuties", () => {
     duties.next();
     expect(duties.isScanning, "in a format without expiring keys").to.equal(false);
     machine.settings = inFormat(STREAMS_FORMAT);
-    node.room = ROOM.upkeep;
+    node.space = SPACE.upkeep;
     duties.next();
     expect(duties.isScanning).to.equal(false);
-    node.room = ROOM.deletes;
+    node.space = SPACE.deletes;
     duties.next();
     await nextTurn();
     expect(takeCommand()).to.deep.equal({ kind: "expire", keys: [key] });
@@ -289,10 +289,10 @@ describe("isOwn", () => {
   });
 });
 
-describe("isFleeting", () => {
+describe("isLostOnRestore", () => {
   it("is true for renewals and session commands, which a restore does not keep", () => {
     for (const kind of ["leaseKeepAlive", "sessionKeepAlive", "sessionOpen", "sessionClose"] as const)
-      expect(isFleeting({ kind }), kind).to.equal(true);
-    expect(isFleeting({ kind: "leaseGrant" })).to.equal(false);
+      expect(isLostOnRestore({ kind }), kind).to.equal(true);
+    expect(isLostOnRestore({ kind: "leaseGrant" })).to.equal(false);
   });
 });

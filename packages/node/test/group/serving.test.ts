@@ -34,7 +34,7 @@ describe("the refusals of reads and watches", () => {
     group.missedIndex += 1;
     expect(reason()).to.include("no disk space");
     group.missedIndex = 0;
-    mock.getter(snapshots, "lacksRoom", () => true);
+    mock.getter(snapshots, "lacksSpace", () => true);
     expect(reason()).to.include("no disk space");
     mock.getter(snapshots, "progress", () => "half way");
     expect(reason()).to.include("half way");

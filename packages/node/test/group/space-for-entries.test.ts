@@ -1,9 +1,9 @@
 import { expect } from "chai";
-import { entriesWithin, needsRoom } from "../../dist/group/space-for-entries.js";
+import { entriesWithin, needsSpace } from "../../dist/group/space-for-entries.js";
 import { ENTRY_BYTES, entriesOf } from "./encoded-entries.js";
 
 // These functions limit a leader's append on a follower that is short of disk space. `entriesWithin` cuts it to the
-// available bytes, and `needsRoom` says whether a full disk must drop it. Each entry here has `ENTRY_BYTES`.
+// available bytes, and `needsSpace` says whether a full disk must drop it. Each entry here has `ENTRY_BYTES`.
 describe("entriesWithin", () => {
   const countWithin = (bytes: number) =>
     entriesWithin(entriesOf("noop", "noop", "noop"), bytes).length / ENTRY_BYTES;
@@ -17,9 +17,9 @@ describe("entriesWithin", () => {
   });
 });
 
-describe("needsRoom (W12)", () => {
+describe("needsSpace (W12)", () => {
   it("is true for an empty append and for one with a command, but not for a no-op", () => {
-    expect([entriesOf(), entriesOf("noop", "command"), entriesOf("noop")].map(needsRoom)).to.deep.equal([
+    expect([entriesOf(), entriesOf("noop", "command"), entriesOf("noop")].map(needsSpace)).to.deep.equal([
       true,
       true,
       false,

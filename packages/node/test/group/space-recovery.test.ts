@@ -4,8 +4,8 @@ import { StoreClosedError } from "@raftkv/store";
 import type { RaftEvent, RaftStatus, ServerId } from "raft-ts";
 import { logIndex, serverId } from "raft-ts";
 import { SpaceRecovery } from "../../dist/group/space-recovery.js";
-import { ROOM } from "../../dist/base/room.js";
-import type { RoomReport } from "../../dist/base/room.js";
+import { SPACE } from "../../dist/base/space-level.js";
+import type { SpaceReport } from "../../dist/base/space-level.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
 import { configurationWith, progressAt, statusWith } from "../support/core-values.js";
 
@@ -20,11 +20,11 @@ const snapshotAt = (index: number) => ({ from: serverId("L"), index: logIndex(in
 interface Situation {
   readonly isDiskFull?: boolean;
   /** Whether the last snapshot did not fit. */
-  readonly lacksRoom?: boolean;
+  readonly lacksSpace?: boolean;
   /** The applied indexes of the other members. */
   readonly othersApplied?: number[];
   /** Whether the snapshot finds room while the other members are asked for their indexes. */
-  readonly findsRoom?: boolean;
+  readonly findsSpace?: boolean;
   /** Overrides fields of the Raft core's status. */
   readonly status?: Partial<RaftStatus>;
 }
@@ -32,13 +32,13 @@ interface Situation {
 /** Builds a follower of "L" with a store of 100 bytes, 20 free bytes and a log that ends at 10. */
 function member({
   isDiskFull = false,
-  lacksRoom = false,
-  findsRoom = false,
+  lacksSpace = false,
+  findsSpace = false,
   othersApplied = [11, 11],
   status = {},
 }: Situation) {
   const actions: string[] = [];
-  const reports = new Map<string, RoomReport>();
+  const reports = new Map<string, SpaceReport>();
   const store = {
     sizes: async () => ({
       historyBytes: 60,
@@ -61,7 +61,7 @@ function member({
       configuration: configurationWith("LBC"),
       ...status,
     }),
-    data: { replica: { store }, snapshots: { lacksRoom, retry: () => actions.push("retry") } },
+    data: { replica: { store }, snapshots: { lacksSpace, retry: () => actions.push("retry") } },
     healing: { giveUpStore: () => actions.push("give up store") },
     checkpoint: async () => logIndex(actions.push("checkpoint")),
     step: (event: RaftEvent<LogProposal>) =>
@@ -75,7 +75,7 @@ function member({
     },
     reports,
     async () => {
-      if (findsRoom) group.data.snapshots.lacksRoom = false;
+      if (findsSpace) group.data.snapshots.lacksSpace = false;
       return othersApplied;
     },
     () => actions.push("failed"),
@@ -84,7 +84,7 @@ function member({
 
   /** Ticks, and returns what the recovery has done. `leaderBytes` is the reported size of the leader's store. */
   async function tick({ afterMs = 1_000, leaderBytes = UNREPORTED } = {}): Promise<string> {
-    reports.set("L", { room: ROOM.writes, headroomBytes: 0, storeBytes: leaderBytes });
+    reports.set("L", { level: SPACE.writes, headroomBytes: 0, storeBytes: leaderBytes });
     nowMs += afterMs;
     recovery.tick(nowMs, group);
     await setImmediate();
@@ -113,7 +113,7 @@ describe("SpaceRecovery (W15)", () => {
     const { reports, store, tick } = member({
       status: { progress: [progressAt("B", 0), progressAt("C", 0)] },
     });
-    reports.set("B", { room: ROOM.writes, headroomBytes: 0, storeBytes: 0 });
+    reports.set("B", { level: SPACE.writes, headroomBytes: 0, storeBytes: 0 });
     expect(await tick()).to.equal("");
     store.compactionFloor = 6;
     expect(await tick()).to.equal("checkpoint");
@@ -141,18 +141,18 @@ describe("SpaceRecovery (W15)", () => {
     });
     // B is 10 bytes short, and would gain 11 from this store of 100 bytes. C would gain only 10, D still has some room,
     // and E already gets a snapshot. Reporting B as unreachable lets the Raft core notice that it needs one.
-    const full = { room: ROOM.none, headroomBytes: -10, storeBytes: 111 };
+    const full = { level: SPACE.none, headroomBytes: -10, storeBytes: 111 };
     reports
       .set("B", full)
       .set("C", { ...full, storeBytes: 110 })
-      .set("D", { ...full, room: ROOM.upkeep })
+      .set("D", { ...full, level: SPACE.upkeep })
       .set("E", full);
     expect(await tick()).to.equal("checkpoint, unreachable B");
     expect(recovery.isStranded("unknown" as ServerId)).to.equal(false);
   });
 
   it("retries a snapshot after progress, or once the leader's store is below three quarters of its peak", async () => {
-    const { group, tick } = member({ lacksRoom: true });
+    const { group, tick } = member({ lacksSpace: true });
     expect(await tick({ leaderBytes: UNREPORTED })).to.equal("");
     expect(await tick({ leaderBytes: 400 }), "the first report").to.equal("retry");
     expect(await tick({ leaderBytes: 800 }), "the peak").to.equal("");
@@ -166,7 +166,7 @@ describe("SpaceRecovery (W15)", () => {
   describe("when a retried snapshot has not fitted either", () => {
     /** By default, the snapshot has index 11, both other voters have applied it, and it is just small enough. */
     async function nextAction(situation: Situation, { leaderBytes = 119 } = {}): Promise<string> {
-      const { tick } = member({ lacksRoom: true, ...situation });
+      const { tick } = member({ lacksSpace: true, ...situation });
       await tick({ leaderBytes });
       return tick({ leaderBytes });
     }
@@ -180,7 +180,7 @@ describe("SpaceRecovery (W15)", () => {
     });
 
     it("keeps its store if the snapshot finds room at the last moment", async () => {
-      expect(await nextAction({ findsRoom: true })).to.equal("");
+      expect(await nextAction({ findsSpace: true })).to.equal("");
     });
 
     it("keeps its store unless the snapshot is newer than its log", async () => {

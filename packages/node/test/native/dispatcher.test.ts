@@ -5,7 +5,7 @@ import { Op, singleKey } from "@raftkv/protocol";
 import type { ClientRequest, SessionPlace } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Authority } from "../../dist/auth/authority.js";
-import { ROOM } from "../../dist/base/room.js";
+import { SPACE } from "../../dist/base/space-level.js";
 import { Timings } from "../../dist/base/timings.js";
 import type { ServingGroup } from "../../dist/group/serving.js";
 import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
@@ -38,7 +38,7 @@ describe("NativeDispatcher", () => {
       users: () => serving?.data?.replica.users ?? null,
       onFailed: rethrow,
     };
-    const space = { room: ROOM.writes, shortage: "", bytesForDeletes: Infinity, spend() {} };
+    const space = { level: SPACE.writes, shortage: "", bytesForDeletes: Infinity, spend() {} };
     const admission = new WriteAdmission({ ...node, budget: new WriteBudget(1e9), group: () => null, space });
     mock.method(admission, "admit", (proposal: LogProposal) => {
       proposals.push(proposal);

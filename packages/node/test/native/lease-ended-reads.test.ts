@@ -2,7 +2,7 @@ import { mock } from "node:test";
 import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import type { ReadRequest } from "../../dist/group/reads/pending-reads.js";
-import { LASTING_PERMIT } from "../../dist/group/reads/pending-reads.js";
+import { TIMELESS_PERMIT } from "../../dist/group/reads/pending-reads.js";
 import type { ReadOperation } from "../../dist/native/reads/reads.js";
 import { Reads } from "../../dist/native/reads/reads.js";
 import { answerOf, readsOptions } from "../support/reads-over.js";
@@ -33,7 +33,7 @@ describe("Reads, when the leader lease expires before the reply (R19)", () => {
     mock.method(group, "read", (read: ReadRequest) => read.granted({ isValid: () => false }));
     mock.method(group, "readByMajority", (read: ReadRequest) => {
       expect(client.told, "nothing is told before that").to.deep.equal([]);
-      confirmed.push(write(putOf("k", { lease: 3 })).then(() => read.granted(LASTING_PERMIT)));
+      confirmed.push(write(putOf("k", { lease: 3 })).then(() => read.granted(TIMELESS_PERMIT)));
     });
     const confirmed: Promise<void>[] = [];
     return { client, confirmed, reads: new Reads(readsOptions(() => serving)) };
@@ -45,7 +45,7 @@ describe("Reads, when the leader lease expires before the reply (R19)", () => {
       mock.getter(leader().group, "logTimeMs", () => 1);
       const answer = await answerOf(reads, request, client);
       expect(confirmed).to.have.length(1);
-      mock.method(leader().group, "read", (read: ReadRequest) => read.granted(LASTING_PERMIT));
+      mock.method(leader().group, "read", (read: ReadRequest) => read.granted(TIMELESS_PERMIT));
       expect(answer).to.deep.equal(await answerOf(reads, request));
     });
 

@@ -24,8 +24,8 @@ const INERT: object = new Proxy({}, { get: () => () => INERT });
 function setUp({ leads = true, wantsCertificates = false } = {}) {
   const reasons: string[] = [];
   const address = {
-    hasRoom: true,
-    makeRoom: (): boolean => address.hasRoom,
+    hasCapacity: true,
+    makeRoom: (): boolean => address.hasCapacity,
     turnAway: (why: string) => reasons.push(why),
     gate: { wantsCertificates, adopt: ignore, admitted: ignore },
     limits: { handshakeMs: 60_000 },
@@ -116,7 +116,7 @@ describe("NativeListener.upgrade", () => {
     const { address, listener, upgrade } = setUp();
     const [inTime, tooLate] = [upgrade(), upgrade()];
     await greet(inTime);
-    address.hasRoom = false;
+    address.hasCapacity = false;
     await greet(tooLate);
     expect(listener.connections).to.equal(1);
     expect(upgrade().text).to.match(FULL);
@@ -137,7 +137,7 @@ describe("NativeListener.relayed (C13)", () => {
 
   it("refuses a client if the node is full (C7)", () => {
     const { address, relayed } = setUp();
-    address.hasRoom = false;
+    address.hasCapacity = false;
     expect(relayed().text).to.match(FULL);
   });
 });

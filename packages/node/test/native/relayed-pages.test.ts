@@ -7,11 +7,11 @@ import { FakeSocket } from "./fake-socket.js";
 // `RelayedPages` serves one HTTP request for a "page", such as `/health`, through an upgraded connection.
 
 /** Opens a connection. `served` lists the pages that the node was asked for. */
-function setUp({ hasRoom = true } = {}) {
+function setUp({ hasCapacity = true } = {}) {
   const served: unknown[] = [];
   const address = {
     limits: { handshakeMs: 60_000 },
-    admit: () => hasRoom,
+    admit: () => hasCapacity,
     page({ url }: IncomingMessage, response: ServerResponse) {
       served.push(url);
       response.end();
@@ -47,6 +47,6 @@ describe("RelayedPages (C13)", () => {
   });
 
   it("closes the connection if the node has too many clients (C7)", () => {
-    expect(setUp({ hasRoom: false }).socket).to.include({ destroyed: true, text: "" });
+    expect(setUp({ hasCapacity: false }).socket).to.include({ destroyed: true, text: "" });
   });
 });

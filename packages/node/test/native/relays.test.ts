@@ -52,7 +52,7 @@ function relaying({ leader = "other" }: { leader?: string | null } = {}) {
   const monitored = new Set<{ look(nowMs: number, wasAsleep: boolean, silenceMs: number): void }>();
   const address = {
     monitored,
-    hasRoom: true,
+    hasCapacity: true,
     admit: () => true,
     turnAway() {},
     gate: { admitted() {} },
@@ -109,7 +109,7 @@ describe("Relays (C13)", () => {
 
   it("needs room for both sockets (C7)", () => {
     const { address, connect, upstreams } = relaying();
-    address.hasRoom = false;
+    address.hasCapacity = false;
     expect(connect().client.sent).to.include("503");
     address.admit = () => false;
     expect(connect().client.destroyed).to.equal(true);

@@ -145,13 +145,13 @@ describe("ConnectionGate", () => {
   });
 
   it("refuses a call with 1,000 headers, or beyond the client limit", () => {
-    for (const { headers, hasRoom, status } of [
-      { headers: 999, hasRoom: true, status: NO_STATUS },
-      { headers: 1_000, hasRoom: true, status: 431 },
-      { headers: 0, hasRoom: false, status: 503 },
+    for (const { headers, hasCapacity, status } of [
+      { headers: 999, hasCapacity: true, status: NO_STATUS },
+      { headers: 1_000, hasCapacity: true, status: 431 },
+      { headers: 0, hasCapacity: false, status: 503 },
     ]) {
       const { connect, entrance, request } = setUp();
-      entrance.admit = () => hasRoom;
+      entrance.admit = () => hasCapacity;
       const socket = connect();
       // `rawHeaders` has a name and a value for each header.
       request(socket, "/call", { rawHeaders: { length: 2 * headers } });

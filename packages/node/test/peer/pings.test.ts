@@ -1,16 +1,16 @@
 import { expect } from "chai";
-import { decodePing, encodeRoomPing, encodeStandingPings } from "../../dist/peer/pings.js";
+import { decodePing, encodeSpacePing, encodeFitnessPings } from "../../dist/peer/pings.js";
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(" ", ""), "hex");
 const short = { priority: 7, isFit: true, isStopping: false, hasHungLately: true };
-const standing = { ...short, reachedVoters: 3, syncMs: 258, shipsFromIndex: 2 };
-const report = { room: 2, headroomBytes: -2, storeBytes: 1 } as const;
+const fitness = { ...short, reachedVoters: 3, syncMs: 258, shipsFromIndex: 2 };
+const report = { level: 2, headroomBytes: -2, storeBytes: 1 } as const;
 const runId = "b".repeat(24);
 /** Released versions send these bytes. */
 const PINGS = [
-  [hex("07 05 03 0102 4000000000000000"), { kind: "standing", standing }],
-  [hex("07 05"), { kind: "shortStanding", standing: short }],
-  [hex("02 c000000000000000 3ff0000000000000"), { kind: "room", report }],
+  [hex("07 05 03 0102 4000000000000000"), { kind: "fitness", fitness }],
+  [hex("07 05"), { kind: "shortFitness", fitness: short }],
+  [hex("02 c000000000000000 3ff0000000000000"), { kind: "space", report }],
   [
     hex("0000000000000002 0000000000000009"),
     { kind: "watermark", watermark: { serverId: "S", term: 2, index: 9 } },
@@ -25,7 +25,7 @@ describe("the pings between members", () => {
   });
 
   it("keep their bytes", () => {
-    const encoded = [...encodeStandingPings(standing), encodeRoomPing(report)];
+    const encoded = [...encodeFitnessPings(fitness), encodeSpacePing(report)];
     expect(encoded).to.deep.equal(PINGS.slice(0, 3).map(([bytes]) => bytes));
   });
 

@@ -11,11 +11,11 @@ import {
 import type { AnyLane, PeerIdentity } from "@raftkv/protocol";
 import { expect } from "chai";
 import { serverId } from "raft-ts";
-import { ROOM } from "../../dist/base/room.js";
+import { SPACE } from "../../dist/base/space-level.js";
 import { FIRST_GROUP } from "../../dist/group/open-group.js";
 import { ForeignMembers } from "../../dist/peer/formation/foreign-members.js";
 import type { PeerRefusal } from "../../dist/peer/formation/peer-refusals.js";
-import { decodePing, encodeRoomPing } from "../../dist/peer/pings.js";
+import { decodePing, encodeSpacePing } from "../../dist/peer/pings.js";
 import { PeerTransport } from "../../dist/peer/transport.js";
 import type { InitialMember } from "../../dist/settings/node-options.js";
 import { parseNodeOptions } from "../../dist/settings/options.js";
@@ -33,7 +33,7 @@ const N2 = serverId("N2");
 const STRANGER = serverId("STRANGER");
 const OTHER_CLUSTER_ID = "b".repeat(32);
 const RAFT_FRAME = encodePeerFrame(FIRST_GROUP, []);
-const FULL_DISK = { room: ROOM.deletes, headroomBytes: -1, storeBytes: 5 };
+const FULL_DISK = { level: SPACE.deletes, headroomBytes: -1, storeBytes: 5 };
 
 function formationWith(n2Address: string, clusterId: string | null) {
   const n2Record = { name: "n2", serverId: "N2" as string | null, peer: n2Address };
@@ -93,7 +93,7 @@ async function setUp({ clusterId = CLUSTER_ID }: { clusterId?: string | null } =
       onDataMessage: (from: string) => events.push(`data message from ${from}`),
       onConnectionLost: (id: string) => events.push(`lost ${id}`),
       onUnreachable: (id: string) => events.push(`unreachable ${id}`),
-      onRoom: () => events.push("room"),
+      onSpaceReport: () => events.push("space"),
       onRemoved: () => events.push("removed"),
       onFailed: ({ code }: { code: string }) => events.push(`failed with ${code}`),
     }),
@@ -142,14 +142,14 @@ describe("PeerTransport", () => {
     it("keeps a member's report on its disk for as long as its control lane lasts (W14)", async () => {
       const { dialIn, events, transport } = await setUp();
       const { socket } = await dialIn("control");
-      socket.ping(encodeRoomPing(FULL_DISK));
+      socket.ping(encodeSpacePing(FULL_DISK));
       socket.ping(encodeFloorPing({ serverId: N2, term: 1, index: 1 }));
-      await until("the report has arrived", () => transport.rooms.has(N2));
+      await until("the report has arrived", () => transport.spaceReports.has(N2));
       await isAnswering(socket);
-      expect(transport.rooms.get(N2)).to.deep.equal(FULL_DISK);
+      expect(transport.spaceReports.get(N2)).to.deep.equal(FULL_DISK);
       socket.terminate();
-      await until("the report is dropped", () => transport.rooms.size === 0);
-      expect(events).to.deep.equal(["room", "lost N2"]);
+      await until("the report is dropped", () => transport.spaceReports.size === 0);
+      expect(events).to.deep.equal(["space", "lost N2"]);
     });
 
     it("reports the loss again when the bulk lane ends after the control lane (R4)", async () => {
@@ -218,11 +218,11 @@ describe("PeerTransport", () => {
 
     it("gives its last report on its disk to a member that connects later (W14)", async () => {
       const { connect, n2, transport } = await setUp();
-      transport.reportRoom(FULL_DISK);
+      transport.reportSpace(FULL_DISK);
       await connect();
       await n2.hasLane("control");
       expect(n2.pings.map((ping) => decodePing("N1", ping))).to.deep.include({
-        kind: "room",
+        kind: "space",
         report: FULL_DISK,
       });
     });

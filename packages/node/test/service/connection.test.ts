@@ -24,7 +24,7 @@ import { watchWith } from "../support/watch-values.js";
 function connect({
   isServing = true,
   prepared = put("k"),
-}: { isServing?: boolean; hasRoom?: boolean; prepared?: object } = {}) {
+}: { isServing?: boolean; hasCapacity?: boolean; prepared?: object } = {}) {
   const actions: string[] = [];
   const note = (action: string) => () => void actions.push(action);
   const writes: WriteCall[] = [];

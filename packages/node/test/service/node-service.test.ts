@@ -50,9 +50,9 @@ describe("NodeService", () => {
     });
 
   it("reports a finished save as a success, and one too many as OVERLOADED", async () => {
-    const servingWith = (hasRoom: boolean) => ({
+    const servingWith = (hasCapacity: boolean) => ({
       store: {},
-      data: { snapshots: { save: async () => hasRoom } },
+      data: { snapshots: { save: async () => hasCapacity } },
     });
     expect(await save(servingWith(true))).to.equal(null);
     expect(await save(servingWith(false))).to.include({ code: "OVERLOADED" });

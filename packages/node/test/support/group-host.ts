@@ -1,5 +1,5 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { ROOM } from "../../dist/base/room.js";
+import { SPACE } from "../../dist/base/space-level.js";
 import { Timings } from "../../dist/base/timings.js";
 import type { GroupHost } from "../../dist/group/group-host.js";
 import type { KnownMembers } from "../../dist/group/members/view.js";
@@ -27,7 +27,7 @@ export function hostWith(
     isEmbedded: false,
     logger: SILENT,
     timings: new Timings(),
-    room: () => ROOM.writes,
+    spaceLevel: () => SPACE.writes,
     watermarkOf: () => 0,
     isStranded: () => false,
     space: {

@@ -56,7 +56,7 @@ export class SnapshotLink {
   readonly announcements: InstallSnapshot[] = [];
   readonly received: ReceivedSnapshot[] = [];
   streamsOpened = 0;
-  hasRoom: (bytes: number) => boolean = () => true;
+  hasSpace: (bytes: number) => boolean = () => true;
   /** Whether the follower's core awaits a snapshot from `LEADER` in `TERM`. It never awaits one from another. */
   coreExpectsLeader = true;
   /** Intercepts each message. It returns the message to deliver, or null to drop it. */
@@ -118,7 +118,7 @@ export class SnapshotLink {
       storeOptions: {},
       idleMs: IDLE_MS,
       expects: (from, ofTerm) => this.coreExpectsLeader && from === LEADER && ofTerm === TERM,
-      hasRoom: (bytes) => this.hasRoom(bytes),
+      hasSpace: (bytes) => this.hasSpace(bytes),
       send: (to, message) => this.#carry(to, { group: GROUP, ...toWire(message) }),
       onReceived: (received) => this.received.push(received),
       logger: createLogger("silent", "n2", () => ({ group: 1, term: 1 })),

@@ -63,7 +63,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["etcd/src/watch/watch-stream.ts", "HISTORY_EVENTS", 1, 8],
   ["node/src/group/snapshot/transfer.ts", "WINDOW_CHUNKS", 1, 2],
   ["node/src/group/snapshot/receiver.ts", "FETCH_AGAIN_MS", 20, 100],
-  ["node/src/group/snapshot/receiver.ts", "ROOM_AGAIN_MS", 1_000],
+  ["node/src/group/snapshot/receiver.ts", "NO_SPACE_RETRY_MS", 1_000],
   ["node/src/group/healing/healing.ts", "REMIND_MS", 1_000],
   ["node/src/group/healing/sources.ts", "ANSWER_MS", 500],
   ["node/src/group/members/learner-progress.ts", "CHECKS_NEAR", 1, 3],

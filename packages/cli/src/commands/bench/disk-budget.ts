@@ -12,7 +12,7 @@ export class DiskBudget {
   #limit = { bytes: 32 * MIB, why: "this client may not see how much disk space is free" };
   /** A member that is down keeps its last limit, because it gets all the writes when it returns. */
   readonly #limits = new Map<string, { bytes: number; why: string }>();
-  readonly #floorBytes = new Map<string, number>();
+  readonly #reservedBytes = new Map<string, number>();
 
   /** Counts a write, or returns why it must not be sent. */
   spend(bytes: number): string | null {
@@ -27,10 +27,10 @@ export class DiskBudget {
     const { spentBytes } = this;
     const members = await ask();
     for (const { diskFreeBytes, diskLow, name } of members) {
-      const floorBytes = this.#floorBytes.get(name) ?? Math.max(FREE_BYTES_MIN, diskFreeBytes / 2);
-      this.#floorBytes.set(name, floorBytes);
+      const reservedBytes = this.#reservedBytes.get(name) ?? Math.max(FREE_BYTES_MIN, diskFreeBytes / 2);
+      this.#reservedBytes.set(name, reservedBytes);
       // The members may share one disk, as those of a local cluster do.
-      const bytes = diskLow ? 0 : spentBytes + (diskFreeBytes - floorBytes) / COPIES / members.length;
+      const bytes = diskLow ? 0 : spentBytes + (diskFreeBytes - reservedBytes) / COPIES / members.length;
       this.#limits.set(name, {
         bytes,
         why: `the disk of ${name} has only ${Math.round(diskFreeBytes / MIB)} MiB free`,

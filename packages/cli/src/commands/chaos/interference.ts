@@ -4,9 +4,9 @@ import type { Client } from "@raftkv/client";
 import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
 import { PREFIX } from "./checked-load.js";
 
-/** The history names the load by this. */
+/** The client name of the load, by which the history tells its writes from the program's. */
 export const LOAD_NAME = "raftkv-chaos";
-/** The load reads each key within 40 of its own writes, and then stops, so the cause is among these. */
+/** This many recent writes are searched for the cause. The load notices a changed key within 40 of its own writes. */
 const RECENT_WRITES = 1_000;
 const LOCKED_OUT = ["UNAUTHENTICATED", "PERMISSION_DENIED", "QUOTA_EXCEEDED"];
 
@@ -25,7 +25,7 @@ export async function findInterference(
       return `${foreign.deletes > 0 ? "deleted" : "wrote"} keys under ${PREFIX}, which the checks need`;
     if (hasProgram) await client.get(PREFIX, { revision: 1, timeoutMs });
   } catch (error) {
-    // Any other error means that the cluster cannot clear itself.
+    // Only a compaction is the program's doing. Any other error leaves the blame with the cluster.
     if (error instanceof RaftKvError && error.code === "COMPACTED")
       return "compacted the history, and may have changed keys of the checks";
   }

@@ -34,7 +34,7 @@ export class OutputTap {
   /** @throws {Error} if no named pipe can be made at `path`. */
   constructor(path: string, into: NodeJS.WritableStream, onLine: (line: string) => void) {
     execFileSync("mkfifo", [path], { stdio: "ignore", env: ENV });
-    // The program can read too, so that it gets no SIGPIPE while it cleans up after this process has been killed.
+    // The pipe is opened for reading too, so that the program gets no SIGPIPE if this process is killed.
     this.fd = openSync(path, constants.O_RDWR);
     this.#reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     rmSync(path);
@@ -53,7 +53,7 @@ export class OutputTap {
   close(): void {
     clearInterval(this.#timer);
     closeSync(this.fd);
-    // A daemon that outlives this process still has the pipe, and would block once that is full.
+    // `cat` takes over the reading for a daemon that outlives this process, which would block on a full pipe.
     if (this.#read() !== 0)
       spawn("cat", {
         stdio: [this.#reader, fdOf(this.#into) ?? "ignore", "ignore"],

@@ -1,3 +1,4 @@
+// Renders the HTML report of `raftkv chaos` from a run's timeline: the verdict, charts of the run, and its events as text.
 import { visible } from "@raftkv/node/visible-text";
 import { LATENCY_LEGEND, htmlPage } from "../../report/html.js";
 import { drawLatency } from "../../report/latency.js";
@@ -17,13 +18,14 @@ div.write{color:#1f5fa8}div.skipped{color:#5b6775}pre{white-space:pre-wrap;overf
 export interface Verdict {
   readonly verdict: "pass" | "fail" | "incomplete";
   readonly headline: string;
-  /** The commands that the terminal shows too, each after its purpose. */
+  /** The lines that say where the logs are and how to repeat the run. The terminal shows them too. */
   readonly hints: readonly string[];
   readonly lacksOutput: boolean;
 }
 
 const text = (raw: string): string => escapeHtml(visible(raw.replaceAll("\t", "  ")));
 
+/** Draws each span, such as a leader's time in office, as a bar with as much of its label as fits. */
 function drawSpans(spans: readonly Span[], axis: TimeAxis): string {
   const bars = spans.map(({ end, kind, label, start }) => {
     const [x, width] = [axis.x(start), axis.x(end ?? axis.to) - axis.x(start)];
@@ -38,7 +40,8 @@ function drawTicks(kind: Line["kind"], times: readonly number[], axis: TimeAxis)
   return `<path class="${kind}" d="${[...columns].map((x) => `M${x} 4v14`).join("")}"/>`;
 }
 
-function tellChapter(
+/** Renders an event, such as the start of a fault, with the program's writes and output up to the next event. */
+function renderChapter(
   { atMs, fault, lines, text: mark }: Chapter,
   axis: TimeAxis,
   colours: ReadonlyMap<string, string>,
@@ -50,11 +53,10 @@ function tellChapter(
       return `${line.skipped > 0 ? skipped : ""}<div class="${line.kind}">${timeText(line.atMs, axis).padStart(9)} ${line.kind.padEnd(6)} ${text(line.text)}</div>`;
     });
   const colour = colours.get(fault ?? "");
-  const look = colour === undefined ? "" : ` style="border-color:${colour};background:${colour}18"`;
-  return `<section${look}><b>${timeText(atMs, axis)}: ${text(mark)}</b>${rows.join("")}</section>`;
+  const style = colour === undefined ? "" : ` style="border-color:${colour};background:${colour}18"`;
+  return `<section${style}><b>${timeText(atMs, axis)}: ${text(mark)}</b>${rows.join("")}</section>`;
 }
 
-/** Renders a run of `raftkv chaos`: the verdict, a picture, and the same events as text. */
 export function renderPage(timeline: Timeline, { headline, hints, lacksOutput, verdict }: Verdict): string {
   const { chapters, puts, spans, ticks } = timeline;
   const fromMs = Math.min(chapters[0]?.atMs ?? 0, puts[0]?.start ?? Infinity);
@@ -90,6 +92,6 @@ export function renderPage(timeline: Timeline, { headline, hints, lacksOutput, v
     drawLatency(puts, faults, axis),
     `<pre>${hints.map(text).join("\n")}</pre>`,
     "<h2>What happened</h2><p>A colour means that a fault was in progress. A write is listed when the cluster applied it, even if the program never got the reply. A delete may be the expiry of a lease.</p>",
-    ...chapters.map((chapter) => tellChapter(chapter, axis, colours)),
+    ...chapters.map((chapter) => renderChapter(chapter, axis, colours)),
   ]);
 }

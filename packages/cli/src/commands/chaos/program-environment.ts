@@ -14,7 +14,7 @@ import { delimiter, join, resolve } from "node:path";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 
-/** A larger file is the real etcdctl, and no script around it. */
+/** A file above this size is taken for the real etcdctl, and not for a script around it. */
 const SCRIPT_BYTES_MAX = 64 * 1024;
 const SPARE_FOLDERS = ["/var/tmp", "/dev/shm", "."];
 
@@ -45,7 +45,7 @@ export function programEnvironment(
     readsVariable ? `export ETCDCTL_ENDPOINTS="$to"; ${call} "$@"\n` : `${call} --endpoints="$to" "$@"\n`,
   ];
   mkdirSync(bin);
-  // A shell skips a wrapper that it may not run, and etcdctl would then use its default address.
+  // The variable stands in for a wrapper that cannot run, or etcdctl would use its default address.
   if (!install(join(bin, "etcdctl"), lines.join("\n"))) return { ...variables, ETCDCTL_ENDPOINTS: endpoints };
   return { ...variables, PATH: [bin, ...folders].join(delimiter) };
 }

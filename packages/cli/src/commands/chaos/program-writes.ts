@@ -25,7 +25,7 @@ export class ProgramWrites {
         timeline.addLine("write", `revision ${events[0]?.revision}: ${changes}${more}`);
       }
     } catch {
-      // A compaction may have overtaken the watch. If the cluster is to blame, the load says so.
+      // The watch starts again, since a compaction may have overtaken it. The load reports a broken cluster.
     }
     if (await waitUntil(() => signal.aborted, { limitMs: 100 })) return;
     return this.follow(client, timeline, signal);

@@ -1,3 +1,6 @@
+// Carries out `raftkv chaos`. It starts a scratch cluster, a *load* (our own client, which checks its reads and writes)
+// and, if one is given, the user's *program*. It then injects faults, one at a time and in rounds of all chosen kinds.
+// With --check the program is a *service*, which runs until the faults are over and is then judged by a shell command.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -21,10 +24,10 @@ import { ProgramWrites } from "./program-writes.js";
 import { GRACE_MS, Supervisor } from "./supervisor.js";
 import { Timeline } from "./timeline.js";
 
-/** Each new leader renews all leases, so a default lease of 10 s can expire only in a calm, which follows each span. */
+/** A calm is a period without faults, in which a 10 s lease can expire. Otherwise each new leader would renew it. */
 const CALM_MS = 15_000;
-const SPAN_MS = 40_000;
-/** A program gets this long to get to work, and again after a fault, so that two do not add up to one outage. */
+const CALM_EVERY_MS = 40_000;
+/** The program is left alone this long at first and after each fault at it, so that two faults are two outages. */
 const SETTLE_MS = 3_000;
 const LEADER_POLL_MS = 300;
 /** The command gives up on a fault that the program has not met after both this many rounds and this time. */
@@ -32,11 +35,11 @@ const ROUNDS_MAX = 5;
 const PATIENCE_MS = 120_000;
 const NEVER_CONNECTED =
   "never connected to the scratch cluster, so it may not take its addresses from RAFTKV_ENDPOINTS";
-/** These variables could lead a node or the program to another cluster, or to its backup. */
+/** These variables are not inherited, because they could lead a node or the program to another cluster or its backup. */
 const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)|^ETCDCTL_/;
 
-/** Tells a fault at the program from one at the cluster. */
-export const isAimed = (kind: string): boolean => !FAULTS.some(({ name }) => name === kind);
+/** Returns whether this kind of fault is aimed at the program, and not at the cluster. */
+export const isProgramFault = (kind: string): boolean => !FAULTS.some(({ name }) => name === kind);
 
 export interface Reporter {
   /** Gets each fault once its cost to the load is known. */
@@ -45,11 +48,11 @@ export interface Reporter {
   mark(atMs: number, text: string): void;
 }
 
-/** One run of `raftkv chaos`: it starts the cluster, the load and the program, and plays the faults. The first failure ends it. */
+/** One run of `raftkv chaos`. The first failure ends it, and the caller reads the result from its public fields. */
 export class Run {
   readonly cluster: ScratchCluster;
   readonly timeline = new Timeline();
-  /** The kinds of fault that have struck. With a program, it must have had a connection, and the effect must have been seen. */
+  /** The kinds of fault that count as tested: they struck while the program, if any, was connected, and had an effect. */
   readonly met = new Set<string>();
   failure: Failure | null = null;
   /** Null until the cluster has started. */
@@ -58,9 +61,9 @@ export class Run {
   readonly #plan: Plan;
   readonly #context: Context;
   readonly #reporter: Reporter;
-  /** The variable would break an etcdctl with `--endpoints`, so a command line of 0.9.0 only replaces the caller's. */
+  /** Whether to set ETCDCTL_ENDPOINTS. It breaks `etcdctl --endpoints`, so 0.9.0's faults set it only if the caller has. */
   readonly #namesEtcdctl: boolean;
-  readonly #hasAimedFaults: boolean;
+  readonly #hasProgramFaults: boolean;
   readonly #faultsOver = new AbortController();
   /** Fires when there is nothing more to learn from the cluster. */
   readonly #abandoned = new AbortController();
@@ -77,12 +80,12 @@ export class Run {
     this.#plan = plan;
     this.#context = { ...context, env };
     this.#reporter = reporter;
-    this.#hasAimedFaults = plan.faults.some(({ name }) => isAimed(name));
-    this.#namesEtcdctl = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || this.#hasAimedFaults;
+    this.#hasProgramFaults = plan.faults.some(({ name }) => isProgramFault(name));
+    this.#namesEtcdctl = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || this.#hasProgramFaults;
     this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#abandon(what, blame));
   }
 
-  /** The kinds of fault that may explain a failure. Those before the failed run of a program do not. */
+  /** The kinds of fault that may explain the failure. If a run of the program failed, only those during that run. */
   get suspects(): string[] {
     const { faults, runs } = this.timeline.spans;
     const run = this.failure?.of === "program" && this.#plan.check === null ? runs.at(-1) : undefined;
@@ -97,7 +100,7 @@ export class Run {
     signal.addEventListener("abort", () => this.#abandon("the run was interrupted", null));
     const tested = this.#test().catch((error: Error) => this.#abandon(error.message));
     await Promise.race([tested, once(this.#abandoned.signal, "abort")]);
-    // A program that has got the signal too may still need the cluster, and time to act on it.
+    // The program is stopped before the cluster. After a signal, which it has got too, it has time to exit by itself.
     const timer = setTimeout(() => this.#supervisor?.stop(), signal.aborted ? GRACE_MS : 0);
     await this.#programEnded;
     clearTimeout(timer);
@@ -109,6 +112,7 @@ export class Run {
     await Promise.all([this.#client?.close(), this.cluster.close(), this.#links.close()]);
   }
 
+  /** Whether every chosen kind of fault must be tested, as with --repeat or --check. Otherwise one is enough. */
   get #mustMeetAll(): boolean {
     return this.#plan.repeats || this.#plan.check !== null;
   }
@@ -128,9 +132,10 @@ export class Run {
     this.#reporter.mark(this.timeline.nowMs(), text);
   }
 
+  /** Ends the run with a failure. `of` is who is to blame, or null if that is unknown. */
   #abandon(reason: string, of: Failure["of"] = this.load === null ? null : "cluster"): void {
     if (this.#abandoned.signal.aborted) return;
-    // A broken cluster explains a failed program, so it takes the blame.
+    // This replaces an earlier failure of the program, because a broken cluster explains that.
     this.failure = { of, reason };
     this.#abandoned.abort();
     this.#faultsOver.abort();
@@ -158,9 +163,12 @@ export class Run {
     const checked = load.run(client, signal, loadOver.signal).then(async (failure) => {
       if (failure === null) return;
       this.#faultsOver.abort();
-      const deed = await findInterference(client, failure, hasProgram);
-      if (deed === null) return this.#abandon(failure.message);
-      return this.#abandon(`${hasProgram ? "the" : "another"} program ${deed}: ${failure.message}`, null);
+      const interference = await findInterference(client, failure, hasProgram);
+      if (interference === null) return this.#abandon(failure.message);
+      return this.#abandon(
+        `${hasProgram ? "the" : "another"} program ${interference}: ${failure.message}`,
+        null,
+      );
     });
     if (hasProgram) {
       void this.#writes.follow(client, this.timeline, signal);
@@ -173,13 +181,11 @@ export class Run {
   }
 
   async #followLeader(): Promise<void> {
-    for (
-      const { signal } = this.#abandoned;
-      !signal.aborted;
-      await sleep(LEADER_POLL_MS, null, { ref: false })
-    ) {
+    const { signal } = this.#abandoned;
+    while (!signal.aborted) {
       const leader = await this.cluster.leaderNow(LEADER_POLL_MS * 2);
       if (!signal.aborted) this.timeline.noteLeader(leader);
+      await sleep(LEADER_POLL_MS, null, { ref: false });
     }
   }
 
@@ -229,7 +235,7 @@ export class Run {
       // A service does not end by itself, so the wait for it needs a limit.
       const limitMs = check === null ? Infinity : PATIENCE_MS;
       await waitUntil(() => this.#links.opened > 0 || signal.aborted, { limitMs });
-      if (this.#hasAimedFaults) await this.#rest(SETTLE_MS);
+      if (this.#hasProgramFaults) await this.#rest(SETTLE_MS);
     }
     if (program.length === 0 || this.#links.opened > 0) await this.#playRounds(pauses);
     if (check !== null && !signal.aborted) {
@@ -241,14 +247,14 @@ export class Run {
     this.#faultsOver.abort();
   }
 
-  /** Plays until the program ends or has met every fault. Without a program, it plays one round, and on until --time. */
+  /** Injects faults until the program ends or has met them all, or else for one round and then until --time. */
   async #playRounds(pauses: Pauses): Promise<void> {
     const { faults, program, seed, timeMs } = this.#plan;
     const { timeline } = this;
     const { signal } = this.#faultsOver;
     const random = new Random(seed);
     const beganMs = timeline.nowMs();
-    let spanBeganMs = beganMs;
+    let lastCalmMs = beganMs;
     for (let rounds = 1; !signal.aborted; rounds += 1) {
       const round = planRound(faults, random);
       // The schedule gives the rest between two faults. A fault's real end may be later than planned.
@@ -258,15 +264,15 @@ export class Run {
         if (signal.aborted) return;
         plannedEndMs = planned.startMs + planned.lastsMs;
         const endedMs = await this.#play(planned, pauses);
-        plannedEndMs += timeline.nowMs() - endedMs - (isAimed(planned.nemesis.name) ? SETTLE_MS : 0);
+        plannedEndMs += timeline.nowMs() - endedMs - (isProgramFault(planned.nemesis.name) ? SETTLE_MS : 0);
         if (this.#mustMeetAll && this.met.size === faults.length) return;
         // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
-        const mayCalm = program.length > 0 && (!this.#hasAimedFaults || planned === round.at(-1));
-        if (!mayCalm || timeline.nowMs() - spanBeganMs < SPAN_MS) continue;
+        const mayCalm = program.length > 0 && (!this.#hasProgramFaults || planned === round.at(-1));
+        if (!mayCalm || timeline.nowMs() - lastCalmMs < CALM_EVERY_MS) continue;
         await this.#calm();
-        spanBeganMs = timeline.nowMs();
+        lastCalmMs = timeline.nowMs();
       }
-      if (this.#hasAimedFaults) await this.#rest(SETTLE_MS);
+      if (this.#hasProgramFaults) await this.#rest(SETTLE_MS);
       if (this.#mustMeetAll && rounds >= ROUNDS_MAX && timeline.nowMs() - beganMs >= PATIENCE_MS) return;
       if (program.length === 0 && rounds === 1) this.#endFaultsAt(timeMs ?? Infinity);
     }
@@ -297,15 +303,15 @@ export class Run {
     };
     const before = { closed: links.closed, atMs: timeline.nowMs() };
     const fault = await nemesis.strike({ cluster, random, signal, over: signal });
-    // Most faults at the program wait for their moment, and so begin only now. The others have acted already.
-    const hasWaited = isAimed(kind) && nemesis.isGradual !== true;
+    // Most faults at the program wait in `strike` for a write, so they begin when it returns. Others begin at its call.
+    const hasWaited = isProgramFault(kind) && nemesis.isGradual !== true;
     const { closed, atMs } = hasWaited ? { closed: links.closed, atMs: timeline.nowMs() } : before;
-    const struckMs = isAimed(kind) ? timeline.nowMs() : atMs;
-    // The program may have ended while the fault was taking aim.
+    const struckMs = isProgramFault(kind) ? timeline.nowMs() : atMs;
+    // The fault is left out of the timeline if the program has ended during `strike`.
     const isInTime = !signal.aborted || (!hasWaited && this.failure !== null);
     const span = isInTime ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, atMs) : null;
     if (span !== null) timeline.mark(span.label, struckMs);
-    if (isInTime || !isAimed(kind))
+    if (isInTime || !isProgramFault(kind))
       pauses.struck({ kind, label: fault.label, start: struckMs, end: null, hadEffect: true }, false);
     await this.#rest(struckMs + lastsMs - timeline.nowMs());
     const wasConnected = (): boolean => links.opened > closed || this.#plan.program.length === 0;
@@ -314,14 +320,14 @@ export class Run {
     const endedMs = timeline.nowMs();
     if (span === null) return this.#recovered(pauses).then(() => endedMs);
     span.end = endedMs;
-    span.isMissed = isAimed(kind) && !(hadEffect && (wasConnectedInTime || kind === CRASH.name));
+    span.isMissed = isProgramFault(kind) && !(hadEffect && (wasConnectedInTime || kind === CRASH.name));
     const ending = `${kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
     timeline.mark(ending);
-    // The line about the fault's start waits for its cost, and must come first.
+    // The end is reported after the recovery, because only then is the fault's start reported, with its cost.
     await this.#recovered(pauses);
-    if (!isAimed(kind)) span.resumed = timeline.nowMs();
+    if (!isProgramFault(kind)) span.resumed = timeline.nowMs();
     if (!this.#abandoned.signal.aborted) this.#reporter.mark(endedMs, ending);
-    // A fault at the cluster lasts until that has recovered, so a connection that came only then counts too.
+    // A connection made during the recovery counts too, because a fault lasts until the cluster has recovered.
     if (!span.isMissed && wasConnected()) this.met.add(kind);
     return endedMs;
   }

@@ -1,3 +1,5 @@
+// Runs the user's command for `raftkv chaos`, one process at a time, and records its runs and output in the timeline.
+// A plain program is judged by its exit code. A service (--check) is restarted whenever it exits, and judged by the check.
 import { join } from "node:path";
 import type { Context } from "../../base/context.js";
 import type { ProgramLinks } from "../../chaos/program-links.js";
@@ -18,7 +20,7 @@ const BOOT_MS = 120_000;
 /** A service that keeps exiting is restarted after these pauses. Together they outlast the lease of its old lock. */
 const RESTART_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000];
 
-export interface Supervision {
+export interface SupervisorOptions {
   readonly context: Context;
   readonly plan: Plan;
   readonly links: ProgramLinks;
@@ -29,26 +31,25 @@ export interface Supervision {
   readonly fail: (reason: string) => void;
 }
 
-/** Runs the user's program, or the service and its check, one process at a time. */
 export class Supervisor {
-  /** Null between two runs. */
+  /** The running command, or null between two runs. */
   child: Child | null = null;
-  readonly #scene: Supervision;
+  readonly #options: SupervisorOptions;
   readonly #taps: OutputTap[] = [];
   #runs = 0;
   /** The time from which the service's latest run counts as up. */
   #upAtMs = Infinity;
-  /** Says how this command has ended the current run, if it has. */
+  /** Says how raftkv has ended the current run, or is null if it has not. */
   #endedBy: string | null = null;
 
-  constructor(scene: Supervision, directory: string) {
-    this.#scene = scene;
-    const { context, plan, timeline } = scene;
+  constructor(options: SupervisorOptions, directory: string) {
+    this.#options = options;
+    const { context, plan, timeline } = options;
     const [out, err] = [context.out, context.err].map((stream) => statsOf(stream));
-    // A program behaves differently at a pipe, so it keeps a terminal or a file unless a flag asks for more.
+    // Output to a terminal or file is recorded only with --report or --check, since a pipe changes a program's behaviour.
     const arePipes = [out, err].every((stats) => !stats || stats.isFIFO() || stats.isSocket());
     if (!arePipes && plan.report === null && plan.check === null) return;
-    // One pipe for both keeps the order of the lines.
+    // Two streams with the same destination share one pipe, which keeps the order of their lines.
     const areOne = out && err && out.ino === err.ino && out.dev === err.dev;
     try {
       for (const stream of areOne ? [context.out] : [context.out, context.err])
@@ -67,11 +68,11 @@ export class Supervisor {
 
   /** Runs the program once, or with --repeat until it fails or the faults are over. @throws {Error} if it cannot run. */
   async runProgram(): Promise<void> {
-    const { faultsOver, links, plan } = this.#scene;
+    const { faultsOver, links, plan } = this.#options;
     do {
       const { opened } = links;
       const code = await this.#runLimited(`run ${(this.#runs += 1)}`, plan.program);
-      if (code !== 0) return this.#scene.fail(`it exited with ${code}`);
+      if (code !== 0) return this.#options.fail(`it exited with ${code}`);
       if (!plan.repeats || (links.opened === opened && !links.isCut)) return;
       await this.#awaitRestart(0);
     } while (!faultsOver.aborted);
@@ -79,7 +80,7 @@ export class Supervisor {
 
   /** Keeps the service running until the faults are over. @throws {Error} if it cannot run. */
   async runService(): Promise<void> {
-    const { fail, faultsOver, links, plan, timeline } = this.#scene;
+    const { fail, faultsOver, links, plan, timeline } = this.#options;
     for (let earlyExits = 0; !faultsOver.aborted; await this.#awaitRestart(RESTART_MS[earlyExits] ?? 0)) {
       const startMs = timeline.nowMs();
       const { opened } = links;
@@ -89,7 +90,7 @@ export class Supervisor {
       }, CLOCK_MS).unref();
       const code = await this.#run(`run ${(this.#runs += 1)}`, plan.program, true);
       clearInterval(looking);
-      // A service may exit at a fault, and leave the rest to its supervisor.
+      // An exit during a fault does not count as early, because a service may rely on being restarted.
       const wasProvoked = timeline.spans.faults.some(({ end }) => end === null || end > startMs);
       if (timeline.nowMs() >= this.#upAtMs) earlyExits = 0;
       else if (!wasProvoked) earlyExits += 1;
@@ -99,14 +100,14 @@ export class Supervisor {
   }
 
   get isUp(): boolean {
-    return this.child !== null && this.#scene.timeline.nowMs() >= this.#upAtMs;
+    return this.child !== null && this.#options.timeline.nowMs() >= this.#upAtMs;
   }
 
-  /** @throws {Error} if the check cannot run. */
+  /** Runs the shell command of --check, and reports its failure. @throws {Error} if it cannot run. */
   async runCheck(check: string): Promise<void> {
     const code = await this.#runLimited("the check", ["/bin/sh", "-c", check]);
     if (CANNOT_RUN.includes(code)) throw new Error(`the check cannot be run: it exited with ${code}`);
-    if (code !== 0) this.#scene.fail(`the check exited with ${code}`);
+    if (code !== 0) this.#options.fail(`the check exited with ${code}`);
   }
 
   async crash(): Promise<void> {
@@ -126,16 +127,16 @@ export class Supervisor {
     for (const tap of this.#taps.splice(0)) tap.close();
   }
 
-  /** No run begins in an outage, because few programs retry their first connection. */
+  /** Waits for `pauseMs`, and then until the program's links work, because few programs retry their first connection. */
   async #awaitRestart(pauseMs: number): Promise<void> {
-    const { faultsOver, links } = this.#scene;
+    const { faultsOver, links } = this.#options;
     await waitUntil(() => faultsOver.aborted, { limitMs: pauseMs });
     await waitUntil(() => !links.isCut || faultsOver.aborted, { limitMs: RECOVERY_MS });
   }
 
   /** Runs a command under --time. The time during which a fault holds it up does not count. */
   async #runLimited(name: string, command: readonly string[]): Promise<number> {
-    const { fail, links, plan } = this.#scene;
+    const { fail, links, plan } = this.#options;
     let leftMs = plan.timeMs ?? Infinity;
     const clock = setInterval(() => {
       if (!this.child?.isPaused && !links.isCut) leftMs -= CLOCK_MS;
@@ -147,7 +148,7 @@ export class Supervisor {
   }
 
   async #run(name: string, command: readonly string[], isService: boolean): Promise<number> {
-    const { context, mark, plan, timeline } = this.#scene;
+    const { context, mark, plan, timeline } = this.#options;
     const output = [this.#taps[0]?.fd ?? 1, this.#taps.at(-1)?.fd ?? 2] as const;
     const options = { graceMs: GRACE_MS, endsWithCommand: true, hasDaemons: true, isService, output };
     const span = timeline.begin("runs", "run", name);

@@ -3,7 +3,7 @@ import { willPass } from "@raftkv/client/internal";
 import { RETRY_MS, pause } from "../follow.js";
 import { COPIES } from "./keys.js";
 
-/** A crash holds a release up for this long. It may have another cause, and a supervisor brings a lasting one back. */
+/** A crash holds a release up for this long. It may have another cause, and a supervisor brings a persistent one back. */
 const EXITED_TTL_SECONDS = 60;
 
 /** A copy reports its state in this form, as the JSON value of its registration. */

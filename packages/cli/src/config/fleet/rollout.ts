@@ -29,7 +29,7 @@ export interface Rollout {
   /** This says why the release is not through, and is null if it is. */
   readonly lack: string | null;
   /** This text changes with every step of the release, and is null while a copy is at work. */
-  readonly standing: string | null;
+  readonly progress: string | null;
 }
 
 export interface Watched {
@@ -94,7 +94,7 @@ export async function lookAt(client: Client, { copies: least, lock, prefix }: Wa
     copies,
     failed: failedAmong(copies),
     lack: lacks.find(([isSo]) => isSo)?.[1] ?? null,
-    standing: isAtWork
+    progress: isAtWork
       ? null
       : JSON.stringify([
           digests[0],
@@ -112,7 +112,7 @@ export async function awaitRollout(
   onLook: (look: Rollout | Error) => void,
 ): Promise<Rollout> {
   let { copies } = watched;
-  let last: { standing: string | null; sinceMs: number } | null = null;
+  let last: { progress: string | null; sinceMs: number } | null = null;
   const starters = new Set<string>();
   for (; ; await pause(LOOK_EVERY_MS)) {
     const look = await lookAt(client, { ...watched, copies }).catch((error: unknown) => {
@@ -120,9 +120,9 @@ export async function awaitRollout(
       throw error;
     });
     onLook(look);
-    const standing = look instanceof Error ? null : look.standing;
-    if (last === null || standing === null || standing !== last.standing)
-      last = { standing, sinceMs: performance.now() };
+    const progress = look instanceof Error ? null : look.progress;
+    if (last === null || progress === null || progress !== last.progress)
+      last = { progress, sinceMs: performance.now() };
     if (look instanceof Error) continue;
     if (look.lack === null || look.failed !== null || performance.now() - last.sinceMs > STANDSTILL_MS)
       return look;

@@ -48,7 +48,7 @@ export class Hasher {
 
   #start(): Worker {
     const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(PROGRAM)}`), {
-      // The thread would otherwise load the modules that the options or NODE_OPTIONS name.
+      // The thread gets no options or variables, or it would load the modules that they name.
       execArgv: [],
       env: {},
       workerData: this.#priority,

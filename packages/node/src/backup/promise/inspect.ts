@@ -131,7 +131,7 @@ export async function readBack(
 
 type Damage = Pick<BackupRecord, "unreadable" | "unnamedIndex">;
 
-/** Adds an unreadable object. Of the names for which the list has no room, only the highest index is kept. */
+/** Adds an unreadable object. Of the names for which the list has no space, only the highest index is kept. */
 function withUnreadable({ unreadable, unnamedIndex }: Damage, name: string): Damage {
   const all = [...unreadable, name];
   const named = newest(all);

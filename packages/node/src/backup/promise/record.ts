@@ -46,7 +46,7 @@ export interface BackupRecord {
   /** The names of damaged objects: `incomplete` ones have the wrong size, and `unreadable` ones failed to read back. */
   readonly incomplete: readonly string[];
   readonly unreadable: readonly string[];
-  /** The index of the last unreadable object for which that list had no room, or 0. */
+  /** The index of the last unreadable object for which that list had no space, or 0. */
   readonly unnamedIndex: number;
   /** A message that says which promised moments cannot be restored, or null if no loss is known. */
   readonly loss: string | null;

@@ -163,7 +163,7 @@ export class Backup {
   tick(nowMs: number): void {
     const { group, store } = this.#host.serving;
     if (store === null || this.#isStopping) return;
-    this.#backlog.applied(store.applied.index, store.revision + group.lastingCommands, nowMs);
+    this.#backlog.applied(store.applied.index, store.revision + group.restorableCommands, nowMs);
     this.#backlog.restorable(this.#view?.end?.index ?? 0);
     const shipper = this.#shipper;
     const isDeposed = shipper !== null && (!group.leads || shipper.term !== group.term);

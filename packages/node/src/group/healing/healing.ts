@@ -253,7 +253,7 @@ export class Healing {
     return isSaved;
   }
 
-  /** No member sends a snapshot, so this store may be the last intact one. Only a start can open it again (S23). */
+  /** Stops the node if its store is readable again. It may be the last intact one, and only a start reopens it (S23). */
   async #stopIfPassed(damage: StoreCorruptError): Promise<void> {
     const { isStopped, onFailed } = this.#options;
     this.#rereadAtMs = Infinity;
@@ -310,7 +310,7 @@ export class Healing {
   }
 }
 
-/** An EIO as the cause would ask for a restart, after which a dying disk would get its healings all over again. */
+/** Returns the error without its cause. An EIO would ask for a restart, which resets a dying disk's count of healings. */
 function withoutCause({ expected, file, found }: StoreCorruptError): StoreCorruptError {
   return new StoreCorruptError(file, expected, found);
 }

@@ -132,7 +132,7 @@ export class Members {
     const { base } = this.#options.raft.status();
     return view.directory.members.flatMap(({ id, name, witness }) => {
       const progress = id !== null && !witness && view.isAlive(id) ? view.progressOf(id) : null;
-      // A member is probed again between a failed snapshot and the next.
+      // The index is checked too, because a member is in the probe state between a failed snapshot and the next.
       return progress?.state === "snapshot" || (progress?.nextIndex ?? Infinity) <= base.index ? name : [];
     });
   }

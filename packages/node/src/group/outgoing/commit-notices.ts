@@ -66,7 +66,7 @@ export class CommitNotices {
     return toSend;
   }
 
-  /** A read index can be ahead of the notices, because those name only entries that the follower has acknowledged. */
+  /** Returns whether a follower's notice may wait. It may not while the follower's read index is ahead of its notices. */
   #mayDelay(follower: ServerId): boolean {
     const isAwaited = (this.#readIndexes.get(follower) ?? 0) > (this.#commitIndexes.get(follower) ?? 0);
     return !isAwaited && !this.#isUrgent(follower);

@@ -199,7 +199,7 @@ export class Outgoing {
   #queueForDisk(message: AppendRequest): void {
     const peer = message.to;
     const newest = this.#diskQueues.get(peer)?.newest;
-    // The core repeats a probe at each heartbeat. On a slower disk the copies would pile up before later entries (R12).
+    // A repeated probe is dropped. The core sends one each heartbeat, and on a slow disk they would pile up (R12).
     if (newest?.term === message.term && newest.prevLogIndex === message.prevLogIndex) return;
     const queue = this.#diskQueues.get(peer) ?? {
       waiting: 0,

@@ -15,7 +15,7 @@ type SurveyStatus = Pick<RaftStatus, "configuration" | "configurationIndex" | "c
 export interface AppliedSurveyOptions {
   readonly group: GroupId;
   readonly self: ServerId;
-  readonly standing: () => SurveyStatus;
+  readonly raftStatus: () => SurveyStatus;
   /** Returns the last entry applied to the store, or null while the store is unavailable. */
   readonly applied: () => Applied | null;
   /** Whether a member is connected and its version supports surveys. */
@@ -72,7 +72,7 @@ export class AppliedSurvey {
    */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#hasRequestedReadIndex) return;
-    if (this.#options.standing().leader === null) return;
+    if (this.#options.raftStatus().leader === null) return;
     this.#hasRequestedReadIndex = true;
     this.#options.read(OWN_READ_ID);
   }
@@ -88,8 +88,8 @@ export class AppliedSurvey {
 
   /** Starts a round, unless a member cannot be asked or is already known to be ahead of this store. */
   ask(): void {
-    const { applied, group, mayAsk, send, standing } = this.#options;
-    const others = this.#others(standing());
+    const { applied, group, mayAsk, send, raftStatus } = this.#options;
+    const others = this.#others(raftStatus());
     const index = applied()?.index ?? -1;
     const wouldFail = (member: ServerId): boolean =>
       !mayAsk(member) || (this.#responses.get(member)?.index ?? 0) > index;
@@ -99,10 +99,10 @@ export class AppliedSurvey {
   }
 
   received(from: ServerId, message: SurveyMessage): void {
-    const { group, send, standing } = this.#options;
+    const { group, send, raftStatus } = this.#options;
     const { round } = message;
     if (message.kind === "surveyRequest") {
-      const status = standing();
+      const status = raftStatus();
       const index = this.#appliedUpperBound(status);
       if (index !== null)
         send(from, { kind: "surveyResponse", group, round, term: status.currentTerm, index });
@@ -113,7 +113,7 @@ export class AppliedSurvey {
 
   /** Returns null unless the responses prove that no member was ahead. Use the result in this event-loop turn only. */
   outcome(): SurveyOutcome | null {
-    const status = this.#options.standing();
+    const status = this.#options.raftStatus();
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = status;
     if (applied === null || (this.#appliedUpperBound(status) ?? Infinity) > applied.index) return null;

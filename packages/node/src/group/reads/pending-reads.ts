@@ -14,7 +14,7 @@ export interface ReadPermit {
 }
 
 /** The permit for reads that need no lease: those confirmed by a majority, and those that may be stale. */
-export const LASTING_PERMIT: ReadPermit = { isValid: () => true };
+export const TIMELESS_PERMIT: ReadPermit = { isValid: () => true };
 
 const EXPIRY_INTERVAL_MS = 50;
 
@@ -166,7 +166,7 @@ export class PendingReads {
 
   /**
    * Lets reads bypass an entry that is slow to apply (R28, R29), and fails reads whose deadline has passed. Without the
-   * deadline, a read would wait forever if no majority responds or the disk has no room for new entries (W12).
+   * deadline, a read would wait forever if no majority responds or the disk has no space for new entries (W12).
    */
   tick(nowMs: number): void {
     this.#survey?.tick();
@@ -245,7 +245,7 @@ export class PendingReads {
   }
 
   #grant(grant: ReadGrant, reads: readonly ReadRequest[]): void {
-    const permit = grant.leaseEndMicros === null ? LASTING_PERMIT : this.#permitOf(grant);
+    const permit = grant.leaseEndMicros === null ? TIMELESS_PERMIT : this.#permitOf(grant);
     for (const read of reads) read.granted(permit);
   }
 

@@ -13,9 +13,9 @@ import { Reports, dataMembers, dataVoters } from "./hash-reports.js";
 
 /** The interval for requesting missing hashes. A member may still be hashing, or its message may have been lost. */
 const ASK_AGAIN_MS = 2_000;
-/** A diverged replica sends its hash this many times, `FAREWELL_MS` apart, before it goes silent. */
-const FAREWELLS = 6;
-const FAREWELL_MS = 500;
+/** A diverged replica sends its hash this many times, `LAST_HASH_EVERY_MS` apart, before it goes silent. */
+const LAST_HASH_SENDS = 6;
+const LAST_HASH_EVERY_MS = 500;
 /** Pauses shorter than this are added up and taken later, because timers have millisecond resolution. */
 const PAUSE_MS_MIN = 2;
 
@@ -188,12 +188,12 @@ export class HashChecks {
   }
 
   /** Sends this replica's hash to the others several times, because the connections may not be up yet. */
-  async farewell(): Promise<void> {
+  async repeatLastHash(): Promise<void> {
     const { hash = null, index = logIndex(0) } = this.#latestCheck ?? {};
     if (hash === null) return;
-    for (let times = 0; times < FAREWELLS; times += 1) {
+    for (let times = 0; times < LAST_HASH_SENDS; times += 1) {
       this.#sendHash(this.#others(), index, hash, false);
-      await pause(FAREWELL_MS, { ref: false });
+      await pause(LAST_HASH_EVERY_MS, { ref: false });
     }
   }
 

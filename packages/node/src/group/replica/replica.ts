@@ -163,9 +163,9 @@ export class Replica {
         if (error.code !== "ENOENT") throw error;
         throw new StoreCorruptError(error.path ?? this.directory, "the received snapshot", "none");
       });
-      // A healing snapshot may have taken the room of the entries above it, which the damaged store gives back (W12).
-      const needsRoom = this.#damage !== null && !this.hasSpareSpace();
-      const store = await this.#openStore(({ oldRemoved }) => (needsRoom ? oldRemoved : null));
+      // On a full disk this waits for the damaged store's removal, which frees space for the entries to come (W12).
+      const needsSpace = this.#damage !== null && !this.hasSpareSpace();
+      const store = await this.#openStore(({ oldRemoved }) => (needsSpace ? oldRemoved : null));
       this.#damage = store.damage;
     } catch (error) {
       const damage = levelFailure(this.directory, error);

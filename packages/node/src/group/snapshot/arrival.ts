@@ -3,7 +3,7 @@ import type { Logger } from "../../log-lines/logger.js";
 
 const REPORT_EVERY_MS = 10_000;
 /** No progress is shown before this time. Reads can wait for so short a transfer, and its rate predicts little. */
-const LASTING_MS = 1_000;
+const FIRST_REPORT_MS = 1_000;
 const MIB = 1024 * 1024;
 
 /** The progress of a snapshot that this member receives. */
@@ -38,7 +38,7 @@ export class Arrival {
     const bytes = this.#bytes;
     const total = this.estimatedBytes;
     const tookMs = nowMs - this.#beganMs;
-    if (tookMs < LASTING_MS) return null;
+    if (tookMs < FIRST_REPORT_MS) return null;
     if (this.#verifiedRecords > 0)
       return `receiving a snapshot: it has arrived, and ${this.#verifiedRecords} of its records are verified`;
     // Without a usable estimate or rate, only the amount received can be reported.

@@ -65,7 +65,7 @@ export class ClientProposal implements LogProposal, Permitted {
     this.#took = options.took;
   }
 
-  /** Called when the write budget has room for this write. */
+  /** Called when the write budget has capacity for this write. */
   proceed(): void {
     this.#admission.propose(this);
   }

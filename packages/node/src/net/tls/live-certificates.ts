@@ -29,7 +29,7 @@ export class LiveCertificates {
   /** The host that clients or peers connect to, which the certificate should cover. */
   readonly #advertisedHost: string;
   readonly #checkMs: number;
-  /** Only the members' CA file tells whom the other side trusts. The client address may use the same files. */
+  /** Whether these are the members' files, which the client address may share. Only they tell whom the peer trusts. */
   readonly #hasMembersFiles: boolean;
   readonly #logger: Logger;
   #certificates: Certificates;
@@ -143,7 +143,7 @@ export class LiveCertificates {
     if (refusal === null) return [renewed, null];
     const old = withCa(this.#certificates, ca);
     const ofOld = await refusalOf(old.contextOptions, host);
-    // Others may dial this node under another name, so an old certificate for that one still beats an untrusted one.
+    // A certificate for another host replaces an old one that fails too, since others may dial this node by another name.
     if (ofOld !== null && refusal === WRONG_HOST) return [renewed, null];
     const { ca: caFile, cert } = this.#files;
     const what = refusal === WRONG_HOST ? `is not for ${host}` : `fails with the CAs in ${caFile?.path}`;

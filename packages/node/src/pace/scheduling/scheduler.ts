@@ -83,9 +83,9 @@ export class Scheduler {
     after: () => this.#retryLater(this.requests, 0),
   });
   /** It then waits here for capacity for its bytes, unless it is small. Slow small requests thus hold up nobody else. */
-  readonly payloads: FairQueue = this.#yieldingQueue("payloads", () => this.#hasRoomForPayload);
+  readonly payloads: FairQueue = this.#yieldingQueue("payloads", () => this.#canStartPayload);
   /** Large reads wait here for the thread, once they are confirmed. */
-  readonly reads: FairQueue = this.#yieldingQueue("reads", () => this.#hasRoomForRead);
+  readonly reads: FairQueue = this.#yieldingQueue("reads", () => this.#canStartRead);
   /** Paused sockets and HTTP pages wait here for the thread. */
   readonly input: FairQueue = new FairQueue({ hasCapacity: () => this.#inputCost < TURN_COST });
   readonly counters = new Counters();
@@ -245,7 +245,7 @@ export class Scheduler {
     this.input.add(this.#pages, { cost: TURN_COST, begin });
   }
 
-  get #hasRoomForPayload(): boolean {
+  get #canStartPayload(): boolean {
     const { heavyBytes, heavyClients } = this.#totals;
     // Background work advances once per commit, so smaller commits let it catch up (C29).
     const bound = this.#hasOverdueWork() ? HEAVY_COST : this.bound;
@@ -253,7 +253,7 @@ export class Scheduler {
   }
 
   /** Heavy reads that ran side by side would take all places, and a smaller client's read would wait for one to end. */
-  get #hasRoomForRead(): boolean {
+  get #canStartRead(): boolean {
     const { heavyReads, queuedSmallReads } = this.#totals;
     const isOneByOne = queuedSmallReads === 0 && this.#hasSmallerClients;
     return this.hasCapacityForRead && !(isOneByOne && heavyReads > 0);
@@ -267,8 +267,8 @@ export class Scheduler {
     return Math.min(this.#clients.dueMs, queue === "reads" ? this.#leaders.dueMs : Infinity);
   }
 
-  /** Returns a queue whose jobs wait for room, and then for the light request that they would be in the way of. */
-  #yieldingQueue(name: YieldingQueue, hasRoom: () => boolean): FairQueue {
+  /** Returns a queue whose jobs wait for capacity, and then for the light request that they would be in the way of. */
+  #yieldingQueue(name: YieldingQueue, hasCapacity: () => boolean): FairQueue {
     const yieldMs = (): number =>
       // The expected request may itself be waiting among the reads.
       name === "reads" && this.#totals.queuedSmallReads > 0
@@ -276,9 +276,9 @@ export class Scheduler {
         : this.#anticipations[name].yieldMs(this.#dueMsFor(name), queue.dueSinceMs);
     const queue: FairQueue = new FairQueue({
       before: () => this.refresh(),
-      hasCapacity: () => hasRoom() && yieldMs() === 0,
+      hasCapacity: () => hasCapacity() && yieldMs() === 0,
       after: () => {
-        const isYielding = !queue.isEmpty && hasRoom();
+        const isYielding = !queue.isEmpty && hasCapacity();
         this.#anticipations[name].setYielding(isYielding);
         // The yield may have run out since `hasCapacity` saw it, and then the timer is needed all the more.
         this.#retryLater(queue, isYielding ? Math.max(yieldMs(), 1) : 0);

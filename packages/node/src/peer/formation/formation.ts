@@ -20,7 +20,7 @@ import { withPeer } from "./member-records.js";
 import type { PeerRefusal, Refused } from "./peer-refusals.js";
 import { Roster } from "./roster.js";
 import type { RosterContext } from "./roster.js";
-import { isSetUpFor } from "./strangers.js";
+import { isSetUpFor } from "./unrelated-nodes.js";
 import { Successors, isEmptyWithAuto } from "./successors.js";
 import type { WhyNotReplaced } from "./successors.js";
 import { waitOf } from "./wait.js";

@@ -2,7 +2,7 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { MemberRecord } from "../../data-dir/node-record.js";
 import type { PeerRefusal } from "./peer-refusals.js";
-import { strangerAt } from "./strangers.js";
+import { refuseUnrelated } from "./unrelated-nodes.js";
 
 /** A refused address is dialled again within 1.5 s, so a server whose answer is older than this may be gone. */
 const FRESH_MS = 3_000;
@@ -47,7 +47,7 @@ export class Successors {
       return { code: "WRONG_KIND", message: `${name} can only be replaced by ${kind} --witness` };
     }
     const { firstMs, hasCalled, lastMs } = this.#noteHandshake(peer.serverId, address === null);
-    if (!isVouchedFor && !hasCalled) return strangerAt(member, peer);
+    if (!isVouchedFor && !hasCalled) return refuseUnrelated(member, peer);
     if (address === member.peer && serverId !== null)
       this.#answers.set(name, { id: peer.serverId, of: serverId, atMs: performance.now() });
     // A new server usually dials this node before this node has dialled the member's address again.

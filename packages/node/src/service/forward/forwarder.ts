@@ -396,7 +396,7 @@ function leavesOutcomeUnknown({ mayBeDone }: Call, result: CommandResult): boole
 /**
  * Returns true if the result is an OVERLOADED refusal that should be retried, which is so in two cases:
  * - An earlier copy of the write may have succeeded, and only a retry can reveal the outcome.
- * - The leader has reached its limit on results stored for sessions. Room is freed as soon as the receipt of those
+ * - The leader has reached its limit on results stored for sessions. Space is freed as soon as the receipt of those
  *   results is confirmed.
  */
 function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {

@@ -8,7 +8,7 @@ import type { KeptAccount } from "../../pace/kept-bytes.js";
 import type { ClientAddress } from "../../net/client-address.js";
 
 /** A deleted user's connection stays this long, so that its last answers and denials arrive. */
-const FAREWELL_MS = 500;
+const CLOSE_DELAY_MS = 500;
 
 export const NODE_FULL = unavailable("the node has reached its limit of clients (--max-connections)");
 
@@ -104,7 +104,7 @@ export class Seat {
     setTimeout(() => {
       // A proxy may have begun to use it for another user in the meantime.
       if ((this.tenant?.user ?? 0) === 0) this.#socket.destroy();
-    }, FAREWELL_MS).unref();
+    }, CLOSE_DELAY_MS).unref();
   }
 
   /** A certificate that named no user may name one now, so the next request claims the seat anew. */

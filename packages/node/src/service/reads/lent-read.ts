@@ -2,7 +2,7 @@
 import { InvariantViolation } from "raft-ts";
 import type { ReadNeed } from "../../auth/authorize.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { LASTING_PERMIT } from "../../group/reads/pending-reads.js";
+import { TIMELESS_PERMIT } from "../../group/reads/pending-reads.js";
 import type { ReadPermit } from "../../group/reads/pending-reads.js";
 import type { ServingData } from "../../group/serving.js";
 import type { ReadContext } from "./read-path.js";
@@ -45,7 +45,7 @@ export function adaptLentRead(read: LentRead) {
     run(data: Data, context?: ReadContext): number | Promise<number> {
       if (context === undefined) throw new InvariantViolation("a read ran outside the read path");
       const settle = (bytes: number | null): number => {
-        context.permit = bytes === null ? EXPIRED_PERMIT : LASTING_PERMIT;
+        context.permit = bytes === null ? EXPIRED_PERMIT : TIMELESS_PERMIT;
         return bytes ?? 0;
       };
       const outcome = read.run(data, { holds: () => context.permit.isValid() });

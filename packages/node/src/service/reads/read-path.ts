@@ -3,7 +3,7 @@ import { performance } from "@raftkv/protocol/timers";
 import { NOT_REPLAYED, NOT_SHOWN } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { Timings } from "../../base/timings.js";
-import { LASTING_PERMIT } from "../../group/reads/pending-reads.js";
+import { TIMELESS_PERMIT } from "../../group/reads/pending-reads.js";
 import type { ReadPermit, ReadRequest } from "../../group/reads/pending-reads.js";
 import { whyReceiving, readRefusal, readableData } from "../../group/serving.js";
 import type { ServingData, ServingGroup } from "../../group/serving.js";
@@ -203,7 +203,7 @@ class Attempt implements ReadRequest, ReadContext {
   readonly reader: Reader;
   readonly subject: ReadSubject | null;
   readonly expiresAtMs: number;
-  permit = LASTING_PERMIT;
+  permit = TIMELESS_PERMIT;
   /** Null unless the read has passed the scheduler's queue. */
   running: RunningRead | null = null;
   readonly #options: ReadPathOptions;
@@ -238,7 +238,8 @@ class Attempt implements ReadRequest, ReadContext {
 
   granted(permit: ReadPermit): void {
     // Only the first permit is timed. A read gets a second permit if it is retried after the leader lease expired.
-    if (this.permit === LASTING_PERMIT) this.#options.timings.read.observe(performance.now() - this.#beganMs);
+    if (this.permit === TIMELESS_PERMIT)
+      this.#options.timings.read.observe(performance.now() - this.#beganMs);
     this.permit = permit;
     this.#proceed(this);
   }

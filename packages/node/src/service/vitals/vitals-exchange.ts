@@ -104,20 +104,20 @@ export class VitalsExchange {
     const hasSpareStore = (all: readonly MemberVitals[]): boolean => {
       const staying = statusesOf(all).filter(stays);
       const spare = staying.filter((one) => !receivers.includes(one.name) && hasVerifiedStore(one));
-      // A snapshot is about to show whether its sender is intact, so that store is not enough (S22).
+      // One more store is needed while a snapshot has yet to show whether its sender is intact (S22).
       const isOneInDoubt = receivers.length > 0 || staying.some(({ unverified }) => unverified);
       return spare.length > Number(isOneInDoubt && !receivers.includes(name));
     };
     let answers = await this.gather(0);
     if (!hasSpareStore(answers) && answers.filter(stays).some(({ state }) => state === "late")) {
       const later = (await this.gather(0, REMOVAL_TIMEOUT_MS)).filter(({ state }) => state === "answered");
-      // A member that has fallen silent meanwhile may have reported a healing.
+      // A member that has fallen silent keeps its first answer, which may have reported a healing.
       answers = answers.map((first) => later.find((second) => second.name === first.name) ?? first);
     }
     // A snapshot may have begun or ended during the polls.
     receivers.push(...receiversNow());
     const statuses = statusesOf(answers);
-    // A new leader learns only from a refused append that a member needs a snapshot.
+    // Members behind the log's start count too, because a new leader learns of them only from a refused append.
     for (const one of statuses) if (!one.witness && one.lastIndex < baseIndex) receivers.push(one.name);
     const own = statuses.find((status) => status.name === name);
     if (hasSpareStore(answers) || (own !== undefined && !hasVerifiedStore({ ...own, unverified: false })))

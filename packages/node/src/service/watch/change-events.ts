@@ -4,7 +4,7 @@ import type { Change, HeldHistory, KeyValue } from "@raftkv/store";
 import type { WatchEvent } from "../service.js";
 
 const CACHE_BYTES_MAX = 1024 * 1024;
-/** Previous values are read synchronously, and a sink that only measures a revision is never full (C5, C7). */
+/** Limits the previous values that one turn reads, since those reads block, and a measuring sink is never full (C5, C7). */
 const PREVIOUS_BYTES_PER_TURN = 4 * 1024 * 1024;
 /** The approximate size of a key's numeric fields in an event. */
 const COUNTERS_BYTES = 32;

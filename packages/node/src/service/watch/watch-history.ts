@@ -3,7 +3,7 @@ import type { EventSink, Watcher } from "./watcher.js";
 
 /** A client that reads, but more slowly than the others write, delays a compaction by this long. */
 const DELAY_MS_MAX = 60 * 60 * 1_000;
-/** A revision with more changes than this is too costly to read again whenever a client has room for more. */
+/** A revision with more changes than this is too costly to read again whenever a client can take more. */
 const LARGE_CHANGES = 1_024;
 /** A change takes about this much memory besides its key and value. */
 const CHANGE_BYTES = 400;
@@ -26,7 +26,7 @@ export class WatchHistory {
   readonly #silenceMs: number;
   readonly #bytesMax: number;
   readonly #kept = new Map<number, Required<Chunk>>();
-  /** The kept revisions that have been listed since another one last found no room. */
+  /** The kept revisions that have been listed since another one last did not fit. */
   readonly #inUse = new Set<number>();
   /** Each client's unsent bytes, and since when they have been the same. */
   #unsent = new WeakMap<EventSink, { readonly bytes: number; readonly sinceMs: number }>();
@@ -60,19 +60,19 @@ export class WatchHistory {
     if (last === undefined || last.sub < LARGE_CHANGES) return list;
     const changes = list.changes.slice(-1 - last.sub);
     const keptBytes = changes.reduce((sum, one) => sum + one.key.length + one.value.length + CHANGE_BYTES, 0);
-    if (!this.#hasRoomFor(keptBytes)) {
-      // A client that hardly reads must not keep the room, or each later revision would be read again and again.
+    if (!this.#hasCapacityFor(keptBytes)) {
+      // A client that hardly reads must not fill the cache, or each later revision would be read again and again.
       for (const revision of this.#kept.keys()) if (!this.#inUse.has(revision)) this.#kept.delete(revision);
       this.#inUse.clear();
     }
-    if (this.#hasRoomFor(keptBytes)) {
+    if (this.#hasCapacityFor(keptBytes)) {
       this.#kept.set(last.revision, { changes, nextRevision: last.revision + 1, keptBytes });
       this.#inUse.add(last.revision);
     }
     return list;
   }
 
-  #hasRoomFor(bytes: number): boolean {
+  #hasCapacityFor(bytes: number): boolean {
     const allBytes = [...this.#kept.values()].reduce((sum, { keptBytes }) => sum + keptBytes, bytes);
     return this.#kept.size === 0 || allBytes <= this.#bytesMax;
   }

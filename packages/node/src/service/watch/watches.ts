@@ -152,7 +152,7 @@ export class Watches {
     this.#catchingUp.start();
   }
 
-  /** `hasSpare` is true while the disk has room to keep compacted history (W12). */
+  /** `hasSpare` is true while the disk has space to keep compacted history (W12). */
   tick(nowMs: number, hasSpare = true): void {
     for (const sink of this.#sending)
       if (sink.unsentBytes === 0 || !this.#bySink.has(sink)) this.#sending.delete(sink);

@@ -1,8 +1,8 @@
 import type { LeaderHint } from "@raftkv/protocol";
 import { STOPPING, noSpace, notLeader } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { ROOM } from "../../base/room.js";
-import type { Room } from "../../base/room.js";
+import { SPACE } from "../../base/space-level.js";
+import type { SpaceLevel } from "../../base/space-level.js";
 import type { Group } from "../../group/group.js";
 import type { ServingGroup } from "../../group/serving.js";
 import { ClientProposal } from "../../group/writes/client-proposal.js";
@@ -11,7 +11,7 @@ import type { LogProposal } from "../../group/writes/log-proposal.js";
 import { CalendarGate } from "./calendar-gate.js";
 import { DeleteGate } from "./delete-gate.js";
 import { FormatGate } from "./format-gate.js";
-import { roomNeededBy } from "./room-needed.js";
+import { spaceNeededBy } from "./space-needed.js";
 import type { WriteBudget } from "./write-budget.js";
 
 export interface WriteAdmissionOptions {
@@ -23,7 +23,7 @@ export interface WriteAdmissionOptions {
 
 /** The free disk space, as write admission sees it (W12). */
 export interface WriteSpace {
-  readonly room: Room;
+  readonly level: SpaceLevel;
   /** Names the disks that are full. */
   readonly shortage: string;
   /** The space that deletions may take without touching the last reserve. */
@@ -54,8 +54,7 @@ export class WriteAdmission {
     this.#formatGate = new FormatGate(serving, (proposal) => this.#calendarGate.pass(proposal));
     const deleteGate = new DeleteGate(
       // A delete that will be refused anyway is not measured.
-      () =>
-        group()?.leads === true && space.room >= ROOM.deletes ? (group()?.data?.replica.store ?? null) : null,
+      () => (group()?.leads && space.level >= SPACE.deletes ? (group()?.data?.replica.store ?? null) : null),
       () => space.bytesForDeletes,
       (proposal) => this.#accept(proposal),
     );
@@ -74,7 +73,7 @@ export class WriteAdmission {
   admit(proposal: LogProposal): void {
     // On a completely full disk the leader does not record the cluster's time, so a write would wait at the gates. It
     // skips them, and `#accept` refuses it.
-    if (this.#space.room === ROOM.none) this.#accept(proposal);
+    if (this.#space.level === SPACE.none) this.#accept(proposal);
     else this.#formatGate.pass(proposal);
   }
 
@@ -89,9 +88,9 @@ export class WriteAdmission {
     this.#refuseWaiting(() => true, notLeader(leader));
   }
 
-  /** Refuses the waiting writes for which the disk has no room any more (W12). */
+  /** Refuses the waiting writes for which the disk has no space any more (W12). */
   spaceLost(): void {
-    this.#refuseWaiting((write) => !this.#hasRoomFor(write), this.#noSpace());
+    this.#refuseWaiting((write) => !this.#hasSpaceFor(write), this.#noSpace());
   }
 
   /** Drops a closed connection's waiting writes. Writes already in the log keep their permits until they finish. */
@@ -119,7 +118,7 @@ export class WriteAdmission {
     const space = this.#space;
     if (this.#closed || group === null) proposal.refused(STOPPING);
     else if (!group.leads) proposal.refused(notLeader(group.leader));
-    else if (!this.#hasRoomFor(proposal)) proposal.refused(this.#noSpace());
+    else if (!this.#hasSpaceFor(proposal)) proposal.refused(this.#noSpace());
     else {
       space.spend(proposal.bytes);
       // A forwarded write already holds a permit on the node that forwarded it (C2).
@@ -129,17 +128,17 @@ export class WriteAdmission {
   }
 
   #noSpace(): RequestRefusal {
-    const { room, shortage } = this.#space;
+    const { level, shortage } = this.#space;
     const orCompact = "or run `raftkv admin compact now`, which also frees that of deleted keys";
     return noSpace(
       shortage,
-      `free or add space, ${room === ROOM.none ? "since not even a compaction fits" : orCompact}`,
+      `free or add space, ${level === SPACE.none ? "since not even a compaction fits" : orCompact}`,
     );
   }
 
-  #hasRoomFor({ command }: LogProposal): boolean {
-    const { room } = this.#space;
-    return room === ROOM.writes || room >= roomNeededBy(command, this.#hasStream);
+  #hasSpaceFor({ command }: LogProposal): boolean {
+    const { level } = this.#space;
+    return level === SPACE.writes || level >= spaceNeededBy(command, this.#hasStream);
   }
 
   readonly #hasStream = (name: Uint8Array): boolean => {

@@ -33,12 +33,12 @@ const TOO_MANY = noSpace(
  * On a nearly full disk, scans the keys of each range delete, and refuses the delete if its history would not fit. One
  * short command could otherwise take the last reserve (W12). Later writes queue behind the scan to preserve the order.
  *
- * `store` returns null if no delete needs measuring, `roomBytes` is the disk space that deletions may take, and `admit`
+ * `store` returns null if no delete needs measuring, `freeBytes` is the disk space that deletions may take, and `admit`
  * passes a write on. Each queued write is a step in the promise chain that ends in `#queueTail`.
  */
 export class DeleteGate {
   readonly #store: () => ScannedStore | null;
-  readonly #roomBytes: () => number;
+  readonly #freeBytes: () => number;
   readonly #admit: (proposal: LogProposal) => void;
   #queueTail = Promise.resolve();
   #waitingBytes = 0;
@@ -48,11 +48,11 @@ export class DeleteGate {
 
   constructor(
     store: () => ScannedStore | null,
-    roomBytes: () => number,
+    freeBytes: () => number,
     admit: (proposal: LogProposal) => void,
   ) {
     this.#store = store;
-    this.#roomBytes = roomBytes;
+    this.#freeBytes = freeBytes;
     this.#admit = admit;
   }
 
@@ -77,7 +77,7 @@ export class DeleteGate {
   #needsScan(command: Command): boolean {
     if (command.kind !== "delete" && command.kind !== "txn") return false;
     const ampleBytes = Math.min(AMPLE_BYTES.inAll, AMPLE_BYTES.perKey * (this.#store()?.keys ?? 0));
-    return this.#roomBytes() < ampleBytes && rangesOf(command).length > 0;
+    return this.#freeBytes() < ampleBytes && rangesOf(command).length > 0;
   }
 
   /** Estimates the space that deleting `ranges` takes. If that fits, adds it to `#charged` and returns true. */
@@ -98,7 +98,7 @@ export class DeleteGate {
         isForEntry: true,
       });
       for (const { key } of entries) bytes += 2 * (key.length + RECORD_BYTES);
-      if (bytes > this.#roomBytes()) {
+      if (bytes > this.#freeBytes()) {
         const scanMs = performance.now() - atMs;
         this.#lastRefusal = { ranges: rangesKey, untilMs: atMs + REFUSAL_SCANS * scanMs };
         return false;

@@ -59,7 +59,7 @@ describe("Backup", () => {
       leads,
       isCaughtUpLeader: true,
       appliedIndex: 5,
-      lastingCommands: 0,
+      restorableCommands: 0,
       status: { commitIndex: 9, base: { index: 0 } },
       time: { nowMs: () => START_MS + clock.nowMs, agreedMs: (): number | null => START_MS + clock.nowMs },
       readByMajority: (read: { granted(): void; refused(): void }) => read.granted(),

@@ -26,7 +26,7 @@ describe("Backup", () => {
       leads: role === "leader",
       isCaughtUpLeader: true,
       appliedIndex: 5,
-      lastingCommands: 0,
+      restorableCommands: 0,
       status: { commitIndex: 9, base: { index: 0 } },
       time: { nowMs: () => 0 },
       readByMajority: (read: { granted(): void }) => read.granted(),

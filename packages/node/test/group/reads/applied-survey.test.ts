@@ -18,7 +18,7 @@ function setUp() {
   const survey = new AppliedSurvey({
     group: GROUP,
     self: SELF,
-    standing: () => ({ configuration, configurationIndex: logIndex(1), currentTerm: TERM, leader: LEADER }),
+    raftStatus: () => ({ configuration, configurationIndex: logIndex(1), currentTerm: TERM, leader: LEADER }),
     applied: () => (store.isAvailable ? { index: APPLIED, term: TERM } : null),
     mayAsk: () => true,
     send: (_member, { kind }) => sent.push(kind),

@@ -62,7 +62,7 @@ describe("GroupSnapshots (R23, S10)", () => {
       reaches: () => true,
       isRateFixed: true,
       step: ({ kind }) => actions.push(kind),
-      hasRoom: () => true,
+      hasSpace: () => true,
       announce() {},
       sendBytes: (_to, frame) => frames.push(frame),
     });

@@ -23,23 +23,23 @@ describe("SnapshotReceiver (R23, S10)", () => {
   const directory = scratchDirectory();
   const actions: string[] = [];
   // `beforeWrite` runs just before a chunk is written.
-  const node = { asksForFiles: false, hasRoom: true, expects: true, beforeWrite: () => {} };
+  const node = { asksForFiles: false, hasSpace: true, expects: true, beforeWrite: () => {} };
   let chunks: Buffer[];
   let receiver: SnapshotReceiver;
 
   before(async () => void (chunks = await chunksOfEmptyStore()));
   // Each test starts after "a", the leader of term 1, has announced a snapshot of index 10.
   beforeEach(() => {
-    Object.assign(node, { hasRoom: true, expects: true, beforeWrite() {} });
+    Object.assign(node, { hasSpace: true, expects: true, beforeWrite() {} });
     receiver = new SnapshotReceiver({
       directory: directory.path,
       storeOptions: {},
       idleMs: IDLE_MS,
       logger: SILENT,
       expects: () => node.expects,
-      hasRoom(bytes) {
+      hasSpace(bytes) {
         if (bytes > 0) node.beforeWrite();
-        return node.hasRoom;
+        return node.hasSpace;
       },
       send(to, message) {
         actions.push(`${message.kind} to ${to}`);
@@ -106,14 +106,14 @@ describe("SnapshotReceiver (R23, S10)", () => {
   });
 
   it("lacks room only while it wants a snapshot and none is arriving (W12)", () => {
-    expect(receiver.lacksRoom).to.equal(false);
-    node.hasRoom = false;
+    expect(receiver.lacksSpace).to.equal(false);
+    node.hasSpace = false;
     receiver.tick(FETCH_AGAIN_MS);
-    expect(receiver.lacksRoom, "when a fetch finds no room").to.equal(true);
+    expect(receiver.lacksSpace, "when a fetch finds no room").to.equal(true);
     beginStream();
-    expect(receiver.lacksRoom, "while a stream arrives").to.equal(false);
+    expect(receiver.lacksSpace, "while a stream arrives").to.equal(false);
     receiver.discard();
-    expect(receiver.lacksRoom, "when no snapshot is wanted").to.equal(false);
+    expect(receiver.lacksSpace, "when no snapshot is wanted").to.equal(false);
   });
 
   // The stream is wanted if the next leader announces a snapshot. Its sender then gets less time to go on.

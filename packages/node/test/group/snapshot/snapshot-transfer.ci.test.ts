@@ -86,19 +86,19 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
 
   it("W12: deletes its partial snapshot when the disk has no room for the rest, and retries later", async () => {
     const link = await SnapshotLink.open();
-    let wasRefusedRoom = false;
-    const refuseRoom = (): boolean => {
-      wasRefusedRoom = true;
+    let wasRefusedSpace = false;
+    const refuseSpace = (): boolean => {
+      wasRefusedSpace = true;
       return false;
     };
     link.onWay = ({ message }) => {
-      if (message.kind === "chunk" && message.number === 2) link.hasRoom = refuseRoom;
+      if (message.kind === "chunk" && message.number === 2) link.hasSpace = refuseSpace;
       return message;
     };
     link.announce();
-    await until("it is gone", () => wasRefusedRoom && readdirSync(link.directory).length === 0);
+    await until("it is gone", () => wasRefusedSpace && readdirSync(link.directory).length === 0);
 
-    link.hasRoom = () => true;
+    link.hasSpace = () => true;
     link.deliverAll();
     const before = link.countOf("fetch");
     // The receiver waits a minute before it tries again, so it must not have fetched after half of that.
@@ -113,10 +113,10 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     link.dropIf((message) => message.kind === "chunk" && message.number >= 2);
     link.announce();
     await until("a part is stored", () => link.countOf("ack") >= 2);
-    link.hasRoom = () => false;
+    link.hasSpace = () => false;
     await link.advanceMs(1_000);
     await until("it is gone", () => readdirSync(link.directory).length === 0);
-    expect(link.receiver.lacksRoom).to.equal(true);
+    expect(link.receiver.lacksSpace).to.equal(true);
   });
 
   for (const error of [
@@ -127,7 +127,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
       const link = await SnapshotLink.open();
       let hasFailed = false;
       // This is called in the step that writes a chunk, so its error stands for that of the write.
-      link.hasRoom = (bytes) => {
+      link.hasSpace = (bytes) => {
         if (bytes === 0 || link.countOf("ack") < 2 || hasFailed) return true;
         hasFailed = true;
         throw error;
@@ -137,7 +137,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
       const before = link.countOf("fetch");
       await link.advanceMs(30_000);
       expect(link.countOf("fetch")).to.equal(before);
-      expect(link.receiver.lacksRoom).to.equal(true);
+      expect(link.receiver.lacksSpace).to.equal(true);
       await link.advanceMs(29_000);
       await link.finishAndCompare();
     });
@@ -146,7 +146,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
   it("W12: reserves space for each chunk, since it could fill the disk between two checks", async () => {
     const link = await SnapshotLink.open();
     let bytes = 0;
-    link.hasRoom = (more) => {
+    link.hasSpace = (more) => {
       bytes += more;
       return true;
     };

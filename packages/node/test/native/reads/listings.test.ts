@@ -4,7 +4,7 @@ import { Op, prefixRange } from "@raftkv/protocol";
 import { expect } from "chai";
 import type { Login } from "../../../dist/auth/login.js";
 import { NO_LOGIN } from "../../../dist/auth/refusals.js";
-import { LASTING_PERMIT } from "../../../dist/group/reads/pending-reads.js";
+import { TIMELESS_PERMIT } from "../../../dist/group/reads/pending-reads.js";
 import { listingReply } from "../../../dist/native/reads/listings.js";
 import { decodedReply } from "../../../dist/service/forward/call.js";
 import { TOO_LATE } from "../../../dist/service/reads/read-path.js";
@@ -17,7 +17,7 @@ const named = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, at) => `${prefix}${1_000 + at}`);
 /** The keys, in the order in which they expire. */
 const KEYS = [...named("a/", 1_000), ...named("hidden/", 1_100), "a/last", ...named("a".repeat(60_000), 20)];
-const WANTED = { permit: LASTING_PERMIT, countScanStep() {}, isWanted: () => true };
+const WANTED = { permit: TIMELESS_PERMIT, countScanStep() {}, isWanted: () => true };
 
 describe("listingReply", () => {
   let logins: { root: Login; ann: Login };

@@ -16,7 +16,7 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Scheduler } from "../../../dist/pace/scheduling/scheduler.js";
 import { ClientAdmission } from "../../../dist/service/scheduling/client-admission.js";
-import { LASTING_PERMIT } from "../../../dist/group/reads/pending-reads.js";
+import { TIMELESS_PERMIT } from "../../../dist/group/reads/pending-reads.js";
 import type { ReadOperation, ReadsOptions } from "../../../dist/native/reads/reads.js";
 import { Reads } from "../../../dist/native/reads/reads.js";
 import { decodedReply } from "../../../dist/service/forward/call.js";
@@ -78,7 +78,7 @@ describe("Reads", () => {
   });
 
   it("sends a scan's result only if it is still wanted, since it may otherwise be incomplete", async () => {
-    const context = { permit: LASTING_PERMIT, countScanStep() {}, isWanted: () => false };
+    const context = { permit: TIMELESS_PERMIT, countScanStep() {}, isWanted: () => false };
     for (const request of [
       rangeOf(),
       pastExpiry(),

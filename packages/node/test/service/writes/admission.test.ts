@@ -7,8 +7,8 @@ import type { Command } from "@raftkv/fsm";
 import { until } from "@raftkv/kit";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
-import { ROOM } from "../../../dist/base/room.js";
-import type { Room } from "../../../dist/base/room.js";
+import { SPACE } from "../../../dist/base/space-level.js";
+import type { SpaceLevel } from "../../../dist/base/space-level.js";
 import type { ServingGroup } from "../../../dist/group/serving.js";
 import { WriteAdmission } from "../../../dist/service/writes/admission.js";
 import { WriteBudget } from "../../../dist/service/writes/write-budget.js";
@@ -22,11 +22,11 @@ describe("WriteAdmission", () => {
   const depose = () => mock.getter(sole().group, "leads", () => false);
 
   /** Builds a leader whose budget holds one write. `admit` sends deletes of one key, which expire at 1,000 ms. */
-  function leader(room: Room = ROOM.writes) {
+  function leader(level: SpaceLevel = SPACE.writes) {
     const { answers, origin } = told();
     mock.method(sole().group, "propose", () => void answers.push("proposed"));
     const space = {
-      room,
+      level,
       shortage: "full",
       bytesForDeletes: 1_000,
       spend: (bytes: number) => void (space.bytesForDeletes -= bytes),
@@ -45,7 +45,7 @@ describe("WriteAdmission", () => {
   }
 
   it("charges writes to the disk, queues those beyond the budget, and lets forwarded ones pass (C2)", () => {
-    const { admission, admit, answers, forward, space } = leader(ROOM.deletes);
+    const { admission, admit, answers, forward, space } = leader(SPACE.deletes);
     admit(1);
     expect(admission.isWaiting).to.equal(false);
     admit(2);
@@ -56,7 +56,7 @@ describe("WriteAdmission", () => {
   });
 
   it("refuses without space, on a follower, without a group, and once it is closed", () => {
-    const { admission, admit, answers, node, origin } = leader(ROOM.upkeep);
+    const { admission, admit, answers, node, origin } = leader(SPACE.upkeep);
     admit(1);
     depose();
     admit(2);
@@ -75,7 +75,7 @@ describe("WriteAdmission", () => {
   });
 
   it("refuses a waiting write only when its own room, connection or leader is lost", () => {
-    const { admission, admit, answers, origin, space } = leader(ROOM.deletes);
+    const { admission, admit, answers, origin, space } = leader(SPACE.deletes);
     admit(1, 2);
     admission.spaceLost();
     admission.disconnected(told().origin);
@@ -83,7 +83,7 @@ describe("WriteAdmission", () => {
     admit(3);
     admission.disconnected(origin);
     admit(4);
-    space.room = ROOM.upkeep;
+    space.level = SPACE.upkeep;
     admission.spaceLost();
     expect(answers).to.deep.equal(["2 NOT_LEADER", "3 UNAVAILABLE", "4 NO_SPACE"]);
 
@@ -101,27 +101,27 @@ describe("WriteAdmission", () => {
     ]) {
       mock.reset();
       delay();
-      const { admission, answers, forward, space } = leader(ROOM.none);
+      const { admission, answers, forward, space } = leader(SPACE.none);
       forward(putOf("k", { ttlMs: 5 }));
       expect([answers, admission.isWaiting]).to.deep.equal([["NO_SPACE"], false]);
-      space.room = ROOM.writes;
+      space.level = SPACE.writes;
       forward(putOf("k", { ttlMs: 5 }));
       expect(admission.isWaiting).to.equal(true);
     }
   });
 
   it("advises a compaction only while one fits", () => {
-    for (const room of [ROOM.upkeep, ROOM.none]) {
+    for (const level of [SPACE.upkeep, SPACE.none]) {
       const messages: string[] = [];
-      leader(room).admission.admit(
+      leader(level).admission.admit(
         logProposal({ command: putOf("k"), refused: ({ message }) => messages.push(message) }),
       );
-      expect(messages.join().includes("raftkv admin compact now")).to.equal(room === ROOM.upkeep);
+      expect(messages.join().includes("raftkv admin compact now")).to.equal(level === SPACE.upkeep);
     }
   });
 
   it("measures a range delete on a nearly full disk, and redirects it at once on a follower (W12)", async () => {
-    const { answers, forward, space } = leader(ROOM.deletes);
+    const { answers, forward, space } = leader(SPACE.deletes);
     space.bytesForDeletes = 1;
     forward(deleteOf(ALL_KEYS));
     await until("it is measured", () => answers.length > 0);
@@ -131,7 +131,7 @@ describe("WriteAdmission", () => {
   });
 
   it("changes an existing stream on a full disk, but creates none, and does not ask a damaged store", () => {
-    const { answers, forward } = leader(ROOM.deletes);
+    const { answers, forward } = leader(SPACE.deletes);
     forward(streamChangeOf("old"));
     forward(streamChangeOf("new"));
     mock.getter(

@@ -1,23 +1,23 @@
 import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { logIndex, serverId } from "raft-ts";
-import { ROOM } from "../../../dist/base/room.js";
-import type { Room, RoomReport } from "../../../dist/base/room.js";
+import { SPACE } from "../../../dist/base/space-level.js";
+import type { SpaceLevel, SpaceReport } from "../../../dist/base/space-level.js";
 import { ClusterSpace } from "../../../dist/service/writes/cluster-space.js";
 import { configurationWith, progressAt, statusWith } from "../../support/core-values.js";
 
 // `ClusterSpace` reports this member's disk space, and tracks what both the leader and a majority can store. The level
 // `room` falls from all `writes` to `deletes` to mere `upkeep`. "Headroom" is the number of bytes left for writes.
 
-const ROOMY: RoomReport = { room: ROOM.writes, headroomBytes: 1_000, storeBytes: NaN };
-const FULL: RoomReport = { room: ROOM.deletes, headroomBytes: -1, storeBytes: NaN };
+const ROOMY: SpaceReport = { level: SPACE.writes, headroomBytes: 1_000, storeBytes: NaN };
+const FULL: SpaceReport = { level: SPACE.deletes, headroomBytes: -1, storeBytes: NaN };
 const vitalsWith = (diskFreeBytes: number, { isDiskLow = false, diskFull = false } = {}) => ({
   isDiskLow,
   status: { diskFreeBytes, diskFull },
 });
 
 /** Builds the leader A. A follower without a report runs an earlier release, and answers polls with `older.vitals`. */
-function leader(followers: Record<string, RoomReport | null>, roles = {}) {
+function leader(followers: Record<string, SpaceReport | null>, roles = {}) {
   const ids = Object.keys(followers);
   const reported: number[] = [];
   const losses = { count: 0 };
@@ -26,7 +26,7 @@ function leader(followers: Record<string, RoomReport | null>, roles = {}) {
   const disk = {
     admits: true,
     shortage: "no bytes are free",
-    room: ROOM.writes as Room,
+    level: SPACE.writes as SpaceLevel,
     headroomBytes: 160,
     neededBytes: 100,
     thresholds: { writes: 100, deletes: 60, upkeep: 20, snapshot: 0, spare: 0 },
@@ -50,11 +50,11 @@ function leader(followers: Record<string, RoomReport | null>, roles = {}) {
     nameOf: (id: string) => id.toLowerCase(),
     onLess: () => (losses.count += 1),
     peers: {
-      rooms: new Map(
+      spaceReports: new Map(
         Object.entries(followers).flatMap(([id, report]) => (report === null ? [] : [[id, report] as const])),
       ),
       reaches: (id: string) => !unreachable.has(id),
-      reportRoom: ({ headroomBytes }: RoomReport) => reported.push(headroomBytes),
+      reportSpace: ({ headroomBytes }: SpaceReport) => reported.push(headroomBytes),
     },
     async vitalsOf() {
       older.polls += 1;
@@ -72,7 +72,7 @@ function leader(followers: Record<string, RoomReport | null>, roles = {}) {
 describe("ClusterSpace's reports (W14)", () => {
   it("reports a change of its level, or of more than a sixteenth of its headroom", async () => {
     const { disk, reported, tick } = leader({});
-    for (const change of [{}, { headroomBytes: 170 }, { headroomBytes: 171 }, { room: ROOM.deletes }]) {
+    for (const change of [{}, { headroomBytes: 170 }, { headroomBytes: 171 }, { level: SPACE.deletes }]) {
       Object.assign(disk, change);
       await tick();
     }
@@ -85,7 +85,7 @@ describe("ClusterSpace's reports (W14)", () => {
       [{ voters: ["A", "B"] }, []],
     ] as const) {
       const { disk, group, space, tick } = leader({ B: ROOMY, C: ROOMY }, roles);
-      disk.room = ROOM.deletes;
+      disk.level = SPACE.deletes;
       await tick();
       expect(space.betterLeaders(group)).to.deep.equal(better);
     }
@@ -93,7 +93,7 @@ describe("ClusterSpace's reports (W14)", () => {
 
   // Writes need 110 bytes: `neededBytes` and one segment. On a full disk, deletes need 80, midway between the
   // thresholds.
-  for (const [diskFreeBytes, diskFull, room] of [
+  for (const [diskFreeBytes, diskFull, level] of [
     [110, false, "writes"],
     [109, false, "deletes"],
     [79, false, "deletes"],
@@ -101,13 +101,13 @@ describe("ClusterSpace's reports (W14)", () => {
     [80, true, "deletes"],
     [79, true, "upkeep"],
   ] as const)
-    it(`finds room for ${room} on an older member's ${diskFull ? "full" : "low"} disk with ${diskFreeBytes} bytes`, async () => {
+    it(`finds space for ${level} on an older member's ${diskFull ? "full" : "low"} disk with ${diskFreeBytes} bytes`, async () => {
       const { older, space, tick } = leader({ B: null });
       older.vitals = vitalsWith(diskFreeBytes, { isDiskLow: true, diskFull });
       await tick();
       older.vitals = null;
       await tick(1_000);
-      expect([older.polls, space.room]).to.deep.equal([2, ROOM[room]]);
+      expect([older.polls, space.level]).to.deep.equal([2, SPACE[level]]);
     });
 
   it("polls an older member early once writes have taken a sixteenth of its headroom", async () => {
@@ -145,8 +145,8 @@ describe("ClusterSpace's reports (W14)", () => {
   it("has the waiting writes checked only when the majority's room falls", async () => {
     const report = { ...ROOMY };
     const { losses, tick } = leader({ B: report });
-    for (const room of [ROOM.writes, ROOM.deletes, ROOM.deletes, ROOM.writes]) {
-      Object.assign(report, { room });
+    for (const level of [SPACE.writes, SPACE.deletes, SPACE.deletes, SPACE.writes]) {
+      Object.assign(report, { level });
       await tick();
     }
     expect(losses.count).to.equal(1);
@@ -168,7 +168,7 @@ describe("ClusterSpace's reports (W14)", () => {
 
   it("names no better leader once it has stopped leading", async () => {
     const { disk, group, space, tick } = leader({ B: ROOMY, C: ROOMY });
-    disk.room = ROOM.deletes;
+    disk.level = SPACE.deletes;
     await tick();
     group.leads = false;
     expect(space.betterLeaders(group)).to.deep.equal([]);
@@ -177,10 +177,10 @@ describe("ClusterSpace's reports (W14)", () => {
   it("does not count on the room of a member that it cannot reach", async () => {
     const { space, tick, unreachable } = leader({ B: ROOMY, C: FULL });
     await tick();
-    expect(space.room).to.equal(ROOM.writes);
+    expect(space.level).to.equal(SPACE.writes);
     unreachable.add("B");
     await tick();
-    expect(space.room).to.equal(ROOM.deletes);
+    expect(space.level).to.equal(SPACE.deletes);
   });
 
   for (const [member, report] of Object.entries({ "a member": ROOMY, "an older member": null }))
@@ -190,9 +190,9 @@ describe("ClusterSpace's reports (W14)", () => {
       group.status = { ...group.status, commitIndex: logIndex(2) };
       await tick(0);
       await tick(499);
-      expect(space.room).to.equal(ROOM.writes);
+      expect(space.level).to.equal(SPACE.writes);
       await tick(500);
-      expect(space.room).to.equal(ROOM.deletes);
+      expect(space.level).to.equal(SPACE.deletes);
     });
 
   it("does not poll a member that reports by itself", async () => {
@@ -202,27 +202,27 @@ describe("ClusterSpace's reports (W14)", () => {
   });
 
   it("admits what the roomiest majority can store, in both halves of a joint configuration, without learners", async () => {
-    for (const [roles, room] of [
-      [{}, ROOM.writes],
-      [configurationWith("ABC"), ROOM.writes],
-      [configurationWith("ACD"), ROOM.deletes],
-      [configurationWith("ABC", { outgoing: "ACD" }), ROOM.deletes],
+    for (const [roles, level] of [
+      [{}, SPACE.writes],
+      [configurationWith("ABC"), SPACE.writes],
+      [configurationWith("ACD"), SPACE.deletes],
+      [configurationWith("ABC", { outgoing: "ACD" }), SPACE.deletes],
     ] as const) {
       const { space, tick } = leader({ B: ROOMY, C: FULL, D: FULL, E: ROOMY }, roles);
       await tick();
-      expect(space.room).to.equal(room);
+      expect(space.level).to.equal(level);
     }
   });
 
   it("counts the writes that have not reached the followers, since a byte may be on disk three times", async () => {
     const { space, tick, writes } = leader({ B: ROOMY, C: ROOMY });
     await tick();
-    for (const [bytes, room] of [
-      [333, ROOM.writes],
-      [334, ROOM.deletes],
+    for (const [bytes, level] of [
+      [333, SPACE.writes],
+      [334, SPACE.deletes],
     ] as const) {
       writes.inflightBytes = bytes;
-      expect(space.room).to.equal(room);
+      expect(space.level).to.equal(level);
     }
   });
 });

@@ -11,7 +11,7 @@ import { soleLeader } from "../../support/sole-leader.js";
 import type { SoleLeader } from "../../support/sole-leader.js";
 
 // Deleting keys writes history. On a nearly full disk, `DeleteGate` therefore scans a range first, and refuses the
-// delete if that history would exceed `roomBytes`. An outcome is the kind of an admitted command, or the code of a
+// delete if that history would exceed `freeBytes`. An outcome is the kind of an admitted command, or the code of a
 // refusal.
 
 const KEYS = ["a", "b", "c", "d"].map((key) => Buffer.from(key));
@@ -25,8 +25,8 @@ const DELETE_ONE = { ...DELETE_ALL, range: rangeOfKey(Buffer.from("a")) };
 let leader: SoleLeader;
 
 /** Builds a gate over a store that returns two keys a page, and calls `onPage` for each page. */
-function gateWith(roomBytes: number, onPage = (): void => undefined) {
-  const disk = { roomBytes };
+function gateWith(freeBytes: number, onPage = (): void => undefined) {
+  const disk = { freeBytes };
   const outcomes: string[] = [];
   const store = {
     keys: KEYS.length,
@@ -37,7 +37,7 @@ function gateWith(roomBytes: number, onPage = (): void => undefined) {
   };
   const gate = new DeleteGate(
     () => store,
-    () => disk.roomBytes,
+    () => disk.freeBytes,
     ({ command }) => outcomes.push(command.kind),
   );
   const send = (command: Command, bytes = 1) =>
@@ -55,7 +55,7 @@ describe("DeleteGate (W12)", () => {
   soleLeader((opened) => (leader = opened).write(...KEYS.map((key) => putOf(key))));
 
   it("admits at once whatever needs no scan", () => {
-    for (const [roomBytes, command] of [
+    for (const [freeBytes, command] of [
       // 8 KiB of room for each stored key counts as ample.
       [4 * 8_192, DELETE_ALL],
       [0, DELETE_ONE],
@@ -63,7 +63,7 @@ describe("DeleteGate (W12)", () => {
       [0, nested([DELETE_ONE])],
       [0, putOf("k")],
     ] satisfies [number, Command][]) {
-      const { outcomes, send } = gateWith(roomBytes);
+      const { outcomes, send } = gateWith(freeBytes);
       send(command);
       expect(outcomes).to.deep.equal([command.kind]);
     }
@@ -101,7 +101,7 @@ describe("DeleteGate (W12)", () => {
     const { pass } = stopClock();
     const { disk, outcomeOf } = gateWith(0, () => pass(10));
     await outcomeOf(DELETE_ALL);
-    disk.roomBytes = 1_000;
+    disk.freeBytes = 1_000;
     expect(await outcomeOf(deleteFrom("d"))).to.equal("delete");
     pass(79); // The two scans took 20 ms.
     expect(await outcomeOf(DELETE_ALL)).to.equal("NO_SPACE");

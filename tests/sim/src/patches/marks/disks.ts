@@ -123,7 +123,7 @@ export const DISK_MARKS: readonly Mark[] = [
     name: "a full disk makes a follower drop entries",
     file: "node/src/group/incoming.ts",
     before: "if (space.entryBytesMax <= 0 &&",
-    when: "space.entryBytesMax <= 0 && needsRoom(received.entries)",
+    when: "space.entryBytesMax <= 0 && needsSpace(received.entries)",
   },
   {
     name: "a full disk has room again",

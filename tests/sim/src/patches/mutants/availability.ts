@@ -43,7 +43,7 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "R35",
     says: "nobody keeps the log for an absent member",
     file: COMPACTION,
-    original: "? absentFloor : 0",
+    original: "? absentBound : 0",
     replacement: "? Infinity : 0",
     tests,
   },

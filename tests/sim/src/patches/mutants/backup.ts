@@ -158,11 +158,11 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       'id: "00000000"',
     ]),
     inCompaction("B4", "the log is kept for the backup without a limit", [
-      "Math.max(compactable(withoutBackup), snapshotFloor)",
+      "Math.max(compactable(withoutBackup), snapshotBound)",
       "compactable(withoutBackup)",
     ]),
     inCompaction("B4", "the log is kept for the backup on a full disk", [
-      "hasSpare() ? Math.max(compactable(withoutBackup), snapshotFloor) : withoutBackup",
+      "hasSpare() ? Math.max(compactable(withoutBackup), snapshotBound) : withoutBackup",
       "Math.max(compactable(withoutBackup), this.#indexBeforeTail(policy.logKeepSnapshotBytes))",
     ]),
     inBackup("B5", "a founder's hanging request is not counted", [

@@ -42,7 +42,7 @@ export class S3Location implements Location {
   readonly #endpoint: URL;
   readonly #environment: Environment;
   readonly #connections: Connections;
-  /** A follower may make its first request long after its installation was deleted (C31). */
+  /** The library is loaded at once, because the installation may be gone by a follower's first request (C31). */
   readonly #library = import("minio");
   #credentials: Credentials | null = null;
   #renewalFailedMs = -Infinity;
@@ -55,7 +55,7 @@ export class S3Location implements Location {
     this.#endpoint = new URL(this.#address.endpoint ?? `https://${amazonHost("s3", this.#region)}`);
     this.#environment = environment;
     this.#connections = new Connections(idleMs);
-    // Each request reports a library that cannot be loaded.
+    // A failure to load is ignored here, because each request reports it.
     this.#library.catch(() => undefined);
   }
 

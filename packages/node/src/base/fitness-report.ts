@@ -1,5 +1,5 @@
 /** A member sends this report to the others, so that a leader can choose its successor (R36). */
-export interface Standing {
+export interface FitnessReport {
   /** The member's `--leader-priority`. */
   readonly priority: number;
   /** Whether the member could serve as the leader right now. */

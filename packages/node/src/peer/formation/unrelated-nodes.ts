@@ -10,13 +10,13 @@ export function isSetUpFor({ members, membersIndex }: PeerIdentity, empty: PeerI
   const listed = [empty.advertisePeer, ...empty.members.map(({ peer }) => peer)];
   const shared = members.filter(({ peer }) => listed.includes(peer));
   if (shared.some(({ name }) => name !== empty.name)) return true;
-  // An IP address passes to a stranger by chance, but a host name is in its settings only if somebody has put it there.
+  // A shared host name counts, because somebody has put it into the settings, while an IP address passes on by chance.
   if (shared.some(({ peer }) => hostNameIn(peer) !== null)) return true;
   // A founder's settings may name nobody else, or only members that have left or moved since.
   return shared.length > 0 && (empty.members.length === 1 || membersIndex > 0);
 }
 
-export function strangerAt({ name, peer }: PeerMember, { advertisePeer }: PeerIdentity): PeerRefusal {
+export function refuseUnrelated({ name, peer }: PeerMember, { advertisePeer }: PeerIdentity): PeerRefusal {
   return {
     code: "NOT_REPLACED",
     message:

@@ -1,6 +1,6 @@
 import type { ServerId } from "raft-ts";
-import { ROOM } from "../../base/room.js";
-import type { Room, RoomReport } from "../../base/room.js";
+import { SPACE } from "../../base/space-level.js";
+import type { SpaceLevel, SpaceReport } from "../../base/space-level.js";
 import type { DiskSpace } from "../../data-dir/disk-space.js";
 import type { Group } from "../../group/group.js";
 import type { PeerTransport } from "../../peer/transport.js";
@@ -9,15 +9,15 @@ import type { Vitals } from "../vitals/vitals.js";
 /** A member is polled every `everyMs`, and sooner once writes have taken the fraction `part` of its headroom. */
 const POLL = { everyMs: 1_000, part: 1 / 16 };
 /** Stands in for a report that is missing. It restricts no write, and NaN says that the store's size is unknown. */
-export const UNLIMITED: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
+export const UNLIMITED: SpaceReport = { level: SPACE.writes, headroomBytes: Infinity, storeBytes: NaN };
 
 type DiskVitals = Pick<Vitals, "isDiskLow"> & {
   readonly status: Pick<Vitals["status"], "diskFreeBytes" | "diskFull">;
 };
 
-export interface PolledRoomsOptions {
+export interface PolledSpaceOptions {
   readonly disk: Pick<DiskSpace, "neededBytes" | "thresholds">;
-  readonly peers: Pick<PeerTransport, "reaches" | "rooms">;
+  readonly peers: Pick<PeerTransport, "reaches" | "spaceReports">;
   readonly segmentBytes: number;
   /** Asks a member for its status. Resolves with null if it does not answer. */
   readonly vitalsOf: (member: ServerId) => Promise<DiskVitals | null>;
@@ -25,7 +25,7 @@ export interface PolledRoomsOptions {
 
 /** The latest poll of a member. `atMs` and `spentBytes` are as of its start. */
 interface Poll {
-  report: RoomReport;
+  report: SpaceReport;
   isInFlight: boolean;
   readonly atMs: number;
   readonly spentBytes: number;
@@ -33,18 +33,14 @@ interface Poll {
 
 const NEVER_POLLED: Readonly<Poll> = { report: UNLIMITED, atMs: -Infinity, isInFlight: false, spentBytes: 0 };
 
-/**
- * Members of earlier releases send no report on their disks, so the leader polls their status and derives one (W14). A
- * report has the *room*, a level that says which kinds of writes still fit (writes, deletes, or only upkeep such as a
- * compaction), and the *headroom*, the free bytes beyond those that client writes require.
- */
-export class PolledRooms {
-  readonly #options: PolledRoomsOptions;
+/** Derives the `SpaceReport` of members of earlier releases, which send none, by polling their status (W14). */
+export class PolledSpace {
+  readonly #options: PolledSpaceOptions;
   readonly #polledMembers = new Map<ServerId, Poll>();
   /** The estimated disk space of all writes admitted so far. A poll notes it, to measure the writes since then. */
   #spentBytes = 0;
 
-  constructor(options: PolledRoomsOptions) {
+  constructor(options: PolledSpaceOptions) {
     this.#options = options;
   }
 
@@ -52,7 +48,7 @@ export class PolledRooms {
     return this.#polledMembers.size === 0;
   }
 
-  reportOf(id: ServerId): RoomReport {
+  reportOf(id: ServerId): SpaceReport {
     return this.#polledMembers.get(id)?.report ?? UNLIMITED;
   }
 
@@ -63,7 +59,7 @@ export class PolledRooms {
   tick(nowMs: number, group: Pick<Group, "leads" | "status">): void {
     const { peers } = this.#options;
     const voters = group.leads ? group.status.configuration.voters : [];
-    const olderMembers = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
+    const olderMembers = voters.filter((id) => peers.reaches(id) && !peers.spaceReports.has(id));
     for (const id of this.#polledMembers.keys())
       if (!olderMembers.includes(id)) this.#polledMembers.delete(id);
     for (const id of olderMembers) {
@@ -75,7 +71,7 @@ export class PolledRooms {
   #isPollDue({ atMs, isInFlight, report, spentBytes }: Poll, nowMs: number): boolean {
     if (isInFlight) return false;
     const spentSince = this.#spentBytes - spentBytes;
-    const isSpent = report.room === ROOM.writes && spentSince > POLL.part * report.headroomBytes;
+    const isSpent = report.level === SPACE.writes && spentSince > POLL.part * report.headroomBytes;
     return isSpent || nowMs - atMs >= POLL.everyMs;
   }
 
@@ -96,14 +92,14 @@ export class PolledRooms {
    *
    * An earlier release stops taking entries soon after its disk counts as full, so writes stop a segment before that.
    */
-  #reportFrom({ isDiskLow, status }: DiskVitals): RoomReport {
+  #reportFrom({ isDiskLow, status }: DiskVitals): SpaceReport {
     const { disk, segmentBytes } = this.#options;
     const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
     const { deletes: stopsTakingEntriesAt, writes } = disk.thresholds;
-    let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
-    // Deletions stop halfway between "full" and the point at which the member stops taking entries. The room never
+    let level: SpaceLevel = status.diskFull || headroomBytes < 0 ? SPACE.deletes : SPACE.writes;
+    // Deletions stop halfway between "full" and the point at which the member stops taking entries. The level never
     // falls to `none`, because the member's reserve may be smaller than this node's, and a compaction may still fit.
-    if (status.diskFull && status.diskFreeBytes < (writes + stopsTakingEntriesAt) / 2) room = ROOM.upkeep;
-    return { ...UNLIMITED, headroomBytes, room };
+    if (status.diskFull && status.diskFreeBytes < (writes + stopsTakingEntriesAt) / 2) level = SPACE.upkeep;
+    return { ...UNLIMITED, headroomBytes, level };
   }
 }

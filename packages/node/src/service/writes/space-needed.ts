@@ -1,6 +1,6 @@
 import type { Command, Op } from "@raftkv/fsm";
-import { ROOM } from "../../base/room.js";
-import type { Room } from "../../base/room.js";
+import { SPACE } from "../../base/space-level.js";
+import type { SpaceLevel } from "../../base/space-level.js";
 
 /**
  * Returns the level of free disk space that a write needs (W12). As a disk fills, `writes` are refused first, then
@@ -10,7 +10,7 @@ import type { Room } from "../../base/room.js";
  * is therefore kept for compactions and the sessions that send them. Keep-alives may use it as well, so that a live
  * client does not lose its lease (F5).
  */
-export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => boolean): Room {
+export function spaceNeededBy(command: Command, hasStream: (name: Uint8Array) => boolean): SpaceLevel {
   switch (command.kind) {
     case "put":
     case "increment":
@@ -19,18 +19,18 @@ export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => 
     case "leaseGrant":
     case "catalogChange":
     case "settingsChange":
-      return ROOM.writes;
+      return SPACE.writes;
     case "txn":
-      return [...command.then, ...command.else].some(addsData) ? ROOM.writes : ROOM.deletes;
+      return [...command.then, ...command.else].some(addsData) ? SPACE.writes : SPACE.deletes;
     case "streamChange":
       // `create` on an existing stream only changes its settings. That needs no space, and lower limits free some.
-      if (command.change.kind === "create") return hasStream(command.name) ? ROOM.deletes : ROOM.writes;
-      return command.change.kind === "fence" ? ROOM.writes : ROOM.deletes;
+      if (command.change.kind === "create") return hasStream(command.name) ? SPACE.deletes : SPACE.writes;
+      return command.change.kind === "fence" ? SPACE.writes : SPACE.deletes;
     case "streamUpkeep":
     case "expire":
     case "delete":
     case "leaseRevoke":
-      return ROOM.deletes;
+      return SPACE.deletes;
     case "revisionRaise":
     // A permission must be revocable on a full disk too.
     case "authChange":
@@ -48,7 +48,7 @@ export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => 
     case "quotaChange":
     case "hashCheck":
     case "hashPart":
-      return ROOM.upkeep;
+      return SPACE.upkeep;
   }
 }
 

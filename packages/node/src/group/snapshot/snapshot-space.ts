@@ -1,4 +1,4 @@
-import type { RoomReport } from "../../base/room.js";
+import type { SpaceReport } from "../../base/space-level.js";
 import type { DiskSpace } from "../../data-dir/disk-space.js";
 import type { Group } from "../group.js";
 import { isStoreGone } from "../upkeep/store-gone.js";
@@ -16,11 +16,11 @@ export interface SnapshotShortage {
   readonly isWaiting: boolean;
 }
 
-/** Judges whether this member's disk has room for a second store, so that the operator can act before it is needed. */
-export class SnapshotRoom {
+/** Judges whether this member's disk has space for a second store, so that the operator can act before it is needed. */
+export class SnapshotSpace {
   shortage: SnapshotShortage | null = null;
   readonly #disk: DiskSpace;
-  readonly #reports: ReadonlyMap<string, RoomReport>;
+  readonly #reports: ReadonlyMap<string, SpaceReport>;
   readonly #onFailed: (error: unknown) => void;
   /** Is Infinity during a look, so that looks do not overlap. */
   #lookAtMs = 0;
@@ -29,7 +29,11 @@ export class SnapshotRoom {
   /** The free space at the last retry, so that a wrong estimate cannot fill the disk again and again. */
   #retriedAtBytes = 0;
 
-  constructor(disk: DiskSpace, reports: ReadonlyMap<string, RoomReport>, onFailed: (error: unknown) => void) {
+  constructor(
+    disk: DiskSpace,
+    reports: ReadonlyMap<string, SpaceReport>,
+    onFailed: (error: unknown) => void,
+  ) {
     this.#disk = disk;
     this.#reports = reports;
     this.#onFailed = onFailed;
@@ -47,14 +51,14 @@ export class SnapshotRoom {
 
   async #look(nowMs: number, group: Group): Promise<void> {
     const { freeBytes, reserveBytes, totalBytes } = this.#disk.ofStore;
-    const isWaiting = group.data?.snapshots.lacksRoom === true;
+    const isWaiting = group.data?.snapshots.lacksSpace === true;
     const { configuration, incomingSnapshot, leader } = group.status;
     const { learners, voters } = configuration;
     const isArriving = incomingSnapshot !== null && !isWaiting;
-    // An arriving snapshot takes free space itself. Another attempt with no more room than the last will fail too.
+    // An arriving snapshot takes free space itself. Another attempt with no more space than the last will fail too.
     if (isArriving) {
-      const hasMoreRoom = freeBytes >= (this.shortage?.neededBytes ?? 0);
-      if (hasMoreRoom || this.shortage?.isWaiting === false) this.shortage = null;
+      const hasMoreSpace = freeBytes >= (this.shortage?.neededBytes ?? 0);
+      if (hasMoreSpace || this.shortage?.isWaiting === false) this.shortage = null;
       return;
     }
     // The store is no larger than all that is on its disk, which spares most members the measuring.
@@ -73,12 +77,12 @@ export class SnapshotRoom {
     // A warning ends only with a margin, since merges and log segments come and go.
     const marginBytes = this.shortage === null ? 0 : storeBytes * MARGIN;
     const lacks = isWaiting || (storeBytes > 0 && neededBytes + marginBytes > freeBytes);
-    this.#retryIfRoomWasAdded(group, isWaiting, neededBytes + storeBytes * MARGIN);
+    this.#retryIfSpaceWasAdded(group, isWaiting, neededBytes + storeBytes * MARGIN);
     this.shortage = lacks ? { neededBytes, freeBytes, isWaiting } : null;
   }
 
   /** The receiver would wait a minute, during which the cluster may be down. */
-  #retryIfRoomWasAdded(group: Group, isWaiting: boolean, neededBytes: number): void {
+  #retryIfSpaceWasAdded(group: Group, isWaiting: boolean, neededBytes: number): void {
     const { freeBytes } = this.#disk.ofStore;
     if (!isWaiting) this.#retriedAtBytes = 0;
     if (!isWaiting || freeBytes <= Math.max(neededBytes, this.#retriedAtBytes * (1 + MARGIN))) return;
