@@ -1,10 +1,12 @@
-// Counts what each prefix with a quota holds, and refuses the entries that break the rule in quota-rule.ts (F19).
+// Counts what each prefix with a quota holds, and refuses the log entries that break the rule in quota-rule.ts (F19).
 // A key counts for every prefix that it begins with, and its bytes are those of the key and of its current value.
+//
+// An entry passes three stages. `refusePut` or `refuseWrites` judges it before it writes anything. The store then
+// reports each write to `changing`. Finally, `settle` adds those writes to the figures.
 import { QUOTA_LIMITS } from "@raftkv/protocol/internal";
-import type { QuotaChange, QuotaFigures, QuotaStatus } from "@raftkv/protocol/internal";
+import type { QuotaChange, QuotaStatus } from "@raftkv/protocol/internal";
 import { prefixRange } from "@raftkv/store";
 import type { MutationBatch, PlacedPut, Store } from "@raftkv/store";
-import { readName, writeName } from "../auth/users-change.js";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { compareBytes, nameOf } from "../bytes/bytes.js";
@@ -12,27 +14,21 @@ import { rangeOfKey } from "../bytes/key-range.js";
 import { OVERDRAFT_FORMAT, STEPS_FORMAT } from "../command/log-format.js";
 import { refused } from "../command/result.js";
 import type { CommandResult, Refused } from "../command/result.js";
+import { readQuotas, writeQuotas } from "./prefix-quotas-codec.js";
 import { PrefixTree } from "./prefix-tree.js";
-import { Use, changedLimits, overQuota, readLimits, writeLimits } from "./quota-limits.js";
-import { Effect } from "./quota-rule.js";
-import type { PrefixUse } from "./quota-rule.js";
+import { changedLimits, overQuota } from "./quota-limits.js";
+import { Effect, emptyQuota } from "./quota-rule.js";
+import type { PrefixQuota } from "./quota-rule.js";
 import { LegacyEffect } from "./released-quota-rules.js";
 
 const PREFIX_QUOTAS_MAX = 10_000;
-/** One entry counts at most this much of what a prefix holds already, because later entries have to wait (C5). */
+/** A new quota counts the existing keys in pages of this size, one for each entry, so that no entry takes long (C5). */
 const PAGE = { limit: 5_000, maxBytes: 4 * 1024 * 1024 };
 
-/** One more page of the keys that a prefix holds already, and the first key after it, or null if it is the last. */
+/** The result of `countMore`: the page's figures, and the key at which the next page begins, or null after the last. */
 export interface Count {
   readonly page: Effect;
   readonly uncounted: Uint8Array | null;
-}
-
-interface PrefixQuota extends PrefixUse {
-  readonly name: string;
-  limits: QuotaFigures;
-  /** The keys from here on are not in the figures. It is null once all are. */
-  uncounted: Uint8Array | null;
 }
 
 /** A key that is about to be written, and its value, or null if it is deleted. */
@@ -42,7 +38,7 @@ type Effects = Map<PrefixQuota, Effect | LegacyEffect>;
 export class PrefixQuotas {
   readonly #byName = new Map<string, PrefixQuota>();
   #tree = new PrefixTree<PrefixQuota>();
-  /** An entry may write over several turns, and a checkpoint in between must not see its changes in the figures. */
+  /** The writes of the current entry. They are kept apart, so that a checkpoint in mid-entry does not count them. */
   readonly #unsettled = new Map<PrefixQuota, Effect>();
   readonly #logFormat: () => number;
 
@@ -68,6 +64,7 @@ export class PrefixQuotas {
     return this.#tree.covers(keySource, keyFrom, keyTo);
   }
 
+  /** Notes a write for `settle`. It skips a key that is still uncounted, because `countMore` will find that one. */
   changing(key: Uint8Array, value: Uint8Array | null, batch: MutationBatch | null): void {
     for (const quota of this.#tree.along(key)) {
       if (quota.uncounted !== null && compareBytes(key, quota.uncounted) >= 0) continue;
@@ -77,7 +74,7 @@ export class PrefixQuotas {
     }
   }
 
-  /** Must be called in the event-loop turn in which an entry takes effect. */
+  /** Adds the noted writes to the figures. It must be called in the event-loop turn in which the entry takes effect. */
   settle(): void {
     if (this.#unsettled.size === 0) return;
     const format = this.#logFormat();
@@ -92,7 +89,7 @@ export class PrefixQuotas {
     this.#unsettled.clear();
   }
 
-  /** Older log formats did not count the metadata, so whatever is beyond a quota at the switch is taken for metadata (F1). */
+  /** Takes whatever exceeds a quota for queue metadata, which log formats before `STEPS_FORMAT` did not count (F1). */
   beginMetadata(): void {
     for (const quota of this.#byName.values())
       for (const limit of QUOTA_LIMITS.prefix)
@@ -106,7 +103,7 @@ export class PrefixQuotas {
     return refusalOf(effects, this.#logFormat());
   }
 
-  /** Judges the net effect of writes to distinct keys. It yields after each, because there may be 100,000. */
+  /** Returns the refusal of writes to distinct keys, or null. It yields after each, because there may be 100,000. */
   *refuseWrites(writes: Iterable<PlannedWrite>, batch: MutationBatch): Generator<void, Refused | null, void> {
     if (this.#byName.size === 0) return null;
     const effects: Effects = new Map();
@@ -130,11 +127,11 @@ export class PrefixQuotas {
     return { page, uncounted: last === undefined ? null : rangeOfKey(last.key).end };
   }
 
-  /** `count` is the result of `countMore`. */
+  /** Sets, changes or removes a quota, and adds the page that `countMore` has counted for it. */
   change(change: QuotaChange, count: Count | null): CommandResult {
     const name = nameOf(change.name);
     const existed = this.#byName.has(name);
-    const quota = this.#byName.get(name) ?? { ...nothingUsed(), name, limits: {}, uncounted: null };
+    const quota = this.#byName.get(name) ?? emptyQuota(name);
     const limits = changedLimits(quota.limits, change.limits);
     if (limits === null) this.#remove(name);
     else if (!existed && this.size >= PREFIX_QUOTAS_MAX)
@@ -145,43 +142,11 @@ export class PrefixQuotas {
   }
 
   write(writer: ByteWriter): void {
-    writer.list([...this.#byName.values()], (_, { name, limits, keys, bytes, uncounted }) => {
-      writeName(writer, name);
-      writeLimits(writer, "prefix", limits);
-      writer.varint(keys);
-      writer.varint(bytes);
-      // The first page is counted at once, so `uncounted` follows a key and is never empty.
-      writer.blob(uncounted ?? new Uint8Array());
-    });
-    if (this.#logFormat() < STEPS_FORMAT) return;
-    for (const { queueMetadata } of this.#byName.values())
-      for (const limit of QUOTA_LIMITS.prefix) writer.varint(queueMetadata[limit]);
-    if (this.#logFormat() < OVERDRAFT_FORMAT) return;
-    for (const { jobBytes, overdraftBytes, owedBytes } of this.#byName.values()) {
-      writer.varint(jobBytes);
-      writer.varint(overdraftBytes);
-      writer.varint(owedBytes);
-    }
+    writeQuotas(writer, [...this.#byName.values()], this.#logFormat());
   }
 
   read(reader: ByteReader): void {
-    reader.list(() => {
-      const name = readName(reader);
-      const limits = changedLimits({}, readLimits(reader, "prefix")) ?? {};
-      const keys = reader.varint();
-      const bytes = reader.varint();
-      const from = Uint8Array.from(reader.blob());
-      this.#add({ ...nothingUsed(), name, limits, keys, bytes, uncounted: from.length === 0 ? null : from });
-    });
-    if (reader.isAtEnd) return;
-    for (const { queueMetadata } of this.#byName.values())
-      for (const limit of QUOTA_LIMITS.prefix) queueMetadata[limit] = reader.varint();
-    if (reader.isAtEnd) return;
-    for (const quota of this.#byName.values()) {
-      quota.jobBytes = reader.varint();
-      quota.overdraftBytes = reader.varint();
-      quota.owedBytes = reader.varint();
-    }
+    for (const quota of readQuotas(reader)) this.#add(quota);
   }
 
   #plan(effects: Effects, [key, value]: PlannedWrite, batch: MutationBatch): void {
@@ -205,22 +170,18 @@ export class PrefixQuotas {
   }
 }
 
-function nothingUsed(): PrefixUse {
-  return { keys: 0, bytes: 0, queueMetadata: new Use(), jobBytes: 0, overdraftBytes: 0, owedBytes: 0 };
-}
-
-/** Returns the refusal of the first exceeded quota. It prefers one that the entry can never fit, so that no job waits in vain. */
+/** Returns the first exceeded quota's refusal. It prefers one that the entry can never fit, so no job waits in vain. */
 function refusalOf(effects: Effects, logFormat: number): Refused | null {
-  let lowest: Refused | null = null;
+  let first: Refused | null = null;
   for (const [quota, effect] of [...effects].sort(([a], [b]) => (a.name < b.name ? -1 : 1)))
     for (const limit of QUOTA_LIMITS.prefix) {
       const max = quota.limits[limit] ?? Infinity;
       if (!effect.exceeds(quota, limit, max, logFormat)) continue;
       const refusal = overQuota(quota.name, limit, max, quota[limit]);
-      // Sessions keep refusals, so those of older log formats must not gain a fact (F1).
+      // Older log formats omit `neverFits`, because sessions store refusals, which a replay must not change (F1).
       if (logFormat >= OVERDRAFT_FORMAT && effect instanceof Effect && effect.neverFits(limit, max))
         return { ...refusal, facts: { ...refusal.facts, neverFits: 1 } };
-      lowest ??= refusal;
+      first ??= refusal;
     }
-  return lowest;
+  return first;
 }

@@ -18,7 +18,7 @@ export class Use {
   keys = 0;
   bytes = 0;
 
-  /** The size of an absent key is null. */
+  /** Adds the change of one key. The size of an absent key is null. */
   change(sizeBefore: number | null, sizeAfter: number | null): void {
     this.keys += Number(sizeAfter !== null) - Number(sizeBefore !== null);
     this.bytes += (sizeAfter ?? 0) - (sizeBefore ?? 0);

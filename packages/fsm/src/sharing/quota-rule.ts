@@ -1,31 +1,40 @@
-// The rule (F19): a job's step is admitted if it only replaces its job with one successor, does not grow the prefix, or
-// leaves it within twice its quota. Any other write that grows the prefix must leave it within the quota itself.
+// Decides whether a log entry fits the quota of a prefix (F19). An ordinary write is refused if it grows the prefix
+// beyond its quota. Work queues get more leeway, because a full prefix empties only if its jobs can finish.
 //
-// - Queue metadata is not counted for a step: adding it never blocks a retry, and deleting it frees no quota. It consists
-//   of claims, ids, delays, and the errors of jobs that will run again.
-// - Once successors have taken a prefix beyond twice its quota, its jobs' data is an "overdraft", which is not counted
-//   either, because it would block their next steps. What the successors have added is "owed": freeing it makes no room,
-//   or a loop could turn one large successor after another into keys.
-// - A write that enqueues nothing cannot loop, so what it adds to a queue's own keys is no growth, and all that it frees
-//   counts. A worker can thus always claim a job, keep its result or bury it.
+// A *step* is the transaction that ends an attempt at a job, and a *successor* is a job that it enqueues. A step is
+// admitted if it just swaps its job for one successor, does not grow the prefix, or keeps it within twice the quota.
 //
 // For example, a prefix may hold 100 keys, and holds 100. A put of a new key is refused. A step that ends its job and
 // enqueues one successor is admitted. So is a step that also writes 50 new keys, which leaves 150. A further step that
 // writes 60 is refused, because 210 is more than twice the quota.
 //
+// - A step is measured without *queue metadata*: claims, ids, delays, and the errors of jobs to be retried. Adding
+//   metadata thus never blocks a retry, and deleting it frees no quota.
+// - A step is also measured without the *overdraft*. That is the jobs' data once ever larger successors have taken the
+//   prefix beyond twice its quota, and it would block their next steps. The part that the successors have added is
+//   *owed*. Deleting it frees no quota, or a loop could turn one large successor after another into keys.
+// - A write that enqueues nothing may always grow a queue's own keys, because it cannot loop, and all that it frees
+//   counts. A worker can thus always claim a job, keep its result or mark it as dead.
+//
 // The rule is frozen: it decides what a replica stores, so any change would need a new log format (F1).
+import type { QuotaFigures } from "@raftkv/protocol/internal";
 import type { MutationBatch } from "@raftkv/store";
 import { nameOf } from "../bytes/bytes.js";
 import { OVERDRAFT_FORMAT } from "../command/log-format.js";
 import { Use } from "./quota-limits.js";
 import type { Figures } from "./quota-limits.js";
 
-/** These are the keys of a queue's stored format. A job's record is under `due/` until the job is done or dead. */
+/** Matches a queue's keys, and captures the kinds that hold a job's data. A job is under `due/` until done or dead. */
 const QUEUE_KEY =
   /queues\/[^/]+\/v1\/(?:(due|payload|dead|result)\/|time\0|(?:claim|claimed|claimer|control|cron|delay|job|progress|quota|rate)\/)/;
 const SLASH = 0x2f;
 
-export interface PrefixUse extends Figures {
+/** A prefix's limits, and the `keys` and `bytes` that it holds. */
+export interface PrefixQuota extends Figures {
+  readonly name: string;
+  limits: QuotaFigures;
+  /** The first key that a new quota has not counted yet, or null once it has counted all. */
+  uncounted: Uint8Array | null;
   /** The part of the figures that is queue metadata. */
   readonly queueMetadata: Figures;
   /** The part of the bytes that a successor can change: a job's data, and the path of its queue and priority. */
@@ -36,18 +45,25 @@ export interface PrefixUse extends Figures {
   owedBytes: number;
 }
 
+export function emptyQuota(name: string): PrefixQuota {
+  const queues = { queueMetadata: new Use(), jobBytes: 0, overdraftBytes: 0, owedBytes: 0 };
+  return { name, limits: {}, uncounted: null, keys: 0, bytes: 0, ...queues };
+}
+
 /** Adds up what one entry does to one prefix, and applies the rule. */
 export class Effect {
   readonly net = new Use();
   readonly #withoutMetadata = new Use();
+  /** The changes outside queues, and those that shrink a queue's key. */
   readonly #withoutQueueGrowth = new Use();
   readonly #outsideQueues = new Use();
-  /** This is what the entry would leave in an empty prefix, without metadata. */
+  /** What the entry would leave in an empty prefix, without metadata. */
   readonly #written = new Use();
+  /** The net changes of `PrefixQuota.jobBytes`, of the jobs under `due/`, and of the dead or done jobs. */
   #jobBytes = 0;
   #dueJobs = 0;
   #endedJobs = 0;
-  /** A step ends an attempt, so it deletes or rewrites a record under `due/`. */
+  /** Whether the entry deletes or rewrites a record under `due/`, as the end of every attempt does. */
   #isStep = false;
   #enqueues = false;
 
@@ -62,7 +78,7 @@ export class Effect {
     if (part === "due") {
       const jobBefore = jobSize(key, batch?.get(key)?.value);
       const jobAfter = jobSize(key, value);
-      // A record's own name is never in the overdraft, so a loop that multiplies its jobs stops.
+      // The record's name stays out of `jobBytes` and the overdraft, so that a loop that multiplies its jobs stops.
       const nameBytes = key.length - key.lastIndexOf(SLASH);
       this.#changeData(jobBefore, jobAfter);
       this.#jobBytes += (jobAfter ?? nameBytes) - (jobBefore ?? nameBytes);
@@ -70,7 +86,7 @@ export class Effect {
       this.#isStep ||= before !== null;
       this.#enqueues ||= addedKeys > 0;
     } else if (part === "payload") {
-      // Only the value counts, because a job that fails may have to move its data here.
+      // A payload counts without its key, because a job that fails may have to move its data here.
       const growth = (after ?? key.length) - (before ?? key.length);
       this.#withoutMetadata.bytes += growth;
       this.#jobBytes += growth;
@@ -84,12 +100,13 @@ export class Effect {
     }
   }
 
-  /** The figure may lack metadata of older log formats (see `beginMetadata`), so deleting that could take it below 0. */
-  metadataAfter({ queueMetadata }: PrefixUse, limit: keyof Figures): number {
+  /** Returns the metadata after the entry. It stops at 0, because metadata of older log formats was only estimated. */
+  metadataAfter({ queueMetadata }: PrefixQuota, limit: keyof Figures): number {
     return Math.max(0, queueMetadata[limit] + this.net[limit] - this.#withoutMetadata[limit]);
   }
 
-  exceeds(use: PrefixUse, limit: keyof Figures, max: number, logFormat: number): boolean {
+  /** Returns whether the entry must be refused at the limit `max`. `use` does not include the entry yet. */
+  exceeds(use: PrefixQuota, limit: keyof Figures, max: number, logFormat: number): boolean {
     const net = this.net[limit];
     const metadata = this.metadataAfter(use, limit);
     const dataGrowth = net - (metadata - use.queueMetadata[limit]);
@@ -97,23 +114,24 @@ export class Effect {
     if (!this.#isStep) return growth > 0 && use[limit] + net > max;
     if (logFormat >= OVERDRAFT_FORMAT) {
       if (this.#onlyReplaces(limit)) return false;
-      // A last step's result is never the reason for refusing writes that fit the quota.
+      // A step without a successor is admitted if its other writes fit the quota, however large its job's result is.
       if (!this.#enqueues && use[limit] + growth <= max) return false;
     }
     const overdraftBefore = limit === "bytes" ? use.overdraftBytes : 0;
     const overdraft = Math.min(overdraftBefore, this.#jobBytesAfter(use));
+    // The owed bytes that the step deletes are added back, so that they cannot offset its growth.
     const repaid = this.#enqueues && limit === "bytes" ? Math.max(0, use.owedBytes - overdraft) : 0;
     return growth + repaid > 0 && use[limit] + net - metadata - overdraft > 2 * max;
   }
 
-  /** Returns whether a refused entry would not even fit an empty prefix, so that waiting for room is in vain. */
+  /** Returns whether a refused entry would not even fit an empty prefix, so that its job would wait in vain. */
   neverFits(limit: keyof Figures, max: number): boolean {
     if (!this.#isStep) return this.#written[limit] > max;
     return this.#written[limit] > 2 * max && (this.#enqueues || this.#withoutQueueGrowth[limit] > max);
   }
 
-  /** The other figures of `use` must include the entry already. An overdraft ends once the prefix is within its quota. */
-  settleOverdraft(use: PrefixUse, bytesMax: number): void {
+  /** Updates the overdraft, which ends once the prefix is within its quota. `use` must include the entry already. */
+  settleOverdraft(use: PrefixQuota, bytesMax: number): void {
     if (this.#jobBytes === 0) return;
     const dataBytes = use.bytes - use.queueMetadata.bytes;
     use.jobBytes = this.#jobBytesAfter(use);
@@ -127,14 +145,16 @@ export class Effect {
     use.overdraftBytes = overdraft;
   }
 
-  /** Whether this step adds no job, and nothing outside the queue. It counts jobs, because one entry may hold several steps. */
+  /**
+   * Whether this is a step that adds no job in total, and nothing outside the queue. An entry may hold several steps.
+   */
   #onlyReplaces(limit: keyof Figures): boolean {
     const addsJob = this.#dueJobs > 0 || this.#dueJobs + this.#endedJobs > 0;
     return this.#isStep && !addsJob && this.#outsideQueues[limit] <= 0;
   }
 
-  /** The figure lacks the jobs of older log formats, so deleting those could take it below 0. */
-  #jobBytesAfter({ jobBytes }: PrefixUse): number {
+  /** Returns `jobBytes` after the entry. It stops at 0, because jobs of older log formats were never added to it. */
+  #jobBytesAfter({ jobBytes }: PrefixQuota): number {
     return Math.max(0, jobBytes + this.#jobBytes);
   }
 
@@ -144,7 +164,7 @@ export class Effect {
   }
 }
 
-/** A record has a line of metadata, and then the job's data. */
+/** Returns the bytes of a job's key and data. It leaves out the record's first line, which is metadata. */
 function jobSize(key: Uint8Array, record: Uint8Array | null | undefined): number | null {
   return record ? key.length + record.length - (record.indexOf(0x0a) + 1) : null;
 }

@@ -38,14 +38,14 @@ export class LegacyEffect {
   }
 
   exceeds(used: Figures, limit: keyof Figures, max: number): boolean {
-    const room = max - used[limit];
+    const remaining = max - used[limit];
     const enqueues = this.#newEntries.keys > 0;
     const hasMoreJobs = this.#jobs.keys > 0;
     const addsJob =
       this.#entries.keys > 0 || (this.#logFormat >= SUCCESSORS_FORMAT && enqueues && hasMoreJobs);
-    if ((addsJob ? this.#net : this.#withoutQueueGrowth)[limit] > Math.max(room, 0)) return true;
+    if ((addsJob ? this.#net : this.#withoutQueueGrowth)[limit] > Math.max(remaining, 0)) return true;
     if (this.#logFormat < LOOPS_FORMAT || !enqueues) return false;
     const furtherJobs = limit === "keys" ? this.#jobs.keys : this.#newEntries.bytes;
-    return this.#outsideQueues[limit] + (hasMoreJobs ? furtherJobs : 0) > 0 && this.#net[limit] > room;
+    return this.#outsideQueues[limit] + (hasMoreJobs ? furtherJobs : 0) > 0 && this.#net[limit] > remaining;
   }
 }

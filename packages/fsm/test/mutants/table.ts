@@ -5,6 +5,7 @@ import { PAST_MUTANTS } from "./past.js";
 import { USERS_MUTANTS } from "./users.js";
 
 const ofRule = mutantsIn("sharing/quota-rule.ts", "sharing/sharing");
+const ofCodec = mutantsIn("sharing/prefix-quotas-codec.ts", "sharing/sharing");
 const ofQuotas = mutantsIn("sharing/prefix-quotas.ts", "sharing/sharing");
 
 /** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
@@ -27,11 +28,11 @@ export const MUTANTS: readonly Mutant[] = [
   ]),
   ofRule("F19", "a large result blocks a last step", ["+ growth <= max", "+ net <= max"]),
   ofRule("F1", "log format 13 admits any successor", [">= OVERDRAFT_FORMAT", ">= OVERDRAFT_FORMAT - 1"]),
-  ofQuotas("F19", "a restart forgets the overdraft", [
+  ofCodec("F19", "a restart forgets the overdraft", [
     "overdraftBytes = reader",
     "overdraftBytes = 0 * reader",
   ]),
-  ofQuotas("F19", "a restart forgets the metadata", [
+  ofCodec("F19", "a restart forgets the metadata", [
     "queueMetadata[limit] = reader.varint()",
     "queueMetadata[limit] = 0 * reader.varint()",
   ]),
@@ -104,7 +105,7 @@ export const MUTANTS: readonly Mutant[] = [
   ]),
   mutant(
     "F1",
-    "of several leases in a transaction one that has room lets a full one gain keys",
+    "of several leases in a transaction one that has space lets a full one gain keys",
     "apply/txn.ts",
     ["<= leaseKeysMax) continue;", "<= leaseKeysMax) return null;"],
   ),
@@ -136,7 +137,7 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#totalSpan -= session.results.span;\n",
     "",
   ]),
-  mutant("C7", "the room of answers that were confirmed stays taken", "state/kept-results.ts", [
+  mutant("C7", "the space of answers that were confirmed stays taken", "state/kept-results.ts", [
     "    if (this.#slots.length > SLOTS_KEPT && 4 * span < this.#slots.length) this.#resize(span);\n",
     "",
   ]),
@@ -248,7 +249,7 @@ export const MUTANTS: readonly Mutant[] = [
   ]),
   mutant(
     "F1",
-    "of several sessions one that is closed gives back the room of all their answers",
+    "of several sessions one that is closed gives back the space of all their answers",
     "state/sessions.ts",
     ["this.#totalResultBytes -= session.results.bytes;", "this.#totalResultBytes = 0;"],
   ),
