@@ -1,33 +1,20 @@
-// Imports the jobs of work queues. These keys lie under a queue's prefix, its "root" (docs/reference/queues.md), and
-// appear in an export in this order:
-//
-//   claim/…, claimed/…   the jobs that a worker has taken, as lines of an ENTRY and its key's modRevision
-//   cron/NAME            a schedule
-//   dead/ID              a job that has failed for good
-//   delay/ENTRY          holds a job back until this key expires
-//   due/ENTRY            a job that is waiting, delayed or active
-//   job/ID               reserves a job's id, unless that id is its ENTRY; holds the ENTRY, or nothing if it is dead
-//   payload/ID           a job's data, if that is too large for the key under `due/` or `dead/`
-//
-// The keys of one job thus lie far apart. A worker that saw the `due/` key first would find no data, or would finish
-// the job before its id is reserved. So each job's keys are collected and written in one transaction (C15).
+// Imports the jobs of work queues. A job's keys (see `Layout`) lie far apart in an export, whose order is: claims,
+// `dead/`, `delay/`, `due/`, `job/`, `payload/`. A worker that saw the `due/` key first would find no data, or would
+// finish the job before its id is reserved. So each job's keys are written in one transaction (C15).
 import { compare } from "@raftkv/client";
-import { isNameInLine } from "@raftkv/client/internal";
+import { JOB_KEY, isNameInLine, rootOf } from "@raftkv/client/internal";
 import type { Compare } from "@raftkv/client/internal";
-import { decodeJob, isEntryName } from "@raftkv/client/queue-layout";
+import { Layout, decodeJob, isEntryName } from "@raftkv/client/queue-layout";
 import type { ExportEntry } from "./export-reader.js";
 import { counted } from "../input/numbers.js";
 import type { KeyBatches } from "./key-batches.js";
 import { ifAbsent } from "./key-changes.js";
 import { quoted } from "./naming.js";
 
-/** Splits a key into its queue's prefix, its kind and the rest. Keys are Latin-1 here, so that any bytes survive. */
-const QUEUE_KEY = /^(.*?queues\/[^/]+\/v1\/)(claim|claimed|cron|dead|delay|due|job|payload)\/(.+)$/s;
 const CLAIM = /^[0-9a-f]{16}\/\d+$/;
 
 interface Job {
-  /** The common prefix of the queue's keys. */
-  readonly root: string;
+  readonly layout: Layout;
   readonly id: string;
   /** The key under `job` comes first, if the job has one. */
   readonly entries: [ExportEntry, ...ExportEntry[]];
@@ -38,11 +25,7 @@ interface SkipTally {
   example: string;
 }
 
-/**
- * Relies on the key order above: a job is written when its `due/` or `dead/` key arrives, or else with its payload.
- * `isNameInLine` recognizes an ENTRY. `ifAbsent(keys, entries, compares)` writes `entries` together if none of `keys`
- * exists and `compares` hold, and otherwise the change's `onSkipped` is called.
- */
+/** Relies on the key order above: a job is written when its `due/` or `dead/` key arrives, or else with its payload. */
 export class JobImport {
   /** The number of keys of the jobs that were left out so far. */
   leftOutKeys = 0;
@@ -55,7 +38,7 @@ export class JobImport {
   readonly #delays = new Map<string, ExportEntry>();
   /** The jobs that still wait for their `payload/` key, by that key. */
   readonly #awaitingPayload = new Map<string, Job>();
-  readonly #claims: { readonly entry: ExportEntry; readonly root: string }[] = [];
+  readonly #claims: { readonly entry: ExportEntry; readonly layout: Layout }[] = [];
   readonly #skippedDuplicates: SkipTally = { count: 0, example: "" };
   readonly #skippedSchedules: SkipTally = { count: 0, example: "" };
   readonly #skippedWithoutData: SkipTally = { count: 0, example: "" };
@@ -73,10 +56,12 @@ export class JobImport {
 
   /** Resolves with false if the entry is no part of a job, and must be written as it is. */
   async add(entry: ExportEntry): Promise<boolean> {
+    // Keys are Latin-1 here, so that any bytes survive.
     const key = entry.key.toString("latin1");
-    const [, root = "", kind, rest = ""] = QUEUE_KEY.exec(key) ?? [];
+    const [, namespace, name = "", kind, rest = ""] = JOB_KEY.exec(key) ?? [];
+    const layout = new Layout(name, namespace);
     if ((kind === "claim" || kind === "claimed") && CLAIM.test(rest)) {
-      this.#claims.push({ entry, root });
+      this.#claims.push({ entry, layout });
       return true;
     }
     if (kind === "cron") {
@@ -84,13 +69,13 @@ export class JobImport {
       return true;
     }
     // The export's `job/` keys are dropped and rebuilt in `#addJob`, so that no id is reserved without its job.
-    if (kind === "job") return this.#roots.has(root);
+    if (kind === "job") return this.#roots.has(rootOf(layout));
     if (kind === "delay" && isNameInLine(rest)) {
-      this.#delays.set(`${root}due/${rest}`, entry);
+      this.#delays.set(layout.due + rest, entry);
       return true;
     }
     if (kind === "dead" || (kind === "due" && isNameInLine(rest)))
-      return this.#addJob(entry, root, rest, kind === "dead");
+      return this.#addJob(entry, layout, rest, kind === "dead");
     // Any other key belongs to a job only if it is a payload that a job is waiting for.
     const job = this.#awaitingPayload.get(key);
     if (job === undefined) return false;
@@ -109,26 +94,26 @@ export class JobImport {
     for (const [key, job] of this.#awaitingPayload)
       await this.#write(job, this.#skippedWithoutData, [compare(bytesOf(key)).version.greaterThan(0)]);
     await this.#batches.endTransaction();
-    for (const { entry, root } of this.#claims) await this.#writeClaim(entry, root);
+    for (const { entry, layout } of this.#claims) await this.#writeClaim(entry, layout);
     await this.#batches.flush();
     this.#report(this.#skippedDuplicates, "whose id the queue already has");
     this.#report(this.#skippedWithoutData, "whose data is not in the export");
     this.#report(this.#skippedSchedules, "whose name the queue already has", "schedule");
   }
 
-  async #addJob(entry: ExportEntry, root: string, rest: string, isDead: boolean): Promise<boolean> {
+  async #addJob(entry: ExportEntry, layout: Layout, rest: string, isDead: boolean): Promise<boolean> {
     const decodedJob = decodeJob(entry.value);
     if (decodedJob.isDamaged === true) return false;
-    this.#roots.add(root);
+    this.#roots.add(rootOf(layout));
     // The key's name is the id if the job is dead, or if its value has no id.
     const id = isDead || decodedJob.id === null ? rest : Buffer.from(decodedJob.id).toString("latin1");
     const needsReservation = isDead || decodedJob.id !== null;
-    const reservation = { ...entry, key: bytesOf(`${root}job/${id}`), value: bytesOf(isDead ? "" : rest) };
-    const job: Job = { root, id, entries: needsReservation ? [reservation, entry] : [entry] };
+    const reservation = { ...entry, key: bytesOf(layout.job + id), value: bytesOf(isDead ? "" : rest) };
+    const job: Job = { layout, id, entries: needsReservation ? [reservation, entry] : [entry] };
     const delay = this.#delays.get(entry.key.toString("latin1"));
     if (delay !== undefined) job.entries.push(delay);
     if (decodedJob.data.length > 0) await this.#write(job, this.#skippedDuplicates);
-    else this.#awaitingPayload.set(`${root}payload/${id}`, job);
+    else this.#awaitingPayload.set(layout.payload + id, job);
     return true;
   }
 
@@ -137,16 +122,16 @@ export class JobImport {
    * The write also requires `extraCompares`, and `tally` counts the job if it is left out.
    */
   #write(
-    { entries, id, root }: Job,
+    { entries, id, layout }: Job,
     tally: SkipTally,
     extraCompares: readonly Compare[] = [],
   ): Promise<void> {
-    // An id that has the form of an ENTRY may also be taken by a job without a `job/` key.
-    const conflictingKeys = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
+    // An id that has the form of an entry's name may also be taken by a job without a `job/` key.
+    const conflictingKeys = isEntryName(id) ? [layout.job + id, layout.due + id] : [layout.job + id];
     const onSkipped = (): void => {
       tally.count += 1;
       this.leftOutKeys += entries.length;
-      tally.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(root))}`;
+      tally.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(rootOf(layout)))}`;
     };
     return this.#batches.add({
       ...ifAbsent(conflictingKeys.map(bytesOf), entries, [...extraCompares, ...this.#fence]),
@@ -168,10 +153,10 @@ export class JobImport {
    * A worker's claim names jobs by their revisions in the source cluster. It is written only if none of those matches a
    * job here by chance, because that job would lose an attempt.
    */
-  #writeClaim(entry: ExportEntry, root: string): Promise<void> {
+  #writeClaim(entry: ExportEntry, layout: Layout): Promise<void> {
     const versions = entry.value.toString("latin1").matchAll(/^(\S+) (\d{1,15})$/gm);
     const holdsNothing = Array.from(versions, ([, name, revision]) =>
-      compare(bytesOf(`${root}due/${name}`)).modRevision.notEquals(Number(revision)),
+      compare(bytesOf(`${layout.due}${name}`)).modRevision.notEquals(Number(revision)),
     );
     return this.#batches.add(ifAbsent([entry.key], [entry], holdsNothing));
   }

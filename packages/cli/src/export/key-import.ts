@@ -1,6 +1,7 @@
 import { compare } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { queueOfTimeStream } from "@raftkv/client/internal";
+import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import type { ExportEntry } from "./export-reader.js";
 import { JobImport } from "./job-import.js";
 import type { KeyBatches, KeyChange } from "./key-batches.js";
@@ -40,13 +41,10 @@ export class KeyImport {
     return this.#jobs.leftOutKeys + this.sparedKeys;
   }
 
-  /**
-   * Imports one key, which is a part of a job (every key of a queue contains `/v1/`), an ordinary key, or the path of
-   * an HTTP stream. `ifAbsent(keys, entries, compares)` writes `entries` if none of `keys` exists and `compares` hold.
-   */
+  /** Imports one key, which is a part of a job, an ordinary key, or the path of an HTTP stream. */
   async add(entry: ExportEntry): Promise<void> {
     const { key, value } = entry;
-    if (key.includes("/v1/") && (await this.#jobs.add(entry))) return;
+    if (key.includes(QUEUES_PREFIX) && (await this.#jobs.add(entry))) return;
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
     // A key that the export lists twice is counted only at its first line.
     const onSkipped = entry.isRepeated ? () => undefined : this.#onSkipped;

@@ -13,15 +13,13 @@ import type {
 } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
+import { QUEUE_KEY } from "../queue/keys.js";
 import { KEYS_SHOWN } from "./history.js";
 
 /** One command reverts at most this many changes, and restores values of at most this size. */
 const STEP_CHANGES_MAX = 1_000;
 const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 const STEP_KEY_BYTES_MAX = 256 * 1024;
-/** Matches the keys of a queue in any namespace, as docs/reference/queues.md describes them. */
-export const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
 /** Matches the temporary keys of `raftkv bench`, which nobody wants back. */
 const BENCH_KEY = /(?:^|\/)bench-[0-9a-f]{12}\/\d+$/;
 
@@ -62,7 +60,7 @@ export function isOfBench({ key, reason }: UndoRun["skipped"][number]): boolean 
   return reason === "lease" && BENCH_KEY.test(byteString(key));
 }
 
-/** Only a query of `revert` names no single revision and allows `runs`, which are several changes of one key. */
+/** Whether the query is a `revert`'s, which alone names no revision and allows `runs` (several changes of one key). */
 function isRevert({ revision, runs }: UndoQuery): boolean {
   return revision === 0 && runs !== undefined;
 }
@@ -126,7 +124,7 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
     try {
       tally.addWritten(changes, await source.write({ kind: "undo", changes, isPartial }), { isPartial });
     } catch (error) {
-      // The other steps may make room under a quota, so this one goes to the end, where the loop meets it again (F19).
+      // The other steps may free some of the quota, so this one goes to the end, where the loop meets it again (F19).
       if ((error as { code?: unknown }).code !== "QUOTA_EXCEEDED" || refusedInARow++ >= waiting.size)
         throw error;
       waiting.add(changes);

@@ -8,7 +8,8 @@ import { Claims, readVersions } from "./claims.js";
 import { refreshWithin } from "./clock.js";
 import { pages, prefixed } from "./context.js";
 import type { QueueClient, QueueContext, QueueReader } from "./context.js";
-import { QUEUES_PREFIX, dueMsOf, dueText, endOf } from "./layout.js";
+import { PLAIN_ROOT, QUEUES_PREFIX, endOf, nextPossibleQueue } from "./keys.js";
+import { dueMsOf, dueText } from "./layout.js";
 import type { Layout } from "./layout.js";
 import { LINES, readyAtMsOf } from "./lines.js";
 
@@ -45,8 +46,6 @@ export interface QueueStatus extends QueueCounts {
 }
 
 const NAMES_PAGE = 256;
-/** A queue's keys begin with `queues/<name>/v1/`. This matches from the name on. */
-const NAME_IN_KEY = /^([^/\p{Cc}]+)\/v1\//u;
 
 /** Lists the queues' names. It reads one key of each queue, and then jumps past that queue's other keys. */
 export async function* listQueues(
@@ -61,21 +60,10 @@ export async function* listQueues(
     const [first] = (await client.getRange({ start, end }, options)).entries;
     if (first === undefined) return;
     const key = Buffer.from(first.key);
-    const name = NAME_IN_KEY.exec(key.toString("utf8", QUEUES_PREFIX.length))?.[1];
-    if (name !== undefined) yield name;
+    const name = PLAIN_ROOT.exec(key.toString())?.[1];
+    if (name !== undefined && !/\p{Cc}/u.test(name)) yield name;
     start = nextPossibleQueue(key);
   }
-}
-
-/** Returns the first place after `key` at which another queue may begin. `key` need not belong to a queue. */
-function nextPossibleQueue(key: Buffer): Buffer {
-  const slash = key.indexOf("/", QUEUES_PREFIX.length);
-  if (slash === -1) return Buffer.concat([key, Buffer.of(0)]);
-  const folder = key.subarray(0, slash);
-  const queueRoot = Buffer.concat([folder, Buffer.from("/v1/")]);
-  if (key.compare(queueRoot) < 0) return queueRoot;
-  // "0" follows "/" in ASCII, so this is the first key after the folder.
-  return Buffer.concat([folder, Buffer.from("0")]);
 }
 
 /**

@@ -1,4 +1,4 @@
-// The keys and values of a queue. This is a stored format, which docs/reference/queues.md describes.
+// The names and values of a queue's jobs. This is a stored format, which docs/reference/queues.md describes.
 import { RaftKvError } from "@raftkv/protocol";
 import { isCount } from "@raftkv/protocol/internal";
 import { asBuffer } from "../base/key-value-forms.js";
@@ -7,9 +7,7 @@ import { extrasOf, isEmpty } from "./extras.js";
 import type { Extras } from "./extras.js";
 
 export { errorText } from "./failures.js";
-
-export const QUEUES_PREFIX = "queues/";
-const VERSION = "v1";
+export { Layout, QUEUES_PREFIX, endOf } from "./keys.js";
 
 const DUE_DIGITS = 15;
 const ORDER_DIGITS = 12;
@@ -19,73 +17,6 @@ const NEWLINE = 0x0a;
 const INLINE_BYTES_MAX = 1_024;
 /** The longest header without an error, in which every character of the id is escaped. */
 const HEADER_BYTES_MAX = 600;
-
-/**
- * The key prefixes of one queue. An "epoch" is a worker under one lease.
- * - `due/<name>`: the "entry" of a waiting, delayed or active job. Names sort by due time within a priority.
- * - `delay/<name>`: an expiring key that keeps workers from taking that entry.
- * - `job/<id>`: the name of the job's entry, or nothing for a dead job.
- * - `payload/<id>`: data that is too large for the entry.
- * - `dead/<id>`, `result/<id>`: a dead job, and a finished job that is kept.
- * - `claim/<epoch>/<number>`: the versions of entries that a worker wants to run (see claims.ts).
- * - `claimer/<epoch>`, `quota/<epoch>`: a live worker, and its rate limit.
- * - `progress/<version>`: the progress of an attempt.
- * - `cron/<name>`: a schedule.
- * - `rate/<perMs>/<window>`: a counter of a rate limit.
- */
-export class Layout {
-  readonly claim: string;
-  /** The claims on entries that are reserved for newer workers. A worker of 0.3.0 does not see them (C17). */
-  readonly claimed: string;
-  readonly claimer: string;
-  /** This key exists while the queue is paused. It follows the claims, so that one read and one watch cover both. */
-  readonly paused: string;
-  readonly cron: string;
-  readonly dead: string;
-  readonly delay: string;
-  readonly due: string;
-  readonly job: string;
-  readonly payload: string;
-  readonly progress: string;
-  readonly quota: string;
-  readonly rate: string;
-  readonly result: string;
-  /** The name of the stream that reveals the cluster's time. */
-  readonly time: string;
-  /** The keys that workers watch. The range leaves out payloads, progress, permits and results. */
-  readonly watched: { readonly start: string; readonly end: string };
-
-  /** `namespace` is only for readers that see whole keys. A namespaced client adds its prefix by itself. */
-  constructor(name: string, namespace = "") {
-    const root = `${namespace}${QUEUES_PREFIX}${name}/${VERSION}/`;
-    this.claim = `${root}claim/`;
-    this.claimed = `${root}claimed/`;
-    this.claimer = `${root}claimer/`;
-    this.paused = `${root}control/paused`;
-    this.cron = `${root}cron/`;
-    this.dead = `${root}dead/`;
-    this.delay = `${root}delay/`;
-    this.due = `${root}due/`;
-    this.job = `${root}job/`;
-    this.payload = `${root}payload/`;
-    this.progress = `${root}progress/`;
-    this.quota = `${root}quota/`;
-    this.rate = `${root}rate/`;
-    this.result = `${root}result/`;
-    this.time = `${root}time`;
-    this.watched = { start: this.claim, end: endOf(this.due) };
-  }
-
-  /** Returns the key that counts the permits of one window of a rate. */
-  counter(perMs: number, window: number): string {
-    return `${this.rate}${perMs}/${window}`;
-  }
-}
-
-/** Returns the first key after all keys with a prefix that ends in a slash. */
-export function endOf(prefix: string): string {
-  return `${prefix.slice(0, -1)}0`;
-}
 
 export function dueText(dueMs: number): string {
   return String(Math.floor(dueMs)).padStart(DUE_DIGITS, "0");

@@ -5,6 +5,7 @@
 // leave the writes of earlier undos alone.
 import type { SkipReason } from "@raftkv/client/internal";
 import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
+import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { RevisionSummary, UndoQuery } from "@raftkv/protocol";
@@ -34,7 +35,7 @@ const deletions = defineCall({
   async run(user, { prefix, revision }) {
     const range = prefixRange(prefix);
     // The internal keys of queues are hidden, unless the user has opened a queue's own folder.
-    const filter = { by: null, isFolded: !prefix.includes("queues/") };
+    const filter = { by: null, isFolded: !prefix.includes(QUEUES_PREFIX) };
     const { hasFolded = false, revisions } = await readHistory(
       (query) => user.read(range, ({ machine, viewer }) => machine.past.history(query, viewer)),
       { range, fromRevision: 0, toRevision: revision, limit: DELETIONS_PAGE + 1, isDeleted: true, filter },

@@ -1,5 +1,6 @@
 // `raftkv kv history` lists who has changed keys, and when. Other commands share its texts for authors and changes.
 import type { Author, Client, HistoryEntry, HistoryResult } from "@raftkv/client";
+import { QUEUES_PREFIX } from "@raftkv/client/internal/names";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -117,7 +118,7 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
     if (isAllFolded(found) && argv.key) {
       const unfoldedPage = await read({ fold: false });
       // A queue's keys are still left out unless KEY itself mentions "queues".
-      const hasJobs = unfoldedPage.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
+      const hasJobs = unfoldedPage.entries.some((entry) => Buffer.concat(entry.keys).includes(QUEUES_PREFIX));
       if (!hasJobs || argv.key.includes("queues")) found = unfoldedPage;
     }
     return { page: found, changes: argv.json ? [] : await changeCells(client, argv, found, onlyKey) };

@@ -1,5 +1,6 @@
 // Helpers that the `raftkv queue` commands share.
 import type { Client, Queue } from "@raftkv/client";
+import { Layout, rootOf } from "@raftkv/client/internal/names";
 import { shellWord } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
@@ -89,9 +90,9 @@ export async function whyEmpty(
 
 /** A queue exists if it has any key or, as a queue without jobs may have none, its `time` stream. */
 async function exists(client: Client, { name }: Queue): Promise<boolean> {
-  const root = `queues/${name}/v1/`;
-  const { entries } = await client.getRange({ prefix: root }, { limit: 1, keysOnly: true });
-  return entries.length > 0 || (await client.stream(`${root}time`).info()) !== null;
+  const layout = new Layout(name);
+  const { entries } = await client.getRange({ prefix: rootOf(layout) }, { limit: 1, keysOnly: true });
+  return entries.length > 0 || (await client.stream(layout.time).info()) !== null;
 }
 
 function noQueue({ name }: Queue): string {
@@ -115,7 +116,7 @@ export async function hintAtPause(
 ): Promise<void> {
   // With --json, an error may follow, and must then be the only thing on standard error.
   if (json) return;
-  if ((await client.get(`queues/${name}/v1/control/paused`).catch(() => null)) === null) return;
+  if ((await client.get(new Layout(name).paused).catch(() => null)) === null) return;
   const words = [name, ...(namespace === undefined ? [] : ["--namespace", namespace])]
     .map(shellWord)
     .join(" ");

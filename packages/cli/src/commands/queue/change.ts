@@ -1,6 +1,7 @@
 // The commands that change a queue. Their `hint()` looks for a queue of the same name in other namespaces, in case
 // --namespace is wrong, and returns advice or null. A dead job is one that has failed for good.
 import type { Client, JobOptions, Queue } from "@raftkv/client";
+import { Layout } from "@raftkv/client/internal/names";
 import type { Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -57,7 +58,7 @@ export async function add(
   const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
     // Other namespaces are searched only for a new queue, which has no time stream yet. A user who may not read that
     // stream gets no hint.
-    const timeStream = client.stream(`queues/${queue.name}/v1/time`);
+    const timeStream = client.stream(new Layout(queue.name).time);
     const isNewQueue = (await timeStream.info().catch(() => undefined)) === null;
     const otherNamespaceHint = isNewQueue ? await hint() : null;
     const [result] = await Promise.all([queue.add(data, options), hintAtPause(context, argv, client, queue)]);
@@ -132,7 +133,7 @@ function purgedJobs({ all, done }: { all: boolean; done: boolean }): "all" | "do
 }
 
 async function currentRevision(client: Client, { name }: Queue): Promise<number> {
-  const page = await client.getRange({ prefix: `queues/${name}/v1/dead/` }, { limit: 1, keysOnly: true });
+  const page = await client.getRange({ prefix: new Layout(name).dead }, { limit: 1, keysOnly: true });
   return page.revision;
 }
 

@@ -1,15 +1,9 @@
 // `raftkv queue unpurge` reads the deleted jobs from the history, and writes them back as an import would. It does not
 // use an undo, because an import writes each job whole, and skips one whose id has been taken again (C15, F15).
-//
-// A queue keeps each job in several keys under its prefix (see `Layout`):
-//
-//   due/, dead/ or result/  the job itself, under one of them according to its state
-//   payload/, delay/        its large data, and an expiring key that delays it; they accompany the job
-//   job/                    the reservation of its id, which `JobImport` rebuilds
-//
-// `JobImport` takes these keys one by one, in key order, and writes those of each job in one transaction.
+// A job has several keys (see `Layout`). `JobImport` takes them in key order, and writes each job in one transaction.
 import { compare } from "@raftkv/client";
 import type { Client, Lock, WatchEvent } from "@raftkv/client";
+import { rootOf } from "@raftkv/client/internal";
 import { Layout, decodeJob } from "@raftkv/client/queue-layout";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
@@ -52,7 +46,7 @@ export async function unpurge(
   const layout = new Layout(nonEmptyText("NAME", argv.name), namespace);
   const purge: Purge = {
     layout,
-    prefix: layout.due.slice(0, -"due/".length),
+    prefix: rootOf(layout),
     fromRevision: wholeNumber("FROM", argv.from, 2),
     toRevision: argv.to === undefined ? LATEST : wholeNumber("TO", argv.to, 1),
   };

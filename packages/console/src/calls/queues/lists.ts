@@ -1,13 +1,11 @@
-// These calls find the work queues (docs/reference/queues.md). A queue keeps its keys under `queues/NAME/v1/`, and has
-// a "time stream" there, from which its clients learn the cluster's time. A namespace is a prefix in front of both.
-import { queueOfTimeStream } from "@raftkv/client/internal";
+// These calls find the work queues (docs/reference/queues.md) by their keys, or by the streams that tell them the time.
+import { PLAIN_ROOT, queueOfTimeStream } from "@raftkv/client/internal";
 import { QUEUES_PREFIX } from "@raftkv/client/queue-layout";
 import { prefixRange } from "@raftkv/protocol";
 import { byteString, defineCall } from "../../call.js";
 import { Scan } from "../../scan.js";
 
 const PAGE = 25;
-const QUEUE_KEY = /^queues\/([^/]+)\/v1\//;
 
 /** Lists the queues of one namespace. Each batch finds one queue, and the scan then jumps over the rest of its keys. */
 const queues = defineCall({
@@ -24,7 +22,7 @@ const queues = defineCall({
       for await (const entries of scan.batches()) {
         // The matches are flattened, so these two are the whole match and the name of the batch's first queue key.
         const [queuePrefix, name] = entries.flatMap(
-          ({ key }) => QUEUE_KEY.exec(byteString(key).slice(namespace.length)) ?? [],
+          ({ key }) => PLAIN_ROOT.exec(byteString(key).slice(namespace.length)) ?? [],
         );
         if (queuePrefix === undefined || name === undefined) continue;
         const root = byteString(namespace) + queuePrefix;
