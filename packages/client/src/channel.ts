@@ -58,7 +58,7 @@ export class Channel {
       watchEnded: (watchId, refusal) => watches.watchEnded(watchId, refusal),
       logIn: logins === null ? null : (connection) => logins.logIn(connection),
       ticket: () => logins?.ticket ?? null,
-      roomAgain: () => dispatcher.schedule(),
+      drained: () => dispatcher.schedule(),
     };
     const names = first === null ? new NameBook() : first.#names;
     const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester, names);

@@ -2,10 +2,10 @@ import type { ServerResponse } from "node:http";
 import { Refusal } from "./replies.js";
 
 /**
- * Limits the console's share of a node's HTTP requests, so that slow browsers cannot crowd out probes (C7). Strangers,
- * who have not logged in, have a share of their own, so that they cannot crowd out users either.
+ * Limits the console's share of a node's HTTP requests, so that slow browsers cannot crowd out probes (C7). Callers
+ * who have not logged in have a share of their own, so that they cannot crowd out users either.
  */
-const SHARES = { strangers: 1 / 8, admitted: 3 / 8 };
+const SHARES = { anonymous: 1 / 8, admitted: 3 / 8 };
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 /** A call that takes longer is cut off. The page gives up after the same time. */
 const CALL_MS_MAX = 30_000;
@@ -14,7 +14,7 @@ const CALL_MS_MAX = 30_000;
 type Calls = Map<ServerResponse, string>;
 
 export class CallBudget {
-  readonly #calls: Record<keyof typeof SHARES, Calls> = { strangers: new Map(), admitted: new Map() };
+  readonly #calls: Record<keyof typeof SHARES, Calls> = { anonymous: new Map(), admitted: new Map() };
   readonly #requestsMax: number;
 
   /** @param requestsMax the number of HTTP requests that the node serves at once. */
@@ -25,7 +25,7 @@ export class CallBudget {
   /** Counts a call until its reply has been sent. @throws {Refusal} OVERLOADED. */
   enter(share: keyof typeof SHARES, sender: string, response: ServerResponse): void {
     const calls = this.#calls[share];
-    if (calls.size >= SHARES[share] * this.#requestsMax && !makeRoom(calls, sender)) throw overloaded();
+    if (calls.size >= SHARES[share] * this.#requestsMax && !evictFor(calls, sender)) throw overloaded();
     if (response.destroyed) return;
     const { socket } = response.req;
     const timer = setTimeout(() => {
@@ -51,10 +51,8 @@ export class CallBudget {
   }
 }
 
-/**
- * Aborts the oldest call of the sender with the most calls, unless that would leave it with fewer than the newcomer.
- */
-function makeRoom(calls: Calls, newcomer: string): boolean {
+/** Aborts the oldest call of the sender with the most calls, unless it would then have fewer than the newcomer. */
+function evictFor(calls: Calls, newcomer: string): boolean {
   const bySender = new Map<string, ServerResponse[]>();
   for (const [response, sender] of calls) {
     if (!bySender.has(sender)) bySender.set(sender, []);

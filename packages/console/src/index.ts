@@ -59,7 +59,7 @@ async function serveCall(
   if (call.kind !== "open") user.admit();
   if (call.kind === "write" && modeOf(service) !== "on")
     throw new Refusal("READ_ONLY", "this console is read-only: start the node with --console on");
-  budget.enter(user.isAdmitted ? "admitted" : "strangers", user.sender, response);
+  budget.enter(user.isAdmitted ? "admitted" : "anonymous", user.sender, response);
   const result = await call.run(user, await argumentsOf(call, user, response));
   if (call.kind === "read") budget.checkUnread();
   sendJson(response, 200, result);

@@ -105,7 +105,7 @@ export class Gate {
     else handle(request, call);
   }
 
-  /** State that is not loaded must not pass for an empty one. Once it is loaded, the reads of a starting node wait (C30). */
+  /** Whether the node takes this call now. A starting node must first load its state, or it would seem empty (C30). */
   #isAllowedNow(method: Method): boolean {
     const { condition, node } = this.#member;
     if (servesData(condition.calls) || ABOUT_THIS_NODE.includes(method)) return true;

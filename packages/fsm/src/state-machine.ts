@@ -298,7 +298,7 @@ export class StateMachine {
     return sessions.predecessorRefusal(session, reader) === null;
   }
 
-  /** The first entry of a term renews all leases only when it begins, so the decision must anticipate that (F5). */
+  /** Decides an entry's outcome. It anticipates the renewal of all leases that a term's first entry causes (F5). */
   #decide(
     batch: MutationBatch,
     entry: CommittedEntry,

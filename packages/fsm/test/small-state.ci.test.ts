@@ -91,10 +91,10 @@ describe("KeptResults", () => {
     for (let number = 1; number <= 10_000; number++) {
       results.set(number, { kind: "put", revision: number, previous: null }, 0);
     }
-    // `span` is the number of slots in use, and `room` is the capacity, a power of two.
-    expect(results).to.include({ span: 10_000, room: 16_384 });
+    // `span` is the number of slots in use, and `capacity` is a power of two.
+    expect(results).to.include({ span: 10_000, capacity: 16_384 });
     results.forgetBelow(9_990);
-    expect(results).to.include({ span: 11, room: 16 });
+    expect(results).to.include({ span: 11, capacity: 16 });
     for (let number = 9_990; number <= 10_000; number++)
       expect(results.get(number)).to.have.property("revision", number);
   });

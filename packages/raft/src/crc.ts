@@ -7,7 +7,7 @@ const ADDON_BYTES_MIN = 1024;
 
 type Addon = Readonly<Record<"crc32" | "crc32c", (bytes: Uint8Array, seed?: number) => number>>;
 
-/** The addon is loaded at its first use or when a node starts, because clients import this module too. It is null if it cannot be loaded. */
+/** The addon, or null if it cannot be loaded. It is loaded on demand, because clients import this module too. */
 let addon: Addon | null | undefined;
 
 export function addonFor(bytes: Uint8Array): Addon | null {

@@ -112,8 +112,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * @internal Returns the revision to which a restore has jumped over this one, or else this one. In a node's store,
-   * only a jump leaves revisions without a change (S8).
+   * @internal Returns the revision to which a restore has jumped if it skipped `revision`, and otherwise `revision`. In
+   * a node's store, only such a jump leaves revisions without a change (S8).
    */
   afterJump(revision: number): number {
     if (revision <= this.compactionFloor) return revision;
@@ -121,7 +121,7 @@ export abstract class ReadableStore {
   }
 
   /**
-   * @internal Returns a revision that a client wants to read. Entries do not ask, because they must replay as before.
+   * @internal Checks and returns a revision that a client reads. Log entries skip this, as they must replay as before.
    * @throws {CompactedError} a restore has skipped it.
    */
   unlessSkipped(revision: number): number {

@@ -142,8 +142,8 @@ function settleCreated(state: KvState, revision: number): KvState | undefined {
   if (state.isFirst === true) return settleModified(state, revision);
   if (revision <= state.createdAfter || revision >= state.createdBefore) return undefined;
   // If the last put may have created the key, `modRevision` must still be able to settle at `revision`.
-  const floor = state.isFirst === null ? revision - 1 : revision;
-  return { ...state, createRevision: revision, revisionFloor: Math.max(state.revisionFloor, floor) };
+  const lowerBound = state.isFirst === null ? revision - 1 : revision;
+  return { ...state, createRevision: revision, revisionFloor: Math.max(state.revisionFloor, lowerBound) };
 }
 
 function stepPut(state: KvState, put: Put, observed: Observed): KvState | undefined {

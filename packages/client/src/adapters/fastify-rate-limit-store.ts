@@ -97,9 +97,7 @@ export function fastifyRateLimitStore(
   };
 }
 
-/**
- * Returns a name for a limiter on which all instances of a service agree, in whatever order they declare their routes.
- */
+/** Returns a limiter's name on which all instances of a service agree, whatever the order of their routes. */
 function scopeOf({ groupId, max, routeInfo }: Limiter): string {
   if (routeInfo === undefined) return "global\n";
   if (groupId !== undefined) return `group ${groupId}\n`;

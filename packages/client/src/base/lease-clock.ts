@@ -1,7 +1,7 @@
 import { uptime } from "node:os";
 import { performance } from "@raftkv/protocol/timers";
 
-/** Some systems report their uptime in whole seconds, so a smaller gain is no sign of a suspend. */
+/** The smallest gain in uptime that counts as a suspend, because some systems report their uptime in whole seconds. */
 const SUSPEND_MS_MIN = 1_000;
 const WALL_STEP_MS = 100;
 
@@ -12,17 +12,17 @@ const WALL_STEP_MS = 100;
 export class LeaseClock {
   suspendedMs = 0;
   #wallLeadMs = Infinity;
-  /** The most by which the machine's uptime can have been ahead of the process's at the last look. */
+  /** An upper bound on the machine's uptime minus the process's, as of the last `look`. */
   #uptimeLeadMs = Infinity;
 
   now(): number {
     const nowMs = performance.now();
-    // The uptime is read from a file, so this waits for a step of the wall clock, which every suspend causes.
+    // The uptime is read only after the wall clock has jumped, as at every suspend, because it comes from a file.
     if (this.#hasWallStepped(nowMs)) this.look();
     return nowMs + this.suspendedMs;
   }
 
-  /** Counts a suspend since the last look. It compares with `process.uptime()`, which fake timers leave alone. */
+  /** Adds any suspend since the last call to `suspendedMs`. It uses `process.uptime()`, which tests do not fake. */
   look(): void {
     // The wall clock is read on both sides of the uptime, so that a suspend in between shows now or at the next look.
     const wallLeadMs = Date.now() - performance.now();
@@ -30,11 +30,11 @@ export class LeaseClock {
       if (process.platform !== "linux") return;
       const [before, machine, after] = [process.uptime(), uptime(), process.uptime()];
       const gainMs = (machine - after) * 1000 - this.#uptimeLeadMs;
-      // A container's uptime can jump by itself, when it falls back to the host's.
+      // The wall clock must have jumped too, because a container's uptime jumps when it falls back to the host's.
       if (gainMs > SUSPEND_MS_MIN && this.#hasWallStepped(performance.now())) this.suspendedMs += gainMs;
       this.#uptimeLeadMs = (machine - before) * 1000;
     } catch {
-      // A sandbox may hide the uptime, and its leases must still work.
+      // The error is ignored, because leases must also work in a sandbox that hides the uptime.
     } finally {
       this.#wallLeadMs = wallLeadMs;
     }

@@ -34,7 +34,7 @@ const BACKOFF_MS = { first: 10, last: 500 };
 const REFUSED_MS = { first: 10, last: 5_000 };
 
 /** The signals of long-lived calls. The requests under them are repeated anyway, so none needs a login of its own. */
-export const lastingSignals = new WeakSet<AbortSignal>();
+export const longLivedSignals = new WeakSet<AbortSignal>();
 
 const patientTwins = new WeakMap<AbortSignal, AbortSignal>();
 
@@ -47,7 +47,7 @@ export function patiently(signal: AbortSignal): AbortSignal {
   if (!(signal instanceof AbortSignal)) return signal;
   const twin = patientTwins.get(signal) ?? AbortSignal.any([signal]);
   patientTwins.set(signal, twin).set(twin, twin);
-  lastingSignals.add(twin);
+  longLivedSignals.add(twin);
   return twin;
 }
 
@@ -68,7 +68,7 @@ export function willPass(error: unknown, ...also: readonly ("stale" | "quota")[]
  * outage's error asks. The timer keeps the process alive only with a signal.
  */
 export async function pause(tries: number, signal: AbortSignal | null, error?: RaftKvError): Promise<void> {
-  if (signal !== null) lastingSignals.add(signal);
+  if (signal !== null) longLivedSignals.add(signal);
   const wantedMs = error?.retryable === false ? wantedWaitMs(error) : null;
   const range = error === undefined || willPass(error, "stale") ? BACKOFF_MS : REFUSED_MS;
   const options = signal === null ? { ref: false } : { signal };

@@ -13,7 +13,7 @@ const BLOCKED_SHARE = 0.1;
  * uses `keepUp` or `pace` to send the due renewals between two handlers.
  */
 export class Renewals {
-  /** The clock's time at which the next renewal is due. */
+  /** The time on the `LeaseClock` at which the next renewal is due. */
   dueAtMs = 0;
   /** The most that a timer of this lease has been late since all its renewals were last answered. */
   lateMs = 0;

@@ -23,7 +23,7 @@ export interface RecordsCall extends Call {
   timestampOf(index: number, result: AppendResult): number;
 }
 
-/** A part is a run of encoded records that share a timestamp. Several parts need a transaction. */
+/** Returns the call that appends `parts`, each a run of records with one timestamp. Several need a transaction. */
 export function appendCall(target: AppendTarget, parts: readonly [Part, ...Part[]]): RecordsCall {
   return parts.length === 1 ? new AppendCall(target, parts[0]) : new PartsCall(target, parts);
 }

@@ -16,9 +16,7 @@ export interface Call {
   readonly isIdempotent: boolean;
   /** Whether the call is sent in a frame without a session. The cluster then cannot deduplicate a resent write. */
   readonly isOutsideSessions?: boolean;
-  /**
-   * Whether this is a write larger than `SMALL_BYTES`. If the send window is nearly full, small writes go first (C5).
-   */
+  /** Whether this write exceeds `SMALL_BYTES`. If the send window is nearly full, small writes go first (C5). */
   readonly isBulk?: boolean;
   /** True for a transaction that only compares a key's lease, as a lock's holder sends with each renewal (C23). */
   readonly isCheck?: boolean;

@@ -94,9 +94,7 @@ export class Claim {
     return null;
   }
 
-  /**
-   * Yields to the event loop at most every `PACE_MS`, so that a long batch of handlers does not delay lease renewals.
-   */
+  /** Yields to the event loop at most every `PACE_MS`, so that a long batch does not delay lease renewals. */
   async pace(): Promise<void> {
     if (performance.now() < this.#nextYieldMs) return;
     await this.#lease?.[RENEWALS].pace();

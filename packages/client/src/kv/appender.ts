@@ -55,7 +55,7 @@ interface CallbackScope {
 
 /**
  * A batch passes through four phases:
- * - waiting for room in the pipeline, as part of a `Waiter`;
+ * - waiting for capacity in the pipeline, as part of a `Waiter`;
  * - accepted, which means that it has been submitted;
  * - answered, once `answer` holds its outcome;
  * - reported, once its callback has finished.
@@ -107,10 +107,10 @@ export class Appender {
   /** The batch whose callback is running. */
   #batchInCallback: Batch | null = null;
   #unansweredCount = 0;
-  /** The appends that were made outside callbacks and are waiting for room in the pipeline. */
+  /** The appends that were made outside callbacks and are waiting for capacity in the pipeline. */
   #waiters: Waiter[] = [];
   /**
-   * The appends that were made inside a callback and are waiting for room in the pipeline. They are admitted before
+   * The appends that were made inside a callback and are waiting for capacity in the pipeline. They are admitted before
    * `#waiters`. Queueing them behind `#waiters` could deadlock, because `#waiters` may be waiting for that callback to
    * end.
    */
@@ -198,7 +198,7 @@ export class Appender {
     return scope !== undefined && scope.appender === this && !scope.isOver;
   }
 
-  /** Checks a batch, and sends it now or once the pipeline has room. Resolves when the batch is accepted. */
+  /** Checks a batch, and sends it now or once the pipeline has capacity. Resolves when the batch is accepted. */
   #accept(
     operations: readonly Operation[],
     callback: AppendCallback,
@@ -214,8 +214,13 @@ export class Appender {
       signal?.throwIfAborted();
       const batch = new Batch(toCall(operations, this.#requests), callback, onAnswer);
       const waitList = isInCallback ? this.#callbackWaiters : this.#waiters;
-      if (waitList.length > 0 || !this.#hasRoom(isInCallback))
-        return this.#waitForRoom(batch, waitList, toMilliseconds("timeoutMs", timeoutMs, NO_TIMEOUT), signal);
+      if (waitList.length > 0 || !this.#hasCapacity(isInCallback))
+        return this.#waitForCapacity(
+          batch,
+          waitList,
+          toMilliseconds("timeoutMs", timeoutMs, NO_TIMEOUT),
+          signal,
+        );
       this.#send(batch);
       return Promise.resolve();
     } catch (error) {
@@ -227,11 +232,11 @@ export class Appender {
    * Queues a batch in `waitList`. The wait can end in three ways: `#admit` sends the batch, `#refuseWaiters` rejects
    * it because the appender has ended, or the caller gives up through the signal or the timeout.
    */
-  #waitForRoom(batch: Batch, waitList: Waiter[], waitMs: number, signal?: AbortSignal): Promise<void> {
+  #waitForCapacity(batch: Batch, waitList: Waiter[], waitMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const forgetSignal = signal ? whenAborted(signal, () => giveUp(signal.reason)) : null;
       const cancelTimer =
-        waitMs === NO_TIMEOUT ? null : giveUpAfter(waitMs, () => giveUp(noRoomError(waitMs)));
+        waitMs === NO_TIMEOUT ? null : giveUpAfter(waitMs, () => giveUp(pipelineFullError(waitMs)));
       const stopWaiting = (): void => {
         cancelTimer?.();
         forgetSignal?.();
@@ -262,7 +267,7 @@ export class Appender {
    * callback must also wait while `pipelineSize` answered batches are waiting for their callbacks, so that slow
    * callbacks slow down the producer.
    */
-  #hasRoom(isInCallback: boolean): boolean {
+  #hasCapacity(isInCallback: boolean): boolean {
     if (this.#unansweredCount >= this.pipelineSize) return false;
     const awaitingCallbackCount = this.#batches.length - this.#unansweredCount;
     return isInCallback || awaitingCallbackCount < this.pipelineSize;
@@ -291,10 +296,11 @@ export class Appender {
     if (!this.#isRunningCallbacks) void this.#runCallbacks();
   }
 
-  /** Sends as many waiting batches as there is room for. */
+  /** Sends as many waiting batches as the pipeline can take. */
   #admit(): void {
-    while (this.#callbackWaiters.length > 0 && this.#hasRoom(true)) this.#admitFirst(this.#callbackWaiters);
-    while (this.#waiters.length > 0 && this.#hasRoom(false)) this.#admitFirst(this.#waiters);
+    while (this.#callbackWaiters.length > 0 && this.#hasCapacity(true))
+      this.#admitFirst(this.#callbackWaiters);
+    while (this.#waiters.length > 0 && this.#hasCapacity(false)) this.#admitFirst(this.#waiters);
   }
 
   #admitFirst(waiters: Waiter[]): void {
@@ -340,7 +346,7 @@ export class Appender {
   /** Waits until the current batches are reported, or inside a callback only until they are answered. */
   async #settled(): Promise<void> {
     const isInCallback = this.#isInCallback;
-    // Inside a callback, `#waiters` are skipped. They may get room only after the callback has returned, so waiting for
+    // Inside a callback, `#waiters` are skipped. They may be sent only after the callback has returned, so waiting for
     // them here could deadlock.
     const waiters = isInCallback ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
@@ -384,6 +390,6 @@ function closedError(): RaftKvError {
   return new RaftKvError("CLOSED", "the appender is closed");
 }
 
-function noRoomError(waitMs: number): RaftKvError {
+function pipelineFullError(waitMs: number): RaftKvError {
   return new RaftKvError("TIMEOUT", `the pipeline was full for ${waitMs} ms: the batch was not accepted`);
 }

@@ -50,7 +50,7 @@ interface Keeper {
 export interface Granted {
   readonly lease: number;
   readonly ttlMs: number;
-  /** The time of the keeper's clock when the request was sent. */
+  /** The time on the `LeaseClock` at which the request was sent. */
   readonly sentAt: number;
   readonly marginPercent?: number | undefined;
 }
@@ -81,7 +81,7 @@ export class Lease {
   readonly #clock: { now(): number };
   readonly #onLost: ((reason: RaftKvError) => void) | null;
   readonly #lost = new AbortController();
-  /** The clock's time until which the cluster is guaranteed to keep the lease. */
+  /** The time on the `LeaseClock` until which the cluster is guaranteed to keep the lease. */
   #expiresAtMs: number;
   /** False once the lease is stopped, revoked or lost. */
   #isRenewing = true;
@@ -156,7 +156,7 @@ export class Lease {
     this.#keeper.forget(this);
   }
 
-  /** @internal Records a successful renewal that was requested at the clock's time `sentAt`. */
+  /** @internal Records a successful renewal that was requested at `sentAt` on the `LeaseClock`. */
   renewed(sentAt: number, ttlMs: number): void {
     this[RENEWALS].ended(true);
     this.#failure = null;
@@ -173,7 +173,7 @@ export class Lease {
     if (this.#isRenewing) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#msUntilLost / 4)));
   }
 
-  /** @internal Catches up after the machine was suspended, because the timers have not counted that time (C33). */
+  /** @internal Resets the timers or loses the lease after a suspend, because timers do not count that time (C33). */
   woke(): void {
     if (this.#msUntilLost > 0 || this[RENEWALS].mayHaveSaved(this.#expiresAtMs, this.#marginMs))
       return this.#rearm(0);

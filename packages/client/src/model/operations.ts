@@ -220,7 +220,7 @@ export function del<K extends Bytes>(
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
 }
 
-/** A job that was committed in another namespace than its queue's would never reach a worker. */
+/** Throws if a job's queue is in another namespace than the transaction, because the job would never reach a worker. */
 export function checkNamespace({ then, else: otherwise }: Transaction, prefix: string): void {
   for (const branch of [then, otherwise])
     for (const { namespace, nested } of branch) {

@@ -58,7 +58,7 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
   return text;
 }
 
-/** JSON turns these objects into `{}`, which would silently lose their contents. */
+/** Throws for a Promise, Map or Set, because JSON would turn it into `{}` and silently lose its contents. */
 function refuseEmptied(_key: string, value: unknown): unknown {
   const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
   if (kind === "Promise") throw new Error("it contains a Promise, so an await may be missing");

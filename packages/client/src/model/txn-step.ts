@@ -5,9 +5,9 @@ const METHODS = ["if", "then", "else"] as const;
 type Method = (typeof METHODS)[number];
 
 /**
- * Records how a transaction builder came about, to notice a program that expects builders to change in place. A method's
- * result counts as dropped if no builder that this method has made from the same builder has led to a transaction. So
- * a template may have variants that are never used.
+ * Records the calls that led to a transaction builder, to detect a program that ignores the result of `txn.if(…)`. A
+ * method's result is "dropped" only if all its results on that builder are unused, so a template may have spare
+ * variants.
  */
 export class TxnStep {
   readonly #from: { readonly step: TxnStep; readonly method: Method } | null;

@@ -34,11 +34,11 @@ export function currentTrace(queue: string): Record<string, string> | undefined 
   if (!ADD.hasSubscribers) return undefined;
   const message: JobAddMessage = { queue, trace: {} };
   ADD.publish(message);
-  let room = TRACE_CHARACTERS_MAX;
+  let remaining = TRACE_CHARACTERS_MAX;
   // Every worker reads every entry, so a field that does not fit is left out.
   const fields = Object.entries(message.trace).filter(([name, value]) => {
-    if (typeof value !== "string" || name.length + value.length > room) return false;
-    room -= name.length + value.length;
+    if (typeof value !== "string" || name.length + value.length > remaining) return false;
+    remaining -= name.length + value.length;
     return true;
   });
   return fields.length === 0 ? undefined : Object.fromEntries(fields);

@@ -9,7 +9,7 @@ import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, liveLease } from "./leased-keys.js";
 import { LocalWaiters } from "./local-waiters.js";
-import { leavesNoPlace } from "./holders.js";
+import { mustWaitBehind } from "./holders.js";
 import { isInLine, keyAfter } from "./waiting-line.js";
 import type { Ahead, LineEntry, WaitingLine } from "./waiting-line.js";
 import { limitMetUnder, reportLimitsUnder } from "../base/met-limits.js";
@@ -160,11 +160,11 @@ class Candidate {
         if (kv !== null && queue.isEntry(kv)) continue;
         this.#lastSeenRevision = revision;
         blockers = blockers.filter((one) => Buffer.compare(one.key, key) !== 0);
-        if (!leavesNoPlace(blockers, queue.holders)) break;
+        if (!mustWaitBehind(blockers, queue.holders)) break;
       }
       signal.throwIfAborted();
-      // Only closing the client ends the loop early.
-      if (leavesNoPlace(blockers, queue.holders)) throw closedError();
+      // The watch has ended although blockers remain, which happens only when the client is closed.
+      if (mustWaitBehind(blockers, queue.holders)) throw closedError();
     }
   }
 

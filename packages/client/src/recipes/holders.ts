@@ -15,7 +15,7 @@ export function valueFor(holders: number): string {
   return holders === 1 ? "" : `raftkv-holders=${holders}`;
 }
 
-/** Reads an entry's number. Any other value counts as 1, such as an election's or that of an older client. */
+/** Reads how many holders an entry allows. Any other value, such as an election's or an older client's, means 1. */
 export function toContender({ createRevision, key, value }: KeyValue<Uint8Array>): Contender {
   return { key, createRevision, holders: Number(NUMBERED.exec(asBuffer(value).toString())?.[1] ?? 1) };
 }
@@ -24,17 +24,17 @@ export function leastHolders(ahead: readonly Contender[], own: number): number {
   return ahead.reduce((least, { holders }) => Math.min(least, holders), own);
 }
 
-/** Returns whether these entries keep a contender behind them waiting. Further entries ahead cannot change a yes. */
-export function leavesNoPlace(ahead: readonly Contender[], own: number): boolean {
+/** Returns whether a contender that allows `own` holders must wait behind these entries, whatever else is ahead. */
+export function mustWaitBehind(ahead: readonly Contender[], own: number): boolean {
   return ahead.length >= leastHolders(ahead, own);
 }
 
 /**
- * Chooses a few entries that leave no place by themselves, or none if there is a place. They are nearly twice as many
- * as that takes, so that a waiter need not search again after each release. `ahead` begins with the youngest.
+ * Returns a few entries that suffice to keep the contender waiting, or none if it may hold the lock. They are nearly
+ * twice as many as needed, so that a waiter need not search again after each release. `ahead` is youngest first.
  */
 export function blockersAmong(ahead: readonly Contender[], own: number): Contender[] {
-  if (!leavesNoPlace(ahead, own)) return [];
+  if (!mustWaitBehind(ahead, own)) return [];
   const least = leastHolders(ahead, own);
   const strictest = least === own ? ahead[0] : ahead.find(({ holders }) => holders === least);
   return [strictest as Contender, ...ahead.filter((one) => one !== strictest).slice(0, 2 * least - 2)];

@@ -73,7 +73,7 @@ export class Lock {
     await this.#entry.lease.release(`lock ${JSON.stringify(this.name)}`, options);
   }
 
-  /** A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires. */
+  /** Releases the lock. A failure is ignored, as it would hide the work's outcome, and the lease expires anyway. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release().catch(() => {});
   }

@@ -285,7 +285,7 @@ export class Registration {
     }
   }
 
-  /** A refusal goes to the callers that wait. Without any, the loop keeps trying, since an operator may lift it. */
+  /** Passes a refusal to the waiting callers. If none waits, the loop retries, since an operator may lift it. */
   #noteFailure(error: RaftKvError, value: Uint8Array, callerCount: number): void {
     this.#lastFailure = error;
     this.#outageWarning.failed(error);

@@ -1,7 +1,10 @@
+// The line of candidates behind a lock or an election. Each candidate has an *entry*: the key `name/<its lease's id>`,
+// attached to that lease. Other keys under `name/` are the user's data. The line is ordered by create revision, and its
+// oldest entry holds the lock or is the leader. The entries behind it may share a lock (see holders.ts, C32).
 import { LEASE_DIGITS, namesLease } from "@raftkv/protocol/internal";
 import { toBytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
-import { blockersAmong, leastHolders, leavesNoPlace, toContender } from "./holders.js";
+import { blockersAmong, leastHolders, mustWaitBehind, toContender } from "./holders.js";
 import type { Contender } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../model/key-value.js";
@@ -13,12 +16,12 @@ import type { RangeOptions } from "../kv/range-query.js";
 
 /** A search for entries begins with a small page, and reads larger ones until it has found enough. */
 const PAGE_KEYS = { firstMax: 16, factor: 8, last: 16_384 };
-/** These bounds keep the search for an exact predecessor cheap for the node. */
+/** The search for direct predecessors looks back this many lease ids, and this many revisions for each of them. */
 const NEARBY = { leases: 2_048, revisions: 3 };
 /** A client remembers up to `LINES_MAX` lines whose prefix holds at least `DATA_KEYS_MIN` other keys. */
 const DATA_KEYS_MIN = 32;
 const LINES_MAX = 1_000;
-/** Maps such a line's prefix to a revision before which none of its present entries was written. */
+/** Maps such a line's prefix to a revision that none of its entries precedes, so that searches skip older data. */
 const entriesSince = new WeakMap<RecipeClient, Map<string, number>>();
 
 export interface LineEntry {
@@ -31,32 +34,29 @@ export interface LineEntry {
 
 /** The result of a search for the entries that are ahead of a candidate's own. */
 export interface Ahead {
-  /** Some entries ahead that leave the candidate no place. It is empty if the candidate holds the lock. */
+  /** Older entries that suffice to keep the candidate waiting. It is empty if the candidate holds the lock. */
   readonly blockers: readonly Contender[];
-  /** Whether the candidate is known to have a place once its only blocker has left. */
+  /** Whether there is one blocker, and the candidate is known to hold the lock as soon as that one has left. */
   readonly isLastBlocker: boolean;
-  /** The own entry and all that are ahead of it have keys below this one. */
+  /** A key above the candidate's entry and all older ones, at which the next search can begin. */
   readonly end: Uint8Array;
+  /** Whether the candidate's own entry still exists. */
   readonly hasOwn: boolean;
   readonly revision: number;
 }
 
-/** Returns the conditions under which an entry is still in its line. A put without the lease ends it too. */
+/** Returns the conditions under which an entry is still in its line: it was not deleted, and still has its lease. */
 export function isInLine({ key, lease, token }: LineEntry) {
   return [compare(key).createRevision.equals(token), compare(key).lease.equals(lease.id)];
 }
 
-/**
- * The queue behind a lock or election. Each entry is a key under `name/` that names its own lease. Entries are ordered
- * by create revision, and the first one holds the lock or is the leader. Those behind it may share a lock (C32).
- */
 export class WaitingLine {
   readonly prefix: string;
   /** The number of holders that this client's entry allows. */
   readonly holders: number;
   readonly #client: RecipeClient;
   /** Whether a search has had to download many keys that are no entries. */
-  #liesAmongData = false;
+  #sharesPrefixWithData = false;
 
   constructor(client: RecipeClient, what: "lock" | "election", name: string, holders = 1) {
     this.holders = holders;
@@ -68,7 +68,7 @@ export class WaitingLine {
     return `${this.prefix}${id.toString(16).padStart(LEASE_DIGITS, "0")}`;
   }
 
-  /** Returns whether a key under the prefix is an entry of this queue, and neither data nor of a queue `name/other`. */
+  /** Returns whether a key under the prefix is an entry of this line, and neither data nor of a line `name/other`. */
   isEntry({ key, lease }: KeyValue): boolean {
     const text = typeof key === "string" ? key : asBuffer(key).toString();
     return namesLease(text.slice(this.prefix.length), lease);
@@ -85,26 +85,26 @@ export class WaitingLine {
   }
 
   /**
-   * Searches at one revision for entries that are older than `own`, or for any entry if that is null. Keys are named
-   * after leases, so their order is nearly that of the line. The search therefore reads only the highest few older
-   * keys and those just below the own key, until they leave no place. If it misses the predecessors, the candidate
-   * merely wakes up too early.
-   * @param earlier a search for the same entry, whose blockers make room now. It spares the node the entries behind.
+   * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null.
+   * It reads pages of older keys at one revision, from the highest key down, and stops once it has enough blockers and
+   * has passed `own`. Lease ids grow with time, so these are usually the direct predecessors. If they are not, the
+   * candidate merely wakes up too early, and searches again.
+   * @param earlier the previous search for `own`, whose blockers have left. It narrows the range to read.
    */
   async ahead(own: LineEntry | null, earlier: Ahead | null, options: RangeOptions): Promise<Ahead> {
     const { holders } = this;
     const ownKey = Buffer.from(own?.key ?? "");
-    // All readers behind a writer wake together, so they do not read the line again if they know the rest of it.
+    // After its last blocker, a candidate reads only its own entry, because many readers may wake up at once.
     const seeksOnlyOwn = earlier?.isLastBlocker === true;
     const start = seeksOnlyOwn ? ownKey : toBytes("key", this.prefix);
-    // The others' numbers do not matter to a candidate that wants to be alone.
+    // The values say how many holders each entry allows, which is irrelevant to an exclusive candidate.
     const keysOnly = holders === 1;
     const filter = {
       minModRevision: entriesSince.get(this.#client)?.get(this.prefix),
       maxCreateRevision: own?.token,
     };
     const found: KeyValue<Uint8Array>[] = [];
-    // Every suffix begins with a minus or a hex digit, and all of these come before "g".
+    // The key `name/g` is above all entries, because a lease's id begins with a minus or a hex digit.
     let unreadEnd = seeksOnlyOwn ? keyAfter(ownKey) : (earlier?.end ?? Buffer.from(`${this.prefix}g`));
     let limit = Math.min(2 * holders + 1, PAGE_KEYS.firstMax);
     let older: Contender[] = [];
@@ -122,32 +122,39 @@ export class WaitingLine {
       older = found.filter(({ key }) => !ownKey.equals(key)).map(toContender);
       const last = page.entries.at(-1)?.key;
       if (!page.more || last === undefined || Buffer.compare(last, start) <= 0) break;
-      const hasEnough = leavesNoPlace(older, holders);
+      const hasEnough = mustWaitBehind(older, holders);
       hasReadAll &&= !hasEnough;
+      // With enough blockers, only the own entry remains to be found, so the search skips to it or ends below it.
       const sideOfOwn = own === null ? -1 : Buffer.compare(last, ownKey);
       if (hasEnough && sideOfOwn < 0) break;
       unreadEnd = hasEnough && sideOfOwn > 0 ? keyAfter(ownKey) : last;
       if (!hasEnough) limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.last);
     }
     const [highest] = found;
-    const isMixedUp = own !== null && highest !== undefined && Buffer.compare(highest.key, ownKey) > 0;
-    if (isMixedUp && leavesNoPlace(older, holders))
-      older = await this.#withNearest(older, own, keyAfter(highest.key), { ...options, keysOnly, revision });
+    // An older entry with a higher key shows that the order of the keys is not that of the line.
+    const isOutOfOrder = own !== null && highest !== undefined && Buffer.compare(highest.key, ownKey) > 0;
+    if (isOutOfOrder && mustWaitBehind(older, holders))
+      older = await this.#withPredecessors(older, own, keyAfter(highest.key), {
+        ...options,
+        keysOnly,
+        revision,
+      });
     older.sort((left, right) => right.createRevision - left.createRevision);
     const hasOwn = found.some(
       ({ key, createRevision }) => ownKey.equals(key) && createRevision === own?.token,
     );
     const blockers = blockersAmong(older, holders);
     const others = older.filter((one) => one !== blockers[0]);
-    const isLastBlocker = !keysOnly && hasReadAll && blockers.length === 1 && !leavesNoPlace(others, holders);
-    this.#liesAmongData ||= dataKeys >= DATA_KEYS_MIN;
+    const isLastBlocker =
+      !keysOnly && hasReadAll && blockers.length === 1 && !mustWaitBehind(others, holders);
+    this.#sharesPrefixWithData ||= dataKeys >= DATA_KEYS_MIN;
     if (older.length === 0 && !seeksOnlyOwn && (own === null || hasOwn))
-      this.#rememberEmptyBefore(own?.token ?? revision);
+      this.#rememberNoEntriesBefore(own?.token ?? revision);
     return { blockers, isLastBlocker, end: keyAfter(highest?.key ?? ownKey), hasOwn, revision };
   }
 
-  /** Adds the entries that joined just before `own`. A burst from many clients scatters them among nearby keys. */
-  async #withNearest(
+  /** Adds the entries that joined just before the candidate, whose keys a burst from many clients has shuffled. */
+  async #withPredecessors(
     older: Contender[],
     { lease, token }: LineEntry,
     end: Uint8Array,
@@ -165,9 +172,9 @@ export class WaitingLine {
     return [...new Map(all.map((one) => [asBuffer(one.key).toString(), one])).values()];
   }
 
-  /** Lets later searches skip the data that has not changed since, if that is worth remembering. */
-  #rememberEmptyBefore(revision: number): void {
-    if (!this.#liesAmongData) return;
+  /** Notes in `entriesSince` that no entry is older than `revision`, if the prefix holds much data. */
+  #rememberNoEntriesBefore(revision: number): void {
+    if (!this.#sharesPrefixWithData) return;
     const known = entriesSince.get(this.#client);
     const lines = known === undefined || known.size >= LINES_MAX ? new Map<string, number>() : known;
     entriesSince.set(this.#client, lines.set(this.prefix, revision));

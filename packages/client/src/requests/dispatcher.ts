@@ -26,7 +26,7 @@ import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "../base/when-aborted.js";
 import type { Routes } from "./send-queue.js";
 import type { OutageFacts } from "./outcome.js";
-import { isPatient, lastingSignals } from "../base/passing.js";
+import { isPatient, longLivedSignals } from "../base/passing.js";
 
 type Finder = Routes & OutageFacts & Pick<LeaderFinder, "limits" | "refused">;
 
@@ -315,10 +315,10 @@ export class Dispatcher implements SessionTransport {
     this.#delays.add(new Delay(request), delayMs);
   }
 
-  /** A single request always has the node check the password, which may have become right since it was refused. */
+  /** Logs in for a request. A one-off request tries even a refused password again, as it may be right by now. */
   #logInFor(request: PendingRequest, connection: Connection): void {
     const { call, signal } = request;
-    const insists = !REPEATED_OPS.has(call.op) && (signal === null || !lastingSignals.has(signal));
+    const insists = !REPEATED_OPS.has(call.op) && (signal === null || !longLivedSignals.has(signal));
     void this.#logins?.logIn(connection, { insists }).then((failure) => this.#afterLogin(request, failure));
   }
 
@@ -428,7 +428,7 @@ function removeInFlight(connection: Connection, request: PendingRequest): void {
   request.connection = null;
 }
 
-/** Only the dispatcher sends requests on a connection, so they are all its own. */
+/** Returns a connection's requests in flight. The cast is safe, because only the dispatcher sends requests. */
 function inFlightOn(connection: Connection): ByNumber<PendingRequest> {
   return connection.inFlight as ByNumber<PendingRequest>;
 }

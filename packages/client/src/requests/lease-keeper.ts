@@ -14,16 +14,14 @@ import type { RequestOptions } from "../options/options.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./outcome.js";
 
-/**
- * The maximum number of leases in one keep-alive. It is below the cluster's default limit on operations per request.
- */
+/** A keep-alive has at most this many leases, which is below the default limit on operations per request. */
 const LEASES_IN_REQUEST_MAX = 512;
 
 /** Leases that become due within this window are renewed together. */
 const COLLECT_MS = 10;
 /** A client with this many leases, such as those of a long line of waiters, would otherwise renew all the time. */
 const MANY_LEASES = 8;
-/** Nothing tells a process that its machine has woken, so a client with leases looks this often. */
+/** A client with leases checks this often for a suspend, because nothing tells a process that its machine has woken. */
 const WAKING_POLL_MS = 400;
 
 /** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */

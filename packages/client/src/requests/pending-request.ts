@@ -5,7 +5,7 @@ import type { Connection } from "../transport/connection.js";
 import type { Session, SessionWrite } from "./session.js";
 import { Timed } from "./timeouts.js";
 
-/** A batch needs only this much of its `Chain`. */
+/** The part of a `Chain` that a batch needs. */
 interface BatchOrder {
   readonly failure: RaftKvError | null;
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[];
@@ -20,9 +20,7 @@ const REPLY_MARGIN_MS = 100;
 /** A deadline counts as near within this time, or within a quarter of the request's timeout if that is shorter. */
 const LAST_TRY_MS = 1_000;
 
-/**
- * An unsettled request. It extends `Timed` so that `Timeouts` can track its deadline. Only the dispatcher settles it.
- */
+/** A request that the dispatcher has not settled yet. It extends `Timed`, so that `Timeouts` can track its deadline. */
 export class PendingRequest extends Timed {
   /** Assigned on the first send. A write keeps its id across connections. If 0, the next send assigns a new id. */
   id = 0;

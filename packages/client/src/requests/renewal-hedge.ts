@@ -12,7 +12,7 @@ import type { Requests } from "./requests.js";
 
 /** The second connection stays at most this long after its last use. */
 const IDLE_MS = 10_000;
-/** A link that needs this many second connections keeps the last, or it might be dialed for every other renewal. */
+/** After this many dials the second connection stays open, or it might be dialed for every other renewal. */
 const UNSTEADY = { dials: 3, withinMs: 60_000 };
 
 interface SecondConnection {
@@ -20,7 +20,7 @@ interface SecondConnection {
   close(): Promise<void>;
 }
 
-/** A holder's check must keep up with its renewals, or a lock that was taken away would seem to be held (C23). */
+/** Whether a request is a renewal, or a holder's check of its lock, which must keep up with the renewals (C23). */
 export function isRenewal({ call }: PendingRequest): boolean {
   return call.op === Op.leaseKeepAlive || call.isCheck === true;
 }
@@ -52,7 +52,7 @@ export class RenewalHedge {
     setTimeout(() => setImmediate(look), renewal.timeoutMs / 10).unref();
   }
 
-  /** Must be called when a request ends on the first connection. */
+  /** Notes that a request has ended on the first connection, and closes the second if the first is prompt again. */
   ended(request: PendingRequest, isAnswered: boolean): void {
     if (!isRenewal(request)) return;
     const wasLate = this.#late.delete(request);

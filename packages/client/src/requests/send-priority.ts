@@ -9,7 +9,7 @@ export class SendPriority {
   /** Set when small writes filled the socket last time. Bulk data then goes first, so that it does not starve. */
   #bulkGoesFirst = false;
 
-  /** Sorts the queue by priority if the last flush ran out of room. */
+  /** Sorts the queue by priority if the last flush could not send everything. */
   sort(waiting: PendingRequest[]): void {
     if (this.#wasCongested) waiting.sort((one, other) => this.#rankOf(one) - this.#rankOf(other));
     this.#wasCongested = false;

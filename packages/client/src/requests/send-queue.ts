@@ -202,7 +202,7 @@ const VERSION_OF_PAST_EXPIRY = 5;
 const VERSION_OF_REVERT = 6;
 const VERSION_OF_QUOTAS = 7;
 
-/** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
+/** Whether the node's protocol version is too old for the call, so that it would disconnect or ignore new fields. */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
   if (welcome === null || welcome.version >= VERSION_OF_QUOTAS) return false;
   if (needsVersion7(call)) return true;

@@ -59,7 +59,7 @@ const ACCEPTED = Promise.resolve();
 /** The callbacks of one `append` call. */
 interface Ticket {
   readonly report: WriterCallback;
-  /** Resolves the promise of an append that had to wait for room. */
+  /** Resolves the promise of an append that had to wait for capacity. */
   accept: (() => void) | null;
 }
 
@@ -76,7 +76,7 @@ interface SentBatch extends Pick<Batch<Ticket>, "members"> {
  * is applied only if all earlier ones were, so the first failed batch ends the writer (F3).
  *
  * An append waits in `#unsent`, moves to `#sentBatches` as part of a batch, and is finally reported to its caller. A
- * full batch is sent as soon as the pipeline has room. A partial one first waits for the timer in `#linger`, or without
+ * full batch is sent once the pipeline has capacity. A partial one first waits for the timer in `#linger`, or without
  * `lingerMs` for a `setImmediate` (`#hasImmediate`). The end of that wait sets `#isDue`.
  */
 export class StreamWriter {
@@ -96,7 +96,7 @@ export class StreamWriter {
   #target: AppendTarget;
   #appendCount = 0;
   #reportedCount = 0;
-  /** Whether the linger time is over, so that unsent appends go out as soon as the pipeline has room. */
+  /** Whether the linger time is over, so that unsent appends go out as soon as the pipeline has capacity. */
   #isDue = false;
   #hasImmediate = false;
   #linger: { readonly timer: Timer; readonly forgetClient: () => void } | null = null;
@@ -122,7 +122,7 @@ export class StreamWriter {
 
   /**
    * Appends records, which are copied immediately. Without a callback, the promise resolves when they are durable. With
-   * a callback, it resolves when the writer has room for more, and the callback gets the outcome in call order.
+   * a callback, it resolves when the writer has capacity for more, and the callback gets the outcome in call order.
    * @throws {RaftKvError} INVALID_ARGUMENT or TOO_LARGE, which reject only these records; CLOSED if the writer is
    * closed or has failed (see `cause`). Without a callback, also the errors of `stream.append`.
    */
@@ -140,7 +140,7 @@ export class StreamWriter {
     } catch (error) {
       return Promise.reject(error);
     }
-    // A full batch stays unsent only if the pipeline is full. In that case the caller has to wait for room.
+    // A full batch stays unsent only if the pipeline is full. In that case the caller has to wait for capacity.
     if (!this.#unsent.fills(this.#batchMax)) return ACCEPTED;
     return new Promise<void>((resolve) => {
       ticket.accept = resolve;

@@ -283,7 +283,7 @@ export class ConnectionPool {
   }
 }
 
-/** An address has one direct connection at most, but it can relay to a former leader and to the current one. */
+/** Returns a connection's key in the pool. A relayed one is its own key, as an address can relay to several leaders. */
 function keyOf(connection: Connection): string | Connection {
   return connection.isRelayed ? connection : connection.address;
 }

@@ -50,12 +50,12 @@ export interface Requester {
   replied(connection: Connection, replies: readonly Reply[]): void;
   watched(connection: Connection, events: WatchEvents): void;
   watchEnded(watchId: number, refusal: Refusal): void;
-  /** Null if the client has no user. The connection opens once this resolves, even if the login failed. */
+  /** Logs in, or is null without a user. The connection opens once this resolves, even if the login failed. */
   readonly logIn: ((connection: Connection) => Promise<unknown>) | null;
   /** Returns the ticket to send in the hello, or null. If the node accepts the ticket, `logIn` is skipped. */
   ticket(): string | null;
   /** Called when a congested connection can take requests again. */
-  roomAgain(): void;
+  drained(): void;
 }
 
 /** Receives news about which nodes are reachable and which one is the leader. */
@@ -181,7 +181,7 @@ export class Connection {
     return this.#stream?.bytesRead ?? 0;
   }
 
-  /** Whether the socket's buffer is over its limit. Senders must then wait for `roomAgain` (J). */
+  /** Whether the socket's buffer is over its limit. Senders must then wait for `drained` (J). */
   get congested(): boolean {
     return this.#congested;
   }
@@ -247,9 +247,9 @@ export class Connection {
     this.#end();
     this.#socket.terminate();
     // Another cluster at an address that is only remembered says nothing about the name (C25).
-    const isStranger = error.code === "WRONG_CLUSTER" && this.#names.isOnlyRemembered(this.#hostName);
+    const isStaleAddress = error.code === "WRONG_CLUSTER" && this.#names.isOnlyRemembered(this.#hostName);
     const why = `the lookup of ${this.#hostName} fails, and another cluster has its last known address`;
-    this.#topology.down(this, isStranger ? new RaftKvError("UNAVAILABLE", why) : error);
+    this.#topology.down(this, isStaleAddress ? new RaftKvError("UNAVAILABLE", why) : error);
   }
 
   /** Closes gracefully without calling `down`. Resolves when the socket is closed. */
@@ -330,7 +330,7 @@ export class Connection {
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;
       this.#congested = false;
-      this.#requester.roomAgain();
+      this.#requester.drained();
     });
     if (socket.bufferedAmount >= maxBufferedBytes) this.#congested = true;
   }

@@ -8,7 +8,7 @@ type HttpAnswer = Pick<IncomingMessage, "statusCode" | "statusMessage">;
 /** The close code of a WebSocket that ended without a close frame (RFC 6455, §7.4.1). */
 const CLOSE_ABNORMAL = 1006;
 
-export class NoRoomError extends RaftKvError {
+export class TooManyClientsError extends RaftKvError {
   constructor() {
     super("UNAVAILABLE", "the node has reached its limit of clients (--max-connections)");
   }
@@ -76,7 +76,7 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
 }
 
 export function closeErrorOf(code: number, reason: string): RaftKvError {
-  if (code === CLOSE_TRY_LATER && reason.includes(WORDING.tooManyClients)) return new NoRoomError();
+  if (code === CLOSE_TRY_LATER && reason.includes(WORDING.tooManyClients)) return new TooManyClientsError();
   const message = `the connection was closed with ${code}${reason === "" ? "" : `: ${reason}`}`;
   return code === CLOSE_ABNORMAL ? new HangUpError(message) : new RaftKvError("UNAVAILABLE", message);
 }
@@ -91,7 +91,7 @@ export function refusedUpgrade(answer: HttpAnswer, isRelayed: boolean): RaftKvEr
   const { statusCode = 0 } = answer;
   // The node accepted the upgrade, but the runtime treated that as an ordinary response.
   if (statusCode === 101 && process.versions["bun"] !== undefined) return unfitRuntime();
-  if (statusCode === 503) return new NoRoomError();
+  if (statusCode === 503) return new TooManyClientsError();
   if (statusCode === 410 || (isRelayed && statusCode === 502))
     return new RaftKvError("UNAVAILABLE", answer.statusMessage ?? "");
   if (isRelayed && statusCode === 421)

@@ -1,7 +1,7 @@
 import type { EndpointReport, ErrorCode, MemberAddress, RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import { backoffMs } from "../base/backoff.js";
-import { HangUpError, NoRoomError } from "./dial-errors.js";
+import { HangUpError, TooManyClientsError } from "./dial-errors.js";
 
 const REDIAL_MS = { first: 50, last: 1_000 };
 
@@ -71,7 +71,7 @@ export class Endpoints {
     // is full, keep that more helpful message.
     if (!endpoint.isFull || !(error instanceof HangUpError)) {
       endpoint.said = error.message;
-      endpoint.isFull = error instanceof NoRoomError;
+      endpoint.isFull = error instanceof TooManyClientsError;
     }
     endpoint.refusal = PERMANENT_CODES.has(error.code) ? error : null;
     endpoint.isMissed = true;

@@ -4,7 +4,7 @@ export interface FrameSession {
   readonly header: SessionPlace;
 }
 
-/** A connection sees only these fields of a request. */
+/** The fields of a request that a connection needs. */
 export interface Outgoing {
   readonly id: number;
   readonly call: {

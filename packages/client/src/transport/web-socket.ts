@@ -1,4 +1,4 @@
-// A bundle may declare the name `createRequire` in its banner, as docs/platforms.md advises.
+// The import is renamed, because a bundle may declare `createRequire` in its banner, as docs/platforms.md advises.
 import { createRequire as loaderFor } from "node:module";
 import { connect } from "node:net";
 import type { LookupFunction } from "node:net";

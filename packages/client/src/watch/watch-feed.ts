@@ -65,7 +65,7 @@ export class WatchFeed {
   }
 
   /** Whether a paused watch may resume. Half of the buffer must be free, so that it does not pause again at once. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#queuedBytes <= this.#queuedBytesMax / 2;
   }
 

@@ -111,10 +111,10 @@ export class WatchSet implements WatchRegistry {
     else this.#register(watch);
   }
 
-  /** Resumes a paused watch once its consumer has made enough room. */
+  /** Resumes a paused watch once its consumer has taken enough events. */
   consumed(feed: WatchFeed): void {
     const watch = this.#registrations.get(feed);
-    if (watch === undefined || !watch.isPaused || !feed.hasRoom) return;
+    if (watch === undefined || !watch.isPaused || !feed.hasCapacity) return;
     watch.isPaused = false;
     this.#register(watch);
   }

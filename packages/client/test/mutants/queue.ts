@@ -10,14 +10,14 @@ const ofRuns = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/runs");
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutantsIn("queue/worker/job-run.ts", "queue/quota")(
     "F19",
-    "a job that waits for room keeps its place in the line",
-    ["this.#job.waitForRoom()", "this.#job.giveBack()"],
+    "a job that waits for its quota keeps its place in the line",
+    ["this.#job.waitForQuota()", "this.#job.giveBack()"],
   ),
   mutantsIn("queue/worker/job-run.ts", "queue/quota")("F19", "a job waits in its last attempt", [
     "attempt < stored.attempts",
     "attempt <= stored.attempts",
   ]),
-  mutantsIn("queue/worker/job-run.ts", "queue/quota")("F19", "a job waits for room that cannot come", [
+  mutantsIn("queue/worker/job-run.ts", "queue/quota")("F19", "a job waits for free quota that cannot come", [
     "message.includes(",
     "message.startsWith(",
   ]),

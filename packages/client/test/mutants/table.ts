@@ -31,7 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "C3",
-    says: "who gives up waiting for room in an appender takes all that wait along",
+    says: "who gives up waiting for capacity in an appender takes all that wait along",
     file: "kv/appender.ts",
     original: "this.#waiters = this.#waiters.filter((one) => one !== waiter);",
     replacement: "this.#waiters = [];",
@@ -362,7 +362,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
     "C32",
     "a reader overlooks a second writer that it has read",
-    ["!leavesNoPlace(others, holders)", "others.length >= 0"],
+    ["!mustWaitBehind(others, holders)", "others.length >= 0"],
   ),
   mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
     "C32",
@@ -404,7 +404,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutantsIn("requests/renewal-hedge.ts", "requests/renewal-hedge")(
     "C5",
-    "a loss names a quota that has had room since",
+    "a loss names a quota that has had space since",
     ["this.refusal = null;\n        return resolve(result);", "return resolve(result);"],
   ),
   mutantsIn("requests/dispatcher.ts", "requests/patience")(

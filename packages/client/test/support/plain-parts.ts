@@ -24,7 +24,7 @@ export const DEAF: Requester & TopologyListener = {
   replied() {},
   watched() {},
   watchEnded() {},
-  roomAgain() {},
+  drained() {},
   opened() {},
   leaderChanged() {},
   membersChanged() {},

@@ -200,7 +200,7 @@ async function setUp(options: SceneOptions = {}) {
   const requester = {
     ...DEAF,
     logIn: needsLogin ? (on: Connection) => on.logIn(LOGIN_ID, WIRE) : null,
-    roomAgain: () => events.push("room"),
+    drained: () => events.push("drained"),
   };
   const address = `127.0.0.1:${(http.address() as AddressInfo).port}`;
   const settings = {

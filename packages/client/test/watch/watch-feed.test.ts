@@ -63,11 +63,11 @@ describe("WatchFeed", () => {
     const { feed, receive } = setUp({ queuedBytesMax: 2 * EVENT_BYTES });
     const receiveEvent = (revision: number) => receive([transaction(revision, "a")], { revision });
     receiveEvent(10);
-    expect(feed).to.include({ hasRoom: true, isFull: false });
+    expect(feed).to.include({ hasCapacity: true, isFull: false });
     receiveEvent(11);
-    expect(feed).to.include({ hasRoom: false, isFull: false });
+    expect(feed).to.include({ hasCapacity: false, isFull: false });
     receiveEvent(12);
-    expect(feed).to.include({ hasRoom: false, isFull: true });
+    expect(feed).to.include({ hasCapacity: false, isFull: true });
   });
 
   it("keeps the error of its first end", () => {

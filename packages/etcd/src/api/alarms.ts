@@ -38,7 +38,7 @@ export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise
     if (member.machine !== null)
       await caller.read({ linearizable: true, isLarge: false, needs: "anybody", run: () => null });
     const alarms = alarmsOf(member, await member.node.status(false));
-    // A node that serves no data can tell of its own alarms, but not that the cluster has none (C30).
+    // The call is refused, because a node that serves no data cannot know that the cluster has no alarms (C30).
     if (alarms.length === 0 && !servesData(member.condition.calls) && member.machine === null)
       refuse(member.unavailable);
     return alarms.filter(({ alarm }) => type === ALARM_TYPE.NONE || alarm === type);

@@ -95,7 +95,7 @@ export abstract class ServedCall implements Call<unknown> {
     this.#close(null);
   }
 
-  /** A queue that drops a late request refuses it as if it were full, so the call names the true cause. */
+  /** Ends the call. A late call gets DEADLINE_EXCEEDED, because a queue that drops it only reports that it is full. */
   fail(status: Status): void {
     this.#close(performance.now() >= this.deadlineMs ? DEADLINE_EXCEEDED : status);
   }
@@ -165,13 +165,13 @@ export abstract class ServedCall implements Call<unknown> {
     const { kept, shared } = this.connection;
     const { bytes, isTooLarge } = new KeptRequest(this.method, request, shared.limits.fields);
     this.#releaseMemory();
-    const whyNoRoom = isTooLarge ? null : kept.whyNoRoom(bytes);
-    if (!isTooLarge && whyNoRoom === null) {
+    const overBudget = isTooLarge ? null : kept.whyNoRoom(bytes);
+    if (!isTooLarge && overBudget === null) {
       kept.take(bytes);
       this.#chargedBytes = bytes;
       return true;
     }
-    const status = whyNoRoom === null ? REQUEST_TOO_LARGE : ownError(STATUS.resourceExhausted, whyNoRoom);
+    const status = overBudget === null ? REQUEST_TOO_LARGE : ownError(STATUS.resourceExhausted, overBudget);
     if (this.onRefused === null) this.cancel(status);
     else this.onRefused(status);
     return false;

@@ -152,7 +152,7 @@ export abstract class ServedConnection implements CallHost, ProtocolConnection {
     if (call.method === Lease.LeaseKeepAlive) return true;
     const isPumped = this.#callBeingPumped === call;
     if ((this.#waiting.size === 0 || isPumped) && this.#mayDispatch) {
-      if ((this.#deferred.size === 0 || isPumped) && this.#hasRoomForReplies) return true;
+      if ((this.#deferred.size === 0 || isPumped) && this.#canBufferReplies) return true;
       // A call is deferred before its request can be inspected, and asks again once that is buffered.
       const [firstBarrier = call] = this.#barriers;
       if (firstBarrier === call && hasSmallReply(call)) {
@@ -174,7 +174,7 @@ export abstract class ServedConnection implements CallHost, ProtocolConnection {
   }
 
   protected wake(): void {
-    const hasWork = this.#waiting.size > 0 || (this.#deferred.size > 0 && this.#hasRoomForReplies);
+    const hasWork = this.#waiting.size > 0 || (this.#deferred.size > 0 && this.#canBufferReplies);
     if (!hasWork || this.#isWakeScheduled || !this.#mayDispatch) return;
     this.#isWakeScheduled = true;
     setImmediate(() => this.#pumpWaiting());
@@ -184,7 +184,7 @@ export abstract class ServedConnection implements CallHost, ProtocolConnection {
     return !this.#isFull && !this.isHeld;
   }
 
-  get #hasRoomForReplies(): boolean {
+  get #canBufferReplies(): boolean {
     const { backlogBytes } = this;
     if (backlogBytes < CROWDED_BACKLOG_BYTES) return true;
     return backlogBytes < this.shared.limits.backlogBytes && !this.host.isCrowded;
@@ -198,7 +198,7 @@ export abstract class ServedConnection implements CallHost, ProtocolConnection {
       let callsLeft = queue.size;
       for (const call of queue) {
         if (callsLeft-- === 0 || !this.#mayDispatch) break;
-        if (queue === this.#deferred && !this.#hasRoomForReplies) break;
+        if (queue === this.#deferred && !this.#canBufferReplies) break;
         queue.delete(call);
         if (queue === this.#deferred) this.#barriers.delete(call);
         this.#callBeingPumped = call;

@@ -52,7 +52,7 @@ export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease
   return { kind: "put", key, value, lease: leaseNumberOf(lease), wantPrevious: false };
 }
 
-/** Returns the call's lease. As in etcd, 0 stands for a new lease that nobody renews, so no key stays for ever. */
+/** Returns the call's lease, or a new one for 0, as etcd does. Nobody renews that one, so its key expires. */
 export async function leaseOrNew(caller: Caller, lease: Id): Promise<Id> {
   return lease === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : lease;
 }

@@ -112,22 +112,22 @@ export class GatewayCall extends ServedCall {
         (sent === 0 ? before : "") + json.next(piece) + (sent + piece.length === bytes ? after : "");
       sent += piece.length;
       this.#isMidResponse = sent < bytes;
-      const hasRoom = this.#response.write(text);
+      const canWrite = this.#response.write(text);
       this.connection.host.sent(text.length);
-      return hasRoom;
+      return canWrite;
     };
   }
 
   protected write(response: unknown): boolean {
     const json = toJson(this.method.response, response);
-    let hasRoom = true;
+    let canWrite = true;
     if (this.method.kind === "unary") answerJson(this.#response, 200, json);
     else {
       if (!this.#response.headersSent) this.#response.writeHead(200, JSON_TYPE);
-      hasRoom = this.#response.write(`{"result":${json}}\n`);
+      canWrite = this.#response.write(`{"result":${json}}\n`);
     }
     this.connection.host.sent(json.length);
-    return hasRoom;
+    return canWrite;
   }
 
   protected writePieces(pieces: readonly Uint8Array[]): void {

@@ -46,7 +46,7 @@ interface GrpcCallHost extends ServedConnection {
  * `finish` synchronously, which drops `#received`.
  *
  * The client gets more flow-control window only when no whole message is waiting. A message that exceeds the usual
- * window is "long". It gets its window only once the connection's `longMessages` admits it, at once or with `onRoom`.
+ * window is "long". It gets its window once the connection's `longMessages` admits it, at once or by `onAdmitted`.
  */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
   readonly connection: GrpcCallHost;
@@ -109,7 +109,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     this.drained();
   }
 
-  onRoom(): void {
+  onAdmitted(): void {
     this.#grantWindow();
   }
 
@@ -175,9 +175,9 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     const { streams, host } = this.connection;
     if (!this.#hasResponded) streams.respond(this.#stream, RESPONSE_HEADERS);
     this.#hasResponded = true;
-    const hasRoom = streams.write(this.#stream, bytes, mustCopy);
+    const canWrite = streams.write(this.#stream, bytes, mustCopy);
     host.sent(bytes.length);
-    return hasRoom;
+    return canWrite;
   }
 
   /**

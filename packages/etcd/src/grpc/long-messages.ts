@@ -1,6 +1,6 @@
 export interface LongReceiver {
   /** Called when the receiver is admitted after waiting. */
-  onRoom(): void;
+  onAdmitted(): void;
 }
 
 /**
@@ -22,7 +22,7 @@ export class LongMessages {
     return this.#waiting.size > 0;
   }
 
-  /** Returns whether the message may be received now. If not, `onRoom` is called later. The call is idempotent. */
+  /** Returns whether the message may be received now. If not, `onAdmitted` is called later. The call is idempotent. */
   admits(receiver: LongReceiver, bytes: number): boolean {
     if (this.#admitted.has(receiver)) return true;
     if (this.#waiting.size === 0 && this.#take(receiver, bytes)) return true;
@@ -38,7 +38,7 @@ export class LongMessages {
     for (const [next, bytes] of this.#waiting) {
       if (!this.#take(next, bytes)) return;
       this.#waiting.delete(next);
-      next.onRoom();
+      next.onAdmitted();
     }
   }
 

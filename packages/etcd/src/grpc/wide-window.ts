@@ -31,7 +31,7 @@ export class WideWindow {
     this.#permits = permits;
   }
 
-  /** Call this when a long message has arrived and none waits for room. */
+  /** Call this when a long message has arrived and none waits to be admitted. */
   use(nowMs: number): void {
     this.#usedAtMs = nowMs;
     if (this.#state !== "narrow" || this.#permits.free === 0 || this.#streams.roundTripMs < FAR_MS) return;

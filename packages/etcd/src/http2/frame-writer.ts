@@ -124,9 +124,9 @@ export class FrameWriter {
     socket.uncork();
   }
 
-  /** Writes a frame header, reserves `room` after it, and returns the offset of that room. */
-  #begin(type: number, flags: number, streamId: number, length: number, room = length): number {
-    const bytes = FRAME_HEAD_BYTES + room;
+  /** Writes a frame header, reserves `reserved` bytes after it, and returns their offset. */
+  #begin(type: number, flags: number, streamId: number, length: number, reserved = length): number {
+    const bytes = FRAME_HEAD_BYTES + reserved;
     this.#dataStreamId = 0;
     if (bytes > this.#buffer.length - this.#at) this.#nextBuffer(bytes);
     const at = this.#at;

@@ -98,13 +98,13 @@ export class Sender {
   pump(): void {
     if (this.#ready.size === 0) return;
     for (const stream of this.#ready) {
-      if (!this.#hasRoom) return;
+      if (!this.#canWrite) return;
       this.#ready.delete(stream);
       if (this.#takeTurn(stream)) this.#ready.add(stream);
     }
   }
 
-  get #hasRoom(): boolean {
+  get #canWrite(): boolean {
     return this.#connectionWindow > 0 && this.#writer.unsentBytes < SOCKET_BYTES_MAX;
   }
 
@@ -137,7 +137,7 @@ export class Sender {
   #send(stream: Stream, bytes: Uint8Array, bytesMax: number, isBorrowed: boolean): number {
     const to = Math.min(bytes.length, bytesMax, this.#streamWindow + stream.sendCredit);
     let at = 0;
-    while (at < to && this.#hasRoom) {
+    while (at < to && this.#canWrite) {
       const length = Math.min(to - at, FRAME_BYTES_MAX, this.#connectionWindow);
       const payload = length === bytes.length ? bytes : bytes.subarray(at, at + length);
       if (isBorrowed || length < UNCOPIED_BYTES_MIN) this.#writer.data(stream.id, payload);

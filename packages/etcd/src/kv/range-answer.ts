@@ -75,7 +75,7 @@ export class RangeAnswer {
   }
 
   /**
-   * Records the memory in use after a page, and waits until there is room for another. After a range's first page it
+   * Records the memory in use after a page, and waits until another page fits. After a range's first page it
    * throws `NO_MEMORY` instead of waiting, so that `collect` drops the page, waits without it and reads again.
    * @param sortedBytes the size of the entries that a sort holds and has not encoded yet.
    */

@@ -32,10 +32,10 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Pi
   let turnBytes = 0;
   for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
     const parts = isInMemory(piece) ? [piece] : await piece.read();
-    let hasRoom = true;
+    let canWrite = true;
     // The gateway converts only whole entries.
-    for (const part of call.isGateway ? [Buffer.concat(parts)] : parts) hasRoom = send(part);
-    if (!hasRoom) await drained(caller, call);
+    for (const part of call.isGateway ? [Buffer.concat(parts)] : parts) canWrite = send(part);
+    if (!canWrite) await drained(caller, call);
     turnBytes += piece.length;
     if (!call.isGateway || turnBytes < JSON_TURN_BYTES) continue;
     // Yield to the event loop explicitly. Waiting for a drain is not enough, since a fast socket drains at once.

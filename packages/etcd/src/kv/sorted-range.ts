@@ -69,9 +69,7 @@ function withOwnMemory(entry: Entry): Entry {
   return { ...entry, key: new Uint8Array(entry.key), value: new Uint8Array(entry.value) };
 }
 
-/**
- * Encodes sorted entries page by page, and adds them to the response. With `lacksValues`, it reads their values first.
- */
+/** Adds sorted entries to the response, page by page. With `lacksValues`, it reads their values first. */
 async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: boolean): Promise<void> {
   let leftBytes = sorted.reduce((sum, entry) => sum + entryBytes(entry), 0);
   for (let at = 0; at < sorted.length;) {

@@ -136,7 +136,7 @@ function groupByUser(batch: readonly Renewal[]): Map<Login["proof"], UserBatch> 
 class KeepAliveStream {
   readonly call: Call<LeaseKeepAliveResponse>;
   #unanswered = 0;
-  #hasRoomToSend = true;
+  #canWrite = true;
   #isPaused = false;
   #hasClientEnded = false;
   #isDenied = false;
@@ -144,7 +144,7 @@ class KeepAliveStream {
   constructor(call: Call<LeaseKeepAliveResponse>) {
     this.call = call;
     call.onDrain = () => {
-      this.#hasRoomToSend = true;
+      this.#canWrite = true;
       this.#endOrAdjustFlow();
     };
   }
@@ -156,7 +156,7 @@ class KeepAliveStream {
 
   answer(response: LeaseKeepAliveResponse): void {
     this.#unanswered -= 1;
-    this.#hasRoomToSend = this.call.send(response);
+    this.#canWrite = this.call.send(response);
     this.#endOrAdjustFlow();
   }
 
@@ -175,7 +175,7 @@ class KeepAliveStream {
   #endOrAdjustFlow(): void {
     if (this.#isDenied && this.#unanswered === 0) this.call.fail(PERMISSION_DENIED);
     else if (this.#hasClientEnded && this.#unanswered === 0) this.call.end();
-    const mustPause = this.#isDenied || !this.#hasRoomToSend || this.#unanswered >= UNANSWERED_MAX;
+    const mustPause = this.#isDenied || !this.#canWrite || this.#unanswered >= UNANSWERED_MAX;
     if (mustPause === this.#isPaused) return;
     this.#isPaused = mustPause;
     if (mustPause) this.call.pause();

@@ -139,7 +139,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     }
   }
 
-  /** The watches stay open, because a gateway client sends one request and then only listens. */
+  /** Handles the end of the requests. The watches stay open, because a gateway client sends one and then listens. */
   onEnd(): void {
     this.#sendCaughtUp();
   }
@@ -458,14 +458,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     });
   }
 
-  /** Sends the buffered history of each watch that has reached its `createdRevision`, or has no room for more. */
+  /** Sends the buffered history of each watch that has reached its `createdRevision`, or whose buffer is full. */
   #sendCaughtUp(): void {
     if (this.#catchingUp.size === 0) return;
     const { held } = this.#host;
     for (const watch of this.#catchingUp) {
       const seen = this.#watches.seenThrough(watch.number) ?? 0;
-      const hasRoom = watch.held.length < HISTORY_EVENTS && held.bytes <= held.bytesMax;
-      if (hasRoom && seen < watch.createdRevision) continue;
+      const canHoldMore = watch.held.length < HISTORY_EVENTS && held.bytes <= held.bytesMax;
+      if (canHoldMore && seen < watch.createdRevision) continue;
       this.#catchingUp.delete(watch);
       if (watch.isMidRevision) continue;
       // The header carries the revision that this watch has reached. Unlike etcd, we do not report the store's latest

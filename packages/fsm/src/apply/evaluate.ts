@@ -211,7 +211,7 @@ function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState):
   return { kind: "alarm", changed: true };
 }
 
-/** A change's stamp (its time and author) names a user only by id, so `authors` keeps the name of a deleted user. */
+/** Applies a change of users. `authors` keeps a deleted user's name, because stamps name their author only by id. */
 function changeUsers(change: UsersChange, state: MachineState): CommandResult {
   const { leaseGuard, settings, users } = state;
   const deleted = change.kind === "userDelete" && state.hasStamps ? users.named(change.name) : null;

@@ -100,7 +100,7 @@ export class TxnView {
     this.#writeLog.push({ key: put.key, put });
   }
 
-  /** The key must exist. */
+  /** Deletes a key, which must exist. */
   delete(key: Uint8Array): void {
     const keyWrites = this.#writesOf(key);
     keyWrites.put = null;

@@ -33,7 +33,7 @@ export function textOf(name: string): string {
   }
 }
 
-/** Each byte becomes an argument, and V8 limits the number of arguments, so the input must be short. */
+/** Returns one character for each byte. The input must be short, because V8 limits the number of arguments. */
 function fromCharacters(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }

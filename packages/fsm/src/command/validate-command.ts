@@ -105,7 +105,7 @@ function checkValue(value: Uint8Array, limits: CommandLimits): void {
   checkCount("valueBytesMax", "bytes of a value", value.length, limits);
 }
 
-/** A bound may be one byte longer than `keyBytesMax`, because the range of one key ends at that key plus "\0". */
+/** Checks a range's bounds. They may exceed `keyBytesMax` by a byte, as one key's range ends at the key plus "\0". */
 function checkRange({ start, end }: KeyRange, limits: CommandLimits): void {
   const bytesMax = limits.keyBytesMax + 1;
   if (start.length <= bytesMax && (end === null || end.length <= bytesMax)) return;

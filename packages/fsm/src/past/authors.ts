@@ -6,9 +6,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 export const KEY_EXPIRY = 1;
 export const LEASE_EXPIRY = 2;
 export const STREAM_UPKEEP = 3;
-/**
- * At most this many clients are remembered, those that wrote most recently. The same limit applies to deleted users.
- */
+/** Only this many clients are remembered, those that wrote last. The same limit applies to deleted users. */
 export const AUTHORS_MAX = 10_000;
 
 /**

@@ -37,8 +37,8 @@ export class KeptResults {
     return this.#end - this.#answeredBelow;
   }
 
-  /** The capacity of the ring, in slots. */
-  get room(): number {
+  /** The number of slots in the ring. */
+  get capacity(): number {
     return this.#slots.length;
   }
 

@@ -10,7 +10,7 @@ const CONCURRENT_REMOVALS = 32;
 /** The number of keys that are deleted at a time, if a stream has too many for one range deletion. */
 const PAGE_KEYS = 1_000;
 /** The pause after a failure that may pass, and after one that needs an operator. */
-const RETRY_MS = { transient: 1_000, lasting: 60_000 };
+const RETRY_MS = { transient: 1_000, permanent: 60_000 };
 
 /**
  * Deletes the records and state of expired and deleted paths, because a transaction cannot delete a stream. The
@@ -44,9 +44,9 @@ export class Sweeper {
         await this.#lead();
       } catch (error) {
         if (signal.aborted || codeOf(error) === "CLOSED") return;
-        if (isLasting(error)) {
+        if (needsOperator(error)) {
           warn("deleted and expired streams are not being removed", error);
-          pauseMs = RETRY_MS.lasting;
+          pauseMs = RETRY_MS.permanent;
         }
       }
       await sleep(pauseMs, null, { signal, ref: false }).catch(() => null);
@@ -65,7 +65,7 @@ export class Sweeper {
       for (let next = await garbage.next(); next.done !== true; next = await garbage.next()) {
         const id = next.value;
         await this.#remove(id, signal).catch((error: unknown) => {
-          if (signal.aborted || !isLasting(error)) throw error;
+          if (signal.aborted || !needsOperator(error)) throw error;
           // One stream must not block the others. The next sweeper tries it again.
           warn(`the deleted or expired stream ${id} could not be removed`, error);
         });
@@ -122,8 +122,7 @@ function codeOf(error: unknown): string | null {
   return error instanceof RaftKvError ? error.code : null;
 }
 
-/** Returns true for a failure that needs an operator. */
-function isLasting(error: unknown): boolean {
+function needsOperator(error: unknown): boolean {
   if (!(error instanceof RaftKvError)) return true;
   const { code, outcomeKnown, retryable, retryAfterMs } = error;
   if (retryAfterMs !== null) return false;

@@ -98,7 +98,7 @@ function grantByLease(state: RaftState): void {
 function grantByRequest(state: RaftState): void {
   const { commitIndex, leaderReads, log } = state;
   if (leaderReads.waitingRemote.size === 0 || !hasCommittedInTerm(state)) return;
-  // The argument needs the voters who would elect the next leader, and those are certain only once they are committed.
+  // No request is granted under an uncommitted configuration, because the next election's voters are not certain yet.
   if (log.configurationIndex > commitIndex) return;
   for (const read of leaderReads.waitingRemote.values()) {
     if (!isQuorum(state, [read.from])) continue;

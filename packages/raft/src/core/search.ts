@@ -1,4 +1,4 @@
-/** Returns the first index below `length` that is not before the place, or `length`. Hot paths have their own loops. */
+/** Returns the first index for which `isBefore` is false, or `length`. Hot paths have their own loops. */
 export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
   let low = 0;
   let high = length;

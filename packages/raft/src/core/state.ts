@@ -71,9 +71,7 @@ export interface RaftState<P extends Proposal = Proposal> {
   promisedUntilMicros: number;
   /** The leader that holds the promise, or null after a restart. */
   promisedTo: ServerId | null;
-  /**
-   * True until the first clock reading. The server then assumes that it made a lease promise before restarting (R8).
-   */
+  /** True until the first clock reading, at which the server assumes a lease promise from before its restart (R8). */
   promiseAtStart: boolean;
   /** Set when a transfer starts. The leader then has no lease for the rest of its term (R19). */
   leaseEnded: boolean;

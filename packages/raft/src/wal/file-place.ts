@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { setTimeout } from "../timers.js";
 
-/** A path may be missing for this long, as between the renaming of a directory and a link in its place. */
+/** The time for which a path may be missing, as when a directory is renamed and a link is then put in its place. */
 const MISSING_MS = 250;
 const EXACT = { bigint: true } as const;
 
@@ -23,7 +23,7 @@ export interface FilePlace {
   verify(): Promise<void>;
 }
 
-/** Notes the place of a file that has just been opened. Only what the file system reports truly now counts later. */
+/** Records the path and inode of a newly opened file. `verify` ignores either if it is already wrong now. */
 export async function placeOf(fd: number, givenPath: string): Promise<FilePlace> {
   const path = resolve(givenPath);
   const ofOpenFile = () => identityOf(promisify(fstat)(fd, EXACT));
@@ -34,12 +34,12 @@ export async function placeOf(fd: number, givenPath: string): Promise<FilePlace>
   async function isAt(candidate: string): Promise<boolean> {
     const found = await identityOf(stat(candidate, EXACT));
     if (found === "missing") return first === "missing";
-    // Some file systems renumber a file while it is open.
+    // The open file's inode is read again, because some file systems renumber a file while it is open.
     return !hasInodes || found === null || found === opened || found === (await ofOpenFile());
   }
   return {
     async verify() {
-      // A relative path survives the renaming of the working directory, and the absolute one a change to another.
+      // Both paths are tried: the relative one survives a renamed working directory, and the absolute one a `chdir`.
       if ((await isAt(path)) || (await isAt(givenPath))) return;
       await new Promise<void>((wake) => setTimeout(wake, MISSING_MS));
       if (await isAt(path)) return;

@@ -20,9 +20,9 @@ export class Gather {
       this.#from = 0;
       this.#to = 0;
     }
-    const room = this.#arena.subarray(this.#to, this.#to + bytes);
+    const reserved = this.#arena.subarray(this.#to, this.#to + bytes);
     this.#to += bytes;
-    return room;
+    return reserved;
   }
 
   add(piece: Buffer): void {

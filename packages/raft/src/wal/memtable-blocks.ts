@@ -39,8 +39,8 @@ export class MemtableBlocks {
     this.#blocksMax = Math.ceil(bytesMax / this.#blockBytes) + EXTRA_BLOCKS;
   }
 
-  /** Ensures that the next `copy` has room for at least `bytes`, and returns the available room. */
-  roomFor(bytes: number): number {
+  /** Ensures that the next `copy` can take at least `bytes`, and returns how many it can take. */
+  ensureCapacity(bytes: number): number {
     const { bytes: memory, used } = this.#currentBlock;
     if (used + bytes > memory.length) this.#beginBlock(bytes);
     return this.#currentBlock.bytes.length - this.#currentBlock.used;

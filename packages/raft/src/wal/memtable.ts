@@ -147,15 +147,16 @@ export class GroupMemtable {
     // The run being collected starts with `runFirst`, and ends at the offset `runEnd` of that frame's buffer.
     let runFirst = first;
     let runEnd = first.end;
-    let room = this.#blocks.roomFor(first.size);
+    let freeBytes = this.#blocks.ensureCapacity(first.size);
     for (let at = 1; at < frames.length; at += 1) {
       const frame = frames[at] as Frame;
       const isAdjacent = frame.source === runFirst.source && frame.start === runEnd;
-      const isRunFull = frame.end - runFirst.start > room || frame.index - runFirst.index === RUN_ENTRIES_MAX;
+      const isRunFull =
+        frame.end - runFirst.start > freeBytes || frame.index - runFirst.index === RUN_ENTRIES_MAX;
       if (!isAdjacent || isRunFull) {
         this.#copyIn(runFirst, frame.index, runEnd);
         runFirst = frame;
-        room = this.#blocks.roomFor(frame.size);
+        freeBytes = this.#blocks.ensureCapacity(frame.size);
       }
       runEnd = frame.end;
     }

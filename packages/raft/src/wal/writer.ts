@@ -291,7 +291,7 @@ export class LogWriter {
   async verifyPlace(): Promise<Error | null> {
     const { file } = this.#appender;
     const error = await file?.verifyPlace?.().catch((cause: Error) => cause);
-    // The log may have left that segment meanwhile, and compacted it.
+    // The error is ignored if the log has moved to another segment meanwhile, because it may have compacted this one.
     return error === undefined || file !== this.#appender.file ? null : this.#poison(error);
   }
 
@@ -301,7 +301,7 @@ export class LogWriter {
     return this.#appender.segments.flatMap(({ number, path }) => (number >= segment ? path : []));
   }
 
-  /** Each look waits for the previous one, so a hung disk holds only one thread of the pool. */
+  /** Calls `verifyPlace` periodically. The calls never overlap, so a hung disk holds only one thread of the pool. */
   #watchPlace(): void {
     if (!this.#appender.file?.verifyPlace || this.#finalError !== null || this.#closing !== null) return;
     const look = (): void => void this.verifyPlace().then(() => this.#watchPlace());

@@ -151,7 +151,7 @@ describe("The memtable's blocks", () => {
     const seen = new Set<Block>();
     for (let batch = 0; batch < 100; batch += 1) {
       for (let count = 0; count < 8; count += 1) {
-        blocks.roomFor(entry.length);
+        blocks.ensureCapacity(entry.length);
         const block = blocks.copy(entry, 0, entry.length);
         block.runs += 1;
         held.push(block);

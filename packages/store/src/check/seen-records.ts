@@ -71,7 +71,7 @@ export class SeenRecords {
     this.#bufferedPrints = [];
     this.#bufferedNumbers = [];
     const isFirstSpill = this.#piecesByGroup[0]?.length === 0;
-    if (isFirstSpill && !(await this.#file.hasRoom())) {
+    if (isFirstSpill && !(await this.#file.hasFreeSpace())) {
       // The disk is full from the start. Keep all pairs in the set, which needs several times less memory than notes.
       this.#inMemoryMax = Infinity;
       this.#missing = replay(bytes, this.#inMemory);

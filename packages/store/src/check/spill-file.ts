@@ -11,7 +11,7 @@ export type Spilled = () => Promise<Buffer>;
 
 /**
  * A temporary file for data that would take too much memory. It is unlinked at once, so that a crash leaves nothing
- * behind. The data stays in memory if the disk has no room, because a full disk must not prevent a backup (S13).
+ * behind. The data stays in memory if the disk lacks free space, because a full disk must not prevent a backup (S13).
  */
 export class SpillFile {
   readonly #fileSystem: FileSystem;
@@ -26,7 +26,7 @@ export class SpillFile {
     this.#directory = directory;
   }
 
-  async hasRoom(): Promise<boolean> {
+  async hasFreeSpace(): Promise<boolean> {
     return (
       !this.#hasFailed && (await this.#fileSystem.freeBytes(this.#directory).catch(() => 0)) >= SPARE_BYTES
     );
@@ -50,7 +50,7 @@ export class SpillFile {
   /** Returns the file from which the bytes can be read back, or null if they were not written. */
   async #append(bytes: Buffer): Promise<ReadableFile | null> {
     try {
-      if (!(await this.hasRoom())) return null;
+      if (!(await this.hasFreeSpace())) return null;
       await (this.#writable ?? (await this.#create())).write(bytes);
       this.#bytes += bytes.length;
       return this.#readable;

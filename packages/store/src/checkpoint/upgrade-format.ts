@@ -43,7 +43,7 @@ interface OldRecords {
  * The upgrade commits when that checkpoint is renamed into place. Until then the old directory is unchanged, so the
  * previous release can still open it and an interrupted upgrade can start again.
  * @throws {StoreCorruptError} the old store is corrupt.
- * @throws {StoreOpenError} the disk has no room for the copy.
+ * @throws {StoreOpenError} the disk has too little free space for the copy.
  */
 export async function upgradeFormat(upgrade: Upgrade): Promise<Checkpoint> {
   const { directory, checkpoint, format, options, disk } = upgrade;
@@ -74,7 +74,7 @@ async function copyToNextGeneration(upgrade: Upgrade, oldStore: OldRecords): Pro
   const { database, generation } = await createNextGeneration(directory, options, disk);
   const changeCopier = new CopiedChanges(checkpoint);
   try {
-    await requireRoom(upgrade, oldStore);
+    await requireFreeSpace(upgrade, oldStore);
     await copyRecords(oldStore, database, changeCopier, options.onOpening);
     await makeAllDurable(database, disk.fileSystem);
   } catch (error) {
@@ -92,7 +92,7 @@ async function copyToNextGeneration(upgrade: Upgrade, oldStore: OldRecords): Pro
   };
 }
 
-async function requireRoom(
+async function requireFreeSpace(
   { directory, format, disk }: Upgrade,
   { changes, latest }: OldRecords,
 ): Promise<void> {
@@ -108,7 +108,7 @@ async function requireRoom(
   );
 }
 
-/** The changes after the checkpoint are copied too, because the rollback needs them to restore keys (S3). */
+/** Copies all records, including the changes after the checkpoint, which the rollback needs to restore keys (S3). */
 async function copyRecords(
   oldStore: OldRecords,
   database: Database,

@@ -19,7 +19,7 @@ import { asError } from "../bytes/errors.js";
 
 /** Limits the deleted keys per window, because all their tombstones are removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;
-/** With less free space than this, a node may be refusing writes until the collector has made room (W15). */
+/** With less free space than this, a node may be refusing writes until the collector has freed some (W15). */
 const URGENT_BYTES = 128 * 1024 * 1024;
 /** The collector has lost ground once runs that follow each other without a break have grown by this factor. */
 const LOST_GROUND_FACTOR = 1.5;
@@ -84,7 +84,7 @@ export class Collector {
   /** The next ranges to merge. They may be waiting for disk space or for a LevelDB snapshot to close. */
   readonly #pendingMerges: MergeRange[] = [];
   /** True if the pending merge lacked disk space. `#recheck` clears it. */
-  #lacksRoom = false;
+  #lacksFreeSpace = false;
 
   constructor(source: CollectorSource) {
     this.#source = source;
@@ -134,7 +134,7 @@ export class Collector {
 
   #recheck(): void {
     this.#isDeferred = false;
-    this.#lacksRoom = false;
+    this.#lacksFreeSpace = false;
     this.wake();
     // The survey and the upkeep wait for a checkpoint or a quiet moment, so that they do not slow down startup.
     if (!this.#stopped && !this.#hasSurveyed) this.#running ??= this.#run();
@@ -258,14 +258,15 @@ export class Collector {
     let range = this.#nextMerge();
     if (range === null) return false;
     const freeBytes = await this.#source.fileSystem.freeBytes(this.#source.database.location);
-    this.#lacksRoom = this.#roomFor(range) > freeBytes;
-    if (this.#lacksRoom) return false;
+    this.#lacksFreeSpace = this.#spaceNeededFor(range) > freeBytes;
+    if (this.#lacksFreeSpace) return false;
     this.#pace.resume();
     // A merge waits for five flushes whatever its size, so a late collector joins neighbouring ranges.
     let count = 1;
     for (; count < this.#pace.stepFactor; count += 1) {
       const next = this.#nextMerge(count);
-      if (next?.from !== range.to || this.#roomFor(joined(range, next)) + URGENT_BYTES > freeBytes) break;
+      if (next?.from !== range.to || this.#spaceNeededFor(joined(range, next)) + URGENT_BYTES > freeBytes)
+        break;
       range = joined(range, next);
     }
     const beginMs = performance.now();
@@ -280,14 +281,14 @@ export class Collector {
    */
   #nextMerge(skipped = 0): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
-    if (this.#lacksRoom) return null;
+    if (this.#lacksFreeSpace) return null;
     const range = this.#pendingMerges[skipped] ?? this.#garbage.takeDue();
     if (range !== null) this.#pendingMerges[skipped] = range;
     return range;
   }
 
-  /** A merge temporarily needs free disk space of twice what it keeps, with the tables at its edges (W12). */
-  #roomFor({ bytes, deadBytes }: MergeRange): number {
+  /** Returns the free disk space that a merge needs: twice what it keeps, with the tables at its edges (W12). */
+  #spaceNeededFor({ bytes, deadBytes }: MergeRange): number {
     return 2 * Math.min(bytes, bytes - deadBytes + 3 * this.#source.tableBytes);
   }
 

@@ -127,7 +127,7 @@ export class Garbage {
     this.#revisions += 1;
   }
 
-  /** The last block ends only between revisions, when it is full or its changes have no weights. */
+  /** Whether the last block ends before `revision`. It ends between revisions, once it is full or lacks weights. */
   #endsBefore(lastBlock: Block, revision: number): boolean {
     if (revision <= this.#lastRevision) return false;
     return lastBlock.bytes >= this.#blockBytes || lastBlock.probes !== "set";

@@ -59,7 +59,7 @@ export class CopyReader {
   }
 }
 
-/** Each step starts the read of one chunk. */
+/** Yields the chunks of all files. Each step starts the read of one chunk. */
 function* chunksOf({ files, onUnreadable }: CopyReaderOptions): Generator<Promise<Buffer>, void, void> {
   let number = 0;
   for (const file of files) {

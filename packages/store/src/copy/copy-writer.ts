@@ -8,7 +8,7 @@ import { latestPath } from "../disk/open-database.js";
 import { levelTableBlocks } from "../leveldb/level-files.js";
 import type { StoreOptions } from "../options.js";
 import { SnapshotDamagedError } from "../snapshot/snapshot-chunk.js";
-import { withRoom } from "../tables/entries.js";
+import { withCapacity } from "../tables/entries.js";
 import { CHECKPOINT_NAME, decodeCopyChunk } from "./copy-chunk.js";
 import { verifyRecords } from "./verify-copy.js";
 
@@ -90,7 +90,7 @@ export class CopyWriter {
   }
 
   #verifyTable(name: string, piece: Buffer, endsFile: boolean): void {
-    this.#table = withRoom(this.#table, this.#tableBytes, piece.length);
+    this.#table = withCapacity(this.#table, this.#tableBytes, piece.length);
     this.#tableBytes += piece.copy(this.#table, this.#tableBytes);
     if (!endsFile) return;
     levelTableBlocks(this.#table.subarray(0, this.#tableBytes), join(this.#location, name));

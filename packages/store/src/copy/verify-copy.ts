@@ -41,8 +41,8 @@ export async function verifyRecords(
 }
 
 /**
- * Verifies the closed store in `directory` if 0.9.0 has marked it, which installed a copy before verifying it.
- * @throws {StoreCorruptError} it is damaged. A store that cannot heal loses the marker even so, because the next start
+ * Verifies the closed store in `directory` if it has the marker of 0.9.0, which installed copies before verifying them.
+ * @throws {StoreCorruptError} it is damaged. Without `mayHeal` the marker is removed even so, because the next start
  * must serve what is intact (S12).
  */
 export async function verifyIfMarked(
@@ -55,7 +55,7 @@ export async function verifyIfMarked(
   const location = databasePath(directory, checkpoint.generation);
   const marker = join(location, "unverified");
   if ((await fileSystem.readFile(marker)) === null) return;
-  // The rollback depends on this checkpoint, whose rename a killed process may not have synced (W11).
+  // The directory is synced, because the rollback needs this checkpoint, whose rename may not be durable yet (W11).
   await fileSystem.syncDirectory(directory);
   try {
     await verifyLevelFiles(location, (blocks) => options.onOpening?.(blocks));

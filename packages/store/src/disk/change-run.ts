@@ -15,9 +15,7 @@ const PACK_BYTES_MAX = 8 * 1024;
  * and each has exactly one small change. Changes have the same layout in memory as in a pack.
  */
 export class ChangeRun {
-  /**
-   * A pack's note lists the versions that its changes replace, so that the garbage collector need not read the pack.
-   */
+  /** A pack's note lists the versions that its changes replace, so that the collector need not read the pack. */
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
   readonly #ref = new ChangeRef();

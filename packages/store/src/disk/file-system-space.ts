@@ -37,7 +37,7 @@ export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
   const stats: StatsFs & { readonly frsize?: number } = await statfs(path);
   const { bavail, blocks, bsize, ffree, files, frsize = 0, type } = stats;
   if (process.platform !== "linux") return { bsize, blocks, bavail };
-  // Shared file systems may invent their numbers of inodes, which must not stop a node that has room.
+  // Shared file systems may invent their numbers of inodes, which must not stop a node with free space.
   const counts = LOCAL_TYPES.has(type) ? { blocks, bavail, files, ffree } : { blocks, bavail };
   if (frsize === 0 && bsize === USUAL_BLOCK_BYTES && LOCAL_TYPES.has(type)) return { bsize, ...counts };
   const unit = frsize > 0 ? frsize : await unitOf(path, bsize);

@@ -9,7 +9,7 @@ import { StoreCorruptError, isError } from "../bytes/errors.js";
 
 /** A merge creates up to this many files before it removes any, so with fewer inodes the disk counts as full (W12). */
 const FREE_INODES_MIN = 10;
-/** A read that can wait is tried once more after an EIO, because its volume may be away only for a moment (S23). */
+/** An asynchronous read is retried this long after an EIO, because its volume may be away only briefly (S23). */
 const READ_AGAIN_MS = 2_000;
 
 /** The file operations that the store uses. Tests substitute an implementation that injects failures. */
@@ -79,7 +79,7 @@ export const nodeFileSystem: FileSystem = {
       return new NodeReadableFile(file, path, (await file.stat()).size);
     } catch (error) {
       await file?.close();
-      // Only the caller knows whether a merge may have removed the file.
+      // ENOENT is passed on unchanged, because only the caller knows whether a merge may have removed the file.
       throw (error as NodeJS.ErrnoException).code === "ENOENT" ? error : readFailure(path, error);
     }
   },

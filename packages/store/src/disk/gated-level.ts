@@ -55,9 +55,7 @@ export class GatedLevel implements SeekingLevel {
     this.#manifest = { file, place: await placeOf(file.fd, path) };
   }
 
-  /**
-   * A batch that was begun before `reopen` can be written after it, as `ReusedBatches` uses the native batch directly.
-   */
+  /** Begins a batch. It may be written after a `reopen`, as `ReusedBatches` uses the native batch directly. */
   batch(): DatabaseBatch {
     const batch = this.#deferredReads === null ? this.#level.batch() : bufferedBatch(this.#level);
     return new GatedBatch(batch, (options) => this.#write(batch, options));
@@ -153,9 +151,9 @@ export class GatedLevel implements SeekingLevel {
    * log file only after a synced table and the synced manifest have taken over its records.
    */
   async #hasFlushed(): Promise<boolean> {
-    // The look counts as a read, so that it does not overlap `reopen`, which replaces the manifest.
+    // The check of the manifest runs as a read, so that it does not overlap `reopen`, which replaces the manifest.
     await this.#runRead(async () => this.#manifest?.place.verify()).catch(async (moved: unknown) => {
-      // A manifest that alone is gone is damage. An equal copy, or a store that has moved, only needs a new start.
+      // The store is corrupt only if its directory remains without a manifest. Otherwise a restart is enough.
       const names = await nodeFileSystem.list(this.location).catch(() => null);
       if (names?.some((name) => name.startsWith("MANIFEST-")) !== false) throw moved;
       throw new StoreCorruptError(this.location, "LevelDB's MANIFEST", "none");
@@ -237,7 +235,7 @@ class GatedBatch implements DatabaseBatch {
   }
 }
 
-/** A closed LevelDB hands out no batch, so this one keeps copies until it is written. */
+/** Returns a batch that keeps copies until it is written, because a closed LevelDB hands out no batch. */
 function bufferedBatch(level: LevelDatabase): DatabaseBatch {
   const records: [key: Buffer, value: Buffer | null][] = [];
   return {

@@ -59,11 +59,11 @@ export class LevelUpkeep {
    * Steps must not overlap each other, `rewrite`, or the closing of LevelDB.
    */
   async step(freeBytes: () => Promise<number>): Promise<void> {
-    const hasRoomFor = async (bytes: number): Promise<boolean> =>
+    const hasSpaceFor = async (bytes: number): Promise<boolean> =>
       FREE_BYTES_MIN + 2 * bytes <= (await freeBytes());
     const merge = this.#merges.shift();
     if (merge !== undefined) {
-      if (await hasRoomFor(merge.bytes)) await this.rewrite(merge);
+      if (await hasSpaceFor(merge.bytes)) await this.rewrite(merge);
       return;
     }
     // LevelDB renames its text log to LOG.old when it opens. An earlier release may have let that grow for years.
@@ -74,7 +74,7 @@ export class LevelUpkeep {
     const freshBytes = freshManifestBytes(runs);
     const areLogsSmall = (await this.#logsBytes()) <= LOGS_BYTES_MAX + LOGS_RATIO_MAX * freshBytes;
     if (areLogsSmall) return;
-    if (await hasRoomFor(freshBytes)) await this.#level.reopen(this.#readerOfFiles());
+    if (await hasSpaceFor(freshBytes)) await this.#level.reopen(this.#readerOfFiles());
   }
 
   #planMerges(runs: Runs): void {

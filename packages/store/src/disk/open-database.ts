@@ -62,7 +62,7 @@ export async function openLevel(
     await level.open();
   } catch (error) {
     const cause = isError(error) && error.cause !== undefined ? error.cause : error;
-    // LevelDB names the file, but does not tell a failed read from a failed write (S23).
+    // The named file is read again, because LevelDB's error does not tell a failed read from a failed write (S23).
     const name = /\/(CURRENT|MANIFEST-\d+|\d+\.ldb): /.exec(messageOf(cause))?.[1];
     const reread = name && (await readThrough(join(location, name)).catch((found: unknown) => found));
     const failure = isUnreadable(reread) ? reread : levelFailure(location, cause);

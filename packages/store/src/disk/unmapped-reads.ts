@@ -46,7 +46,7 @@ export class UnmappedReads {
       const record = this.#runs.length === 0 ? undefined : getChange(this, key, this.#lastPack);
       if (record !== undefined) return record;
     } catch (error) {
-      // A table may have been merged away, or be damaged. At an unreadable one, LevelDB would die of SIGBUS.
+      // LevelDB is asked instead if a table is gone or damaged. An unreadable one would kill it with SIGBUS.
       if (isUnreadable(error)) throw error;
     }
     const nowMs = performance.now();

@@ -144,7 +144,7 @@ export class WriteQueue {
     const done = sync ? pending.whenDone() : null;
     this.#schedule();
     if (sync) return done;
-    return this.unwrittenBytes > this.#unwrittenBytesMax ? this.#waitForRoom() : null;
+    return this.unwrittenBytes > this.#unwrittenBytesMax ? this.#waitForCapacity() : null;
   }
 
   /** Resolves when LevelDB has everything that was handed over before the call, except for deferred marks. */
@@ -335,7 +335,7 @@ export class WriteQueue {
     this.#schedule();
   }
 
-  async #waitForRoom(): Promise<void> {
+  async #waitForCapacity(): Promise<void> {
     while (this.unwrittenBytes > this.#unwrittenBytesMax) {
       if (this.#writing === null) return;
       await this.#writing.whenDone();

@@ -1,6 +1,6 @@
 import { VarintReader } from "../bytes/varint.js";
 import { KEY_SUFFIX_BYTES, sequenceAt } from "./level-manifest.js";
-import { copyBytes, withRoom } from "../tables/entries.js";
+import { copyBytes, withCapacity } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 
 /** The first byte after a key is 1 for a value, and 0 for a deletion. The entry's sequence number follows. */
@@ -79,7 +79,7 @@ export class BlockEntry {
     this.valueTo = this.valueFrom + valueBytes;
     if (this.valueTo > block.length || sharedBytes > this.key.length)
       throw new RangeError("a malformed entry");
-    this.key = withRoom(this.key, sharedBytes, unsharedBytes);
+    this.key = withCapacity(this.key, sharedBytes, unsharedBytes);
     copyBytes(block, reader.at, this.valueFrom, this.key, sharedBytes);
     this.keyBytes = sharedBytes + unsharedBytes - KEY_SUFFIX_BYTES;
     if (this.keyBytes < 0 || (this.key[this.keyBytes] ?? 0) > IS_VALUE)

@@ -156,7 +156,7 @@ function readTable(reader: VarintReader): LevelTable {
   return { number, level, bytes, smallest, largest, firstSequence };
 }
 
-/** A key gets memory of its own, since a view would keep a whole pool of buffers alive. */
+/** Reads a key into memory of its own, since a view would keep a whole pool of buffers alive. */
 function readKey(reader: VarintReader): Buffer {
   const key = readString(reader).subarray(0, -KEY_SUFFIX_BYTES);
   return Buffer.from(new Uint8Array(key).buffer);

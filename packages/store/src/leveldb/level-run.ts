@@ -18,7 +18,7 @@ export class LevelRun {
   /** The block of `entry`. Its memory is never reused. */
   block: Buffer = Buffer.alloc(0);
   readonly #reads: AsyncGenerator<Buffer[], void, void>;
-  /** The disk reads on while the blocks are parsed. */
+  /** The next read, which runs while the current blocks are parsed. */
   #readAhead: Promise<IteratorResult<Buffer[], void>> | null = null;
   #nextBlocks: Buffer[] = [];
   #nextEntryAt = 0;
@@ -48,7 +48,7 @@ export class LevelRun {
   async load(): Promise<boolean> {
     this.#nextBlocks = (await (this.#readAhead ?? this.#reads.next())).value ?? [];
     this.#readAhead = this.#reads.next();
-    // The next call reports the error.
+    // A failure is ignored here, because the next call reports it.
     this.#readAhead.catch(() => undefined);
     return this.advance();
   }
@@ -69,7 +69,7 @@ async function* blocksOf(paths: readonly string[]): AsyncGenerator<Buffer[], voi
   }
 }
 
-/** No file stays open between two reads, so a run needs no closing. */
+/** Opens a file for one read and closes it again, so that a run needs no closing. */
 async function withFile<Result>(
   path: string,
   read: (file: ReadableFile) => Promise<Result>,

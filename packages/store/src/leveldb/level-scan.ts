@@ -121,13 +121,13 @@ class LevelScan implements DatabaseIterator {
     await this.#fallback.close();
   }
 
-  /** LevelDB maps its tables, so its iterator would end the process with SIGBUS at a page that cannot be read. */
+  /** Throws if a table is unreadable or cut short, because LevelDB maps its tables, and would die of SIGBUS there. */
   async #requireMappable(cause: unknown): Promise<void> {
     const { location } = this.#level;
     if (isUnreadable(cause)) throw cause;
     for (const { bytes, number } of this.#manifest.tables.values()) {
       const path = join(location, levelTableName(number));
-      // A table that is gone may still be mapped whole.
+      // A deleted table passes, because LevelDB may still have all of it mapped.
       const found = await sizeOf(path).catch(() => bytes);
       if (found < bytes) throw new StoreCorruptError(path, `${bytes} bytes`, String(found));
     }

@@ -81,7 +81,7 @@ export class TableReads {
     return bytes[length] === UNCOMPRESSED ? block : uncompressed(block);
   }
 
-  /** The file is opened each time, which takes microseconds and spares a descriptor for each of thousands of tables. */
+  /** Reads a block. It opens the file each time, which takes microseconds and saves thousands of descriptors. */
   #read(table: LevelTable, at: number, length: number): Buffer {
     if (at + length > table.bytes) throw new RangeError("the block is not in its table");
     // The cached block may be a view of the scratch buffer, which is about to be overwritten.

@@ -1,7 +1,7 @@
 import {
   KEY_BYTES_MAX,
   PREFIX_BYTES,
-  ROOM_AT,
+  CAPACITY_AT,
   SLAB_AT,
   SLOT_AT,
   VALUE_BYTES_AT,
@@ -56,7 +56,7 @@ const VALUE: MutableValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEn
  * An entry is six 32-bit words, followed by the key and the header (header-entry.ts):
  *
  *     word 0          lengths of the key (low half) and of the header (high half)
- *     ROOM_AT         bytes reserved for key and header, its *room* (low), and the value's offset in its slab (high)
+ *     CAPACITY_AT     bytes reserved for key and header (low), and the value's offset in its slab (high)
  *     VALUE_BYTES_AT  length of the value
  *     SLOT_AT         the key's place in its memtable, its *slot*
  *     SLAB_AT         number of the slab, in two words
@@ -256,7 +256,7 @@ export class HeaderCache {
    */
   set(entry: Entry, hash: number, newest: number): void {
     if (this.#foundCell >= 0) {
-      const fitsInPlace = entry.headerTo - entry.keyFrom <= this.#room(this.#foundAt);
+      const fitsInPlace = entry.headerTo - entry.keyFrom <= this.#capacity(this.#foundAt);
       if (fitsInPlace) {
         this.#overwriteFound(entry);
         return;
@@ -285,7 +285,7 @@ export class HeaderCache {
     const position = this.#allocate(entryBytes, newest);
     this.#claimCell(hash, position);
     const at = this.#offsetOf(position);
-    this.#words[(at >>> WORD_SHIFT) + ROOM_AT] = entryBytes - PREFIX_BYTES;
+    this.#words[(at >>> WORD_SHIFT) + CAPACITY_AT] = entryBytes - PREFIX_BYTES;
     this.#fill(at, entry, keyFrom);
     this.#adjustTotals(at, 1);
     if (isDeletion) this.#deletionBytes += entryBytes;
@@ -306,7 +306,7 @@ export class HeaderCache {
     const words = this.#words;
     const word = at >>> WORD_SHIFT;
     words[word] = (headerFrom - keyFrom) | ((headerTo - headerFrom) << HALF_BITS);
-    words[word + ROOM_AT] = this.#room(at) | ((valueBytes === 0 ? 0 : valueStart) << HALF_BITS);
+    words[word + CAPACITY_AT] = this.#capacity(at) | ((valueBytes === 0 ? 0 : valueStart) << HALF_BITS);
     words[word + VALUE_BYTES_AT] = valueBytes;
     words[word + SLOT_AT] = slot;
     words[word + SLAB_AT] = slab;
@@ -338,12 +338,12 @@ export class HeaderCache {
     return this.#word(at, 0) >>> HALF_BITS;
   }
 
-  #room(at: number): number {
-    return this.#word(at, ROOM_AT) & LOW_HALF;
+  #capacity(at: number): number {
+    return this.#word(at, CAPACITY_AT) & LOW_HALF;
   }
 
   #valueStart(at: number): number {
-    return this.#word(at, ROOM_AT) >>> HALF_BITS;
+    return this.#word(at, CAPACITY_AT) >>> HALF_BITS;
   }
 
   #headerAt(at: number): number {
@@ -351,7 +351,7 @@ export class HeaderCache {
   }
 
   #entryBytes(at: number): number {
-    return PREFIX_BYTES + this.#room(at);
+    return PREFIX_BYTES + this.#capacity(at);
   }
 
   // The hash table's cells.

@@ -10,18 +10,18 @@ export const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
  * store can use 2^32 slabs within weeks. The constants that end in `_AT` are the numbers of these words.
  *
  *     0     length of the key (lower half) and of the header (upper half)
- *     1     room for key and header (lower half), offset of the value in its slab (upper half)
+ *     1     bytes reserved for key and header (lower half), offset of the value in its slab (upper half)
  *     2     length of the value
  *     3     the key's slot in its memtable
  *     4, 5  number of the slab, lower word first
  */
 const PREFIX_WORDS = 6;
 export const PREFIX_BYTES = PREFIX_WORDS * WORD_BYTES;
-export const ROOM_AT = 1;
+export const CAPACITY_AT = 1;
 export const VALUE_BYTES_AT = 2;
 export const SLOT_AT = 3;
 export const SLAB_AT = 4;
-/** An entry has this much spare room, so that the key's next header usually fits in place. */
+/** An entry has this many spare bytes, so that the key's next header usually fits in place. */
 const SPARE_BYTES = 6;
 
 /** The argument of `HeaderCache.set`. Key and header are adjacent in `source`. One instance is reused for all puts. */

@@ -114,7 +114,7 @@ export class HeaderIndex {
 
   /** Stores the latest version for the key of the last `find`. `newest` is the newest revision of any key. */
   set(entry: Entry, newest: number): void {
-    if (this.#currentPart.isAboutToWrap(entry)) this.#makeRoom(entry, newest);
+    if (this.#currentPart.isAboutToWrap(entry)) this.#compactOrGrow(entry, newest);
     this.#currentPart.set(entry, this.#hash, newest);
   }
 
@@ -128,14 +128,14 @@ export class HeaderIndex {
     for (const [number, part] of this.#parts.entries()) {
       if (!part.dropDeletions(flushedRevision)) continue;
       const bytes = this.#sizeFor(GROWTH * part.liveBytes, this.#initialPartBytes);
-      // Pass a dummy for `newest`. It matters only for evictions, and the new partition has room for all entries.
+      // Pass a dummy for `newest`. It matters only for evictions, and the new partition can take all entries.
       if (bytes < part.bytes) this.#rebuild(number, bytes, Infinity);
       yield;
     }
   }
 
   /** Rebuilds the current partition if it can drop many dead entries or is still allowed to grow. */
-  #makeRoom(entry: Entry, newest: number): void {
+  #compactOrGrow(entry: Entry, newest: number): void {
     const part = this.#currentPart;
     part.dropDeletions(this.#flushedRevision);
     const isHalfDead = 2 * part.liveBytes <= part.ring.length;

@@ -6,7 +6,7 @@ import { endBeforeStamp, markUnstamped } from "../record/stamp.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
 import { VARINT_BYTES_MAX, writeVarint } from "../bytes/varint.js";
-import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom } from "../tables/entries.js";
+import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withCapacity } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 
@@ -52,7 +52,7 @@ export class LatestEntries implements EntrySource {
     const recordBytes = headerTo - headerFrom + valueBytes;
     // The extra byte is the key's prefix, LATEST.
     const keyBytes = 1 + headerFrom - keyFrom;
-    const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + keyBytes + recordBytes);
+    const bytes = withCapacity(this.bytes, 0, LENGTHS_BYTES_MAX + keyBytes + recordBytes);
     this.bytes = bytes;
     const { offsets } = this;
     // The record's length is stored plus one, because 0 marks a removal.

@@ -117,9 +117,7 @@ export class LatestScan {
     this.waitedMs += performance.now() - fromMs;
   }
 
-  /**
-   * Reports how many values the caller had to fetch from the history, so that a merge may copy them into the tables.
-   */
+  /** Reports how many values the caller fetched from the history, so that a merge may copy them into the tables. */
   lookedUp(values: number, filler: EntryFiller): void {
     this.#tableRecords.lookedUp?.(values, filler);
   }

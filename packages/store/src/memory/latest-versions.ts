@@ -29,7 +29,7 @@ const NUMBER_BYTES = 17;
 const SHRINKING_TURN_MS = 2;
 /**
  * The value cache may grow to this multiple of the live data's size. The cache also holds overwritten values, and it
- * evicts by age, so it needs spare room to keep the live ones. At this size it evicts about 1 in 3,000 live values.
+ * evicts by age, so it needs spare capacity to keep the live ones. At this size it evicts about 1 in 3,000 live values.
  */
 const CACHED_PER_HELD_BYTE = 8;
 const NO_SLOT = 0;

@@ -13,9 +13,7 @@ import type { CheckpointMarks, Version } from "../record/version.js";
 
 /** The approximate size of a slot (a key's entry in `SortedSlots`), without its key. */
 const SLOT_BYTES = 32;
-/**
- * A flush is requested once scans have skipped this many deletions, which takes several times as long as a small flush.
- */
+/** A flush is requested once scans have skipped this many deletions, which takes much longer than a small flush. */
 const PASSED_DELETIONS_MAX = 500_000;
 
 /** Holds the changes between two flushes, and a slot for each key that points to its latest change. */

@@ -62,7 +62,7 @@ export class ValueSlabs {
   /** Reserves up to `bytes` at `slab.bytes[used]`. The caller writes there, and then calls `take`. */
   reserve(bytes: number): { readonly slab: Slab; readonly used: number } {
     if (bytes > SHARED_BYTES_MAX) return { slab: this.#pool.take(bytes), used: 0 };
-    return this.#withRoom(this.#forWrites, bytes);
+    return this.#withCapacity(this.#forWrites, bytes);
   }
 
   /** Commits the last reservation up to offset `end`. Returns the slab's number, which is at least 1. */
@@ -90,7 +90,7 @@ export class ValueSlabs {
       source.copy(slab.bytes, 0, start, end);
       return { slab: this.#addDedicated(slab), start: 0 };
     }
-    const openSlab = this.#withRoom(this.#forReads, bytes);
+    const openSlab = this.#withCapacity(this.#forReads, bytes);
     const position = { slab: openSlab.number, start: openSlab.used };
     source.copy(openSlab.slab.bytes, openSlab.used, start, end);
     openSlab.used += bytes;
@@ -130,7 +130,7 @@ export class ValueSlabs {
     }
   }
 
-  #withRoom(openSlab: OpenSlab, bytes: number): OpenSlab {
+  #withCapacity(openSlab: OpenSlab, bytes: number): OpenSlab {
     if (openSlab.used + bytes > openSlab.slab.bytes.length) {
       this.release(openSlab.slab);
       openSlab.slab = this.#pool.take(SLAB_BYTES);

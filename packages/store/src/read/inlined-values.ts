@@ -6,7 +6,7 @@ import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
 import { writeVarint } from "../bytes/varint.js";
 import type { ScanSource } from "../memory/latest-scan.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
-import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom } from "../tables/entries.js";
+import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withCapacity } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 
 export interface RangeSource extends ScanSource {
@@ -37,7 +37,7 @@ export class InlinedValues implements EntryFiller {
     if (value === null) return false;
     const valueBytes = value.valueEnd - value.valueStart;
     if (valueBytes > this.#source.scanValueBytesMax) return false;
-    const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + to - keyFrom + valueBytes);
+    const bytes = withCapacity(this.bytes, 0, LENGTHS_BYTES_MAX + to - keyFrom + valueBytes);
     this.bytes = bytes;
     const { offsets } = this;
     // An entry begins with the lengths of its key and its record. The second is stored plus one, as 0 marks a removal.

@@ -1,7 +1,7 @@
 import { crc32 } from "raft-ts/internal/crc";
 import { readUint32, writeUint32 } from "raft-ts/internal/uint32";
 import { StoreError } from "../bytes/errors.js";
-import { copyBytes, withRoom } from "../tables/entries.js";
+import { copyBytes, withCapacity } from "../tables/entries.js";
 import { hex } from "../tables/table-format.js";
 
 /**
@@ -107,7 +107,7 @@ export class RecordsBody {
   /** Writes the lengths of a new record, and returns the offset for its key. */
   #reserve(keyBytes: number, valueBytes: number): number {
     const at = this.#used;
-    this.#bytes = withRoom(this.#bytes, at, RECORD_HEADER_BYTES + keyBytes + valueBytes);
+    this.#bytes = withCapacity(this.#bytes, at, RECORD_HEADER_BYTES + keyBytes + valueBytes);
     writeUint32(this.#bytes, at, keyBytes);
     writeUint32(this.#bytes, at + 4, valueBytes);
     this.#used = at + RECORD_HEADER_BYTES + keyBytes + valueBytes;

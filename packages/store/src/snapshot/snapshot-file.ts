@@ -85,7 +85,7 @@ export class SnapshotFileParser {
   readonly #file: string;
   readonly #listener: SnapshotFileListener;
   readonly #check = new SnapshotCheck();
-  /** This is null if no trailer may follow. */
+  /** The check of etcd's trailer, or null if no trailer may follow. */
   #trailer: EtcdTrailer | null = new EtcdTrailer();
   #about: SnapshotAbout | null = null;
   /** The length and checksum of the JSON line, once the first line has been parsed. */
@@ -101,7 +101,7 @@ export class SnapshotFileParser {
     this.#listener = listener;
   }
 
-  /** @internal Spares the hash of a trailer, for a download that never has one. */
+  /** @internal Declares that no trailer follows, which saves computing its hash. */
   expectNoTrailer(): void {
     this.#trailer = null;
   }

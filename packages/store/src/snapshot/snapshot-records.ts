@@ -75,7 +75,7 @@ export class SnapshotRecords {
   /** The audit's last checks. This is null until all records have been listed. */
   #lastChecks: AsyncGenerator<void, void, void> | null = null;
 
-  /** This is null until `next` is called, so that a verification copies nothing. */
+  /** The chunk that is being built. It is null until `next` is called, so that a verification copies nothing. */
   #body: RecordsBody | null = null;
   #chunkRecords = 0;
   /** The size of the current chunk's keys and values, as they are stored. */
@@ -132,12 +132,12 @@ export class SnapshotRecords {
 
   async #fill(): Promise<void> {
     await this.#audit.spill();
-    while (this.#hasRoom && !this.#hasLevelEnded) {
+    while (this.#canTakeMore && !this.#hasLevelEnded) {
       const levelRecord = this.#levelRecords[this.#nextLevelRecord++];
       if (levelRecord === undefined) await this.#readLevel();
       else this.#addFromLevel(levelRecord[0], levelRecord[1]);
     }
-    while (this.#hasRoom) {
+    while (this.#canTakeMore) {
       if (!this.#tables.isLoaded) await this.#tables.load();
       if (this.#tables.current?.offsets.isRemoval === true) {
         this.#tables.advance();
@@ -150,7 +150,7 @@ export class SnapshotRecords {
     }
   }
 
-  get #hasRoom(): boolean {
+  get #canTakeMore(): boolean {
     return this.#chunkRecords < RECORDS_PER_CHUNK_MAX && this.#chunkBytes < CHUNK_BYTES_TARGET;
   }
 

@@ -85,8 +85,8 @@ export function copyBytes(source: Uint8Array, from: number, to: number, target: 
   for (; i < to; i++, next++) target[next] = source[i] ?? 0;
 }
 
-/** Returns `bytes` if it has room for `more` bytes after `used`, otherwise a larger copy. */
-export function withRoom(bytes: Buffer, used: number, more: number): Buffer {
+/** Returns `bytes` if it can take `more` bytes after `used`, otherwise a larger copy. */
+export function withCapacity(bytes: Buffer, used: number, more: number): Buffer {
   if (used + more <= bytes.length) return bytes;
   const larger = Buffer.allocUnsafeSlow(Math.max(2 * bytes.length, used + more, INITIAL_BYTES));
   bytes.copy(larger, 0, 0, used);
@@ -183,7 +183,7 @@ export class EntryList {
   put(key: Buffer, value: Buffer | null): void {
     this.hasValues ||= value !== null;
     const valueBytes = value?.length ?? 0;
-    const bytes = withRoom(this.#bytes, this.#usedBytes, LENGTHS_BYTES_MAX + key.length + valueBytes);
+    const bytes = withCapacity(this.#bytes, this.#usedBytes, LENGTHS_BYTES_MAX + key.length + valueBytes);
     this.#bytes = bytes;
     let at = writeVarint(bytes, this.#usedBytes, key.length);
     at = writeVarint(bytes, at, value === null ? 0 : valueBytes + 1);
@@ -226,7 +226,7 @@ export class EntryList {
     const offsets = new EntryOffsets();
     for (const start of other.#starts) {
       offsets.read(other.#bytes, start, other.#usedBytes);
-      const bytes = withRoom(this.#bytes, this.#usedBytes, offsets.to - start);
+      const bytes = withCapacity(this.#bytes, this.#usedBytes, offsets.to - start);
       this.#bytes = bytes;
       copyBytes(other.#bytes, start, offsets.to, bytes, this.#usedBytes);
       const shift = this.#usedBytes - start;
@@ -251,7 +251,7 @@ export class EntryList {
 
   #append(other: EntryList): void {
     const from = this.#usedBytes;
-    this.#bytes = withRoom(this.#bytes, from, other.#usedBytes);
+    this.#bytes = withCapacity(this.#bytes, from, other.#usedBytes);
     other.#bytes.copy(this.#bytes, from, 0, other.#usedBytes);
     for (const start of other.#starts) this.#starts.push(from + start);
     this.#usedBytes += other.#usedBytes;

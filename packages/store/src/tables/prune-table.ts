@@ -1,4 +1,4 @@
-// Pruning frees the space of deleted keys when the disk has no room for a merge of all tables (W15). An entry is
+// Pruning frees the space of deleted keys when the disk has no space for a merge of all tables (W15). An entry is
 // "hidden" if a newer table has the same key. A pass replaces one table at a time by a copy without its hidden entries.
 
 import { nextTurn } from "raft-ts/timers";
@@ -80,7 +80,7 @@ export class Pruner {
   hidden = 0;
   readonly #host: PrunerHost;
   /**
-   * The hidden entries that the last pass left for lack of room, and the free space at that time. They count towards
+   * The hidden entries that the last pass left for lack of space, and the free space at that time. They count towards
    * another pass only once the free space has grown.
    */
   #leftover = { hidden: 0, freeBytes: 0 };
@@ -114,16 +114,16 @@ export class Pruner {
   #isWorthwhile(tables: readonly Table[], freeBytes: number): boolean {
     const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);
     const entries = tables.reduce((sum, { size }) => sum + size.entries, 0);
-    const hasRoomToMergeAll = 2 * bytes <= freeBytes;
-    if (hasRoomToMergeAll) return false;
-    const hasMoreRoom = freeBytes > (1 + WORTHWHILE_PART) * this.#leftover.freeBytes;
-    const prunableEntries = hasMoreRoom ? this.hidden : this.hidden - this.#leftover.hidden;
+    const canMergeAll = 2 * bytes <= freeBytes;
+    if (canMergeAll) return false;
+    const hasMoreSpace = freeBytes > (1 + WORTHWHILE_PART) * this.#leftover.freeBytes;
+    const prunableEntries = hasMoreSpace ? this.hidden : this.hidden - this.#leftover.hidden;
     // The hidden entries are assumed to be of average size.
     const prunableBytes = (prunableEntries * bytes) / entries;
     return prunableBytes > WORTHWHILE_PART * freeBytes;
   }
 
-  /** Replaces a table by a copy of its survivors (W15). Returns false if there is no room for those. */
+  /** Replaces a table by a copy of its survivors (W15). Returns false if there is no space for those. */
   async #prune(pruning: Pruning): Promise<boolean> {
     const { fileSystem, location, replace, takeNumber } = this.#host;
     // A dry run comes first. No copy is written if it would not fit, or would drop nothing.

@@ -69,7 +69,7 @@ interface Opened {
  * Besides merges of tables of similar size, there are three kinds of background work:
  *   - Once scans have wasted enough work (`#waste`), or removals have piled up, all tables are merged. A merge for scans
  *     may also *fill* entries, which means copying in the values that the scans had to fetch from LevelDB.
- *   - If the disk has no room to merge all tables, `#pruner` rewrites them one by one without their hidden entries.
+ *   - If the disk has no space to merge all tables, `#pruner` rewrites them one by one without their hidden entries.
  *   - After many deletions, `#sweep` looks for the ranges that scans can jump over.
  */
 export class SortedTables implements Records {

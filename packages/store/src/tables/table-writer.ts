@@ -3,7 +3,7 @@ import type { FileSystem, WritableFile } from "../disk/file-system.js";
 import { briefPause } from "../bytes/brief-pause.js";
 import { BloomFilter } from "./bloom-filter.js";
 import { writeVarint } from "../bytes/varint.js";
-import { copyBytes, withRoom } from "./entries.js";
+import { copyBytes, withCapacity } from "./entries.js";
 import type { EntryOffsets, EntrySource } from "./entries.js";
 import { crcInTurns } from "./in-turns.js";
 import { hashKey, sharedBytes } from "./key-order.js";
@@ -74,7 +74,7 @@ export class TableWriter {
     const length = offsets.to - from;
     if (this.#shouldEndBlockBefore(bytes, offsets)) this.#endBlock();
     if (this.#blockBytes === 0) this.#beginBlock(bytes, offsets);
-    const out = withRoom(this.#out, this.#outUsed, length + CRC_BYTES);
+    const out = withCapacity(this.#out, this.#outUsed, length + CRC_BYTES);
     this.#out = out;
     copyBytes(bytes, from, offsets.to, out, this.#outUsed);
     this.#lastKeyFrom = this.#outUsed + offsets.keyFrom - from;
@@ -162,7 +162,7 @@ export class TableWriter {
   }
 
   #endBlock(): void {
-    const out = withRoom(this.#out, this.#outUsed, CRC_BYTES);
+    const out = withCapacity(this.#out, this.#outUsed, CRC_BYTES);
     this.#out = out;
     out.writeUInt32LE(crc32(out.subarray(this.#blockFrom, this.#outUsed)), this.#outUsed);
     this.#outUsed += CRC_BYTES;
@@ -172,7 +172,7 @@ export class TableWriter {
 
   #addBlockToIndex(): void {
     const keyBytes = this.#separator.length;
-    const index = withRoom(this.#index, this.#indexUsed, NUMBERS_BYTES_MAX + keyBytes);
+    const index = withCapacity(this.#index, this.#indexUsed, NUMBERS_BYTES_MAX + keyBytes);
     this.#index = index;
     let at = writeVarint(index, this.#indexUsed, keyBytes);
     at = writeVarint(index, at, this.#blockBytes);

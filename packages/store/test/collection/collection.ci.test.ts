@@ -332,7 +332,7 @@ describe("Collector", () => {
     await applyTo(store, operations, 601);
     await store.checkpoint(durableNow);
     await whenCollected(store);
-    await until("the room is given back", () => tableBytesIn(directory) <= before / 5);
+    await until("the space is given back", () => tableBytesIn(directory) <= before / 5);
     await store.close();
   });
 
@@ -348,7 +348,7 @@ describe("Collector", () => {
       await store.checkpoint(durableNow);
       await whenCollected(store);
       // A block is 64 KiB, and half of each may stay.
-      await until("the room is given back", () => tableBytesIn(directory) <= 3_000_000);
+      await until("the space is given back", () => tableBytesIn(directory) <= 3_000_000);
       await store.close({ checkpoint: durableNow });
     }
   });
@@ -366,32 +366,32 @@ describe("Collector", () => {
     await passTurns(200);
     expect(tableBytesIn(directory), "LevelDB would write all of it again").to.be.below(before * 1.3);
     await snapshot.close();
-    await until("the room is given back", () => tableBytesIn(directory) <= before / 5);
+    await until("the space is given back", () => tableBytesIn(directory) <= before / 5);
     await store.close();
   });
 
   it("W12: postpones a merge on a full disk, and retries at a checkpoint but not at each read", async () => {
     const directory = await makeDirectory();
-    const room = { asked: 0, free: 0 };
+    const space = { asked: 0, free: 0 };
     const disk = diskWithFreeBytes(() => {
-      room.asked += 1;
-      return room.free;
+      space.asked += 1;
+      return space.free;
     });
     const store = await openWithGroup(directory, SMALL_TABLES, disk);
     const operations = [...OVERWRITES, compact];
     await applyTo(store, operations, operations.length);
     await store.checkpoint(durableNow);
     // The collector checks the free space once to choose its pace, and once before the merge.
-    await until("it asks for room", () => room.asked > 1);
+    await until("it asks for space", () => space.asked > 1);
     for (let read = 0; read < 50; read++) {
       await store.range({ range: ALL_KEYS });
       await nextTurn();
     }
-    expect(room.asked).to.equal(2);
+    expect(space.asked).to.equal(2);
     const before = tableBytesIn(directory);
-    room.free = Number.MAX_SAFE_INTEGER;
+    space.free = Number.MAX_SAFE_INTEGER;
     await store.checkpoint(durableNow);
-    await until("the room is given back", () => tableBytesIn(directory) <= before / 5);
+    await until("the space is given back", () => tableBytesIn(directory) <= before / 5);
     await store.close();
   });
 
@@ -407,7 +407,7 @@ describe("Collector", () => {
     const store = await openWithGroup(directory, SMALL_TABLES);
     await applyTo(store, operations, 602);
     await store.checkpoint(durableNow);
-    await until("the room is given back", () => tableBytesIn(directory) < before / 5);
+    await until("the space is given back", () => tableBytesIn(directory) < before / 5);
     await store.close();
   });
 
@@ -428,7 +428,7 @@ describe("Collector", () => {
     const store = await openWithGroup(directory, SMALL_TABLES);
     await applyTo(store, operations, 602);
     await store.checkpoint(durableNow);
-    await until("the room is given back", () => tableBytesIn(directory) < before / 5);
+    await until("the space is given back", () => tableBytesIn(directory) < before / 5);
     await store.close();
   });
 

@@ -117,7 +117,7 @@ export const MUTANTS: readonly Mutant[] = [
     "      this.#raiseLostRevision(modRevisionOf(",
     "      void (modRevisionOf(",
   ]),
-  mutant("S3", "nobody is told of a header that found no room", "memory/header-cache.ts", [
+  mutant("S3", "nobody is told of a header that found no space", "memory/header-cache.ts", [
     "      this.#raiseLostRevision(entry.modRevision);\n",
     "",
   ]),
@@ -136,10 +136,12 @@ export const MUTANTS: readonly Mutant[] = [
       "    return position !== 0;\n",
     ]),
   ),
-  mutant("S3", "a header stays that a later one had no room to take the place of", "memory/header-cache.ts", [
-    "      this.#cells[this.#foundCell + 1] = 0;\n",
-    "",
-  ]),
+  mutant(
+    "S3",
+    "a header stays that a later one had no space to take the place of",
+    "memory/header-cache.ts",
+    ["      this.#cells[this.#foundCell + 1] = 0;\n", ""],
+  ),
   mutant("S2", "a checkpoint does not flush LevelDB", "disk/make-durable.ts", [
     "  await queue.settled();\n  await database.flushChanges();\n",
     "  await queue.settled();\n",
@@ -229,15 +231,15 @@ export const MUTANTS: readonly Mutant[] = [
     "collected: this.#collector.collected,",
     "collected: position.floor,",
   ]),
-  mutant("S8", "what was removed keeps its room", "collection/collector.ts", [
+  mutant("S8", "what was removed keeps its space", "collection/collector.ts", [
     "if (await this.#merge(range)) ",
     "",
   ]),
-  mutant("S8", "what was there at the opening keeps its room", "collection/collector.ts", [
+  mutant("S8", "what was there at the opening keeps its space", "collection/collector.ts", [
     "      if (!this.#hasSurveyed) await this.#survey();\n",
     "",
   ]),
-  mutant("S8", "what a life removed and did not merge keeps its room", "collection/collector.ts", [
+  mutant("S8", "what a life removed and did not merge keeps its space", "collection/collector.ts", [
     "    if (!this.#stopped && !this.#hasSurveyed) this.#running ??= this.#run();\n",
     "",
   ]),

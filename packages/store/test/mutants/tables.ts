@@ -120,7 +120,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "hidesNothing = false;",
     "hidesNothing = true;",
   ]),
-  mutant("W12", "a merge takes the room that is left", "tables/sorted-tables.ts", [
+  mutant("W12", "a merge takes the space that is left", "tables/sorted-tables.ts", [
     "      if (spareBytes < 0) return;\n",
     "",
   ]),

@@ -120,9 +120,7 @@ export class ClaimedJobs {
     this.#countDown(claim);
   }
 
-  /**
-   * Decides which own entries a claim wins or takes away. It must be called for every worker's claims, oldest first.
-   */
+  /** Decides which own entries a claim wins or takes away. It must see every worker's claims, oldest first. */
   claimed({ key, epoch, versions }: Claim): void {
     // A late copy of a claim may arrive after the claim has been deleted.
     if (epoch === this.#epoch && !this.#openClaimKeys.has(key)) this.#spentClaimKeys.add(key);

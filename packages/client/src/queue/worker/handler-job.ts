@@ -22,9 +22,7 @@ export const POSTPONED = Object.freeze({});
  * properties would keep a program from sending the job to a worker thread.
  */
 export class HandlerJob implements Job {
-  /**
-   * Defines `signal` as an own property, so that `{ ...job }` keeps it. The signal is created when it is first read.
-   */
+  /** Defines `signal` as an own property, so that `{ ...job }` keeps it. The signal is created on first use. */
   static readonly #SIGNAL = {
     enumerable: true,
     configurable: true,

@@ -17,7 +17,7 @@ import type { RunContext } from "./config.js";
 
 const BACKOFF_MS_MAX = 3_600_000;
 /** The longest delays of a job whose step a quota refuses. They grow, so that it leaves the workers to other jobs. */
-const ROOM_MS = { first: 4_000, last: 60_000 };
+const QUOTA_BACKOFF_MS = { first: 4_000, last: 60_000 };
 
 /** The result of ending an attempt: committed, the job's entry was gone, or a key that the handler read had changed. */
 export type Ending = "committed" | "gone" | "conflict";
@@ -117,10 +117,10 @@ export class HeldJob {
     return this.#reschedule({ ...this.stored, crashes: 0 }, delayMs);
   }
 
-  waitForRoom(): Promise<Ending> {
+  waitForQuota(): Promise<Ending> {
     const refusals = this.stored.extras?.refusals ?? 0;
     const extras = { ...this.stored.extras, refusals: refusals + 1 };
-    return this.#reschedule({ ...this.stored, crashes: 0, extras }, backoffMs(refusals, ROOM_MS));
+    return this.#reschedule({ ...this.stored, crashes: 0, extras }, backoffMs(refusals, QUOTA_BACKOFF_MS));
   }
 
   /** Returns the job to its place without counting the attempt. No claim lists the entry's new version. */

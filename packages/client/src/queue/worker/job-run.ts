@@ -106,9 +106,7 @@ export class JobRun implements Controls {
     if (this.#epoch.timeLimitMs !== null) this.#stopWaiting?.(reason);
   }
 
-  /**
-   * Aborts the handler and stops waiting for it. A commit in flight is awaited first, since it may end the job (C18).
-   */
+  /** Aborts the handler and stops waiting for it. It first awaits a commit in flight, which may end the job (C18). */
   cutShort(reason: unknown, { isFailure }: { readonly isFailure: boolean }): void {
     this.#cutShortBy ??= { reason, isFailure };
     if (this.#isCommitting) return this.#deferral?.end();
@@ -128,7 +126,7 @@ export class JobRun implements Controls {
     this.#timer = setTimeout(report, STUCK_MS).unref();
   }
 
-  /** Never rejects. A failure counts as the attempt's error. */
+  /** Reads the job's data. It never rejects, because a failure counts as the attempt's error. */
   async loadPayload(): Promise<void> {
     const data = await this.#job.readPayload().catch((error: unknown) => ({ error }));
     if (data === null) this.entryGone();
@@ -246,23 +244,23 @@ export class JobRun implements Controls {
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
     } catch (error) {
-      if (error instanceof RaftKvError && this.#mayWaitAfter(error)) return this.#waitForRoom(error);
+      if (error instanceof RaftKvError && this.#mayWaitAfter(error)) return this.#waitForQuota(error);
       this.#applyInterruptions();
       throw error;
     }
   }
 
-  /** Waiting runs the handler again, so the job needs an attempt left, and a step for which there can be room (F19). */
+  /** Whether the job may wait for its quota, which takes an attempt to spare and a step that can fit (F19). */
   #mayWaitAfter({ code, message }: RaftKvError): boolean {
     const { attempt, stored } = this.#job;
     return code === "QUOTA_EXCEEDED" && attempt < stored.attempts && !message.includes(WORDING.neverFits);
   }
 
-  /** Postpones the job, which so goes behind those that may free the room, and keeps its attempt (F19). */
-  async #waitForRoom(cause: RaftKvError): Promise<true> {
+  /** Postpones the job without using up an attempt, so that it goes behind the jobs that may free the quota (F19). */
+  async #waitForQuota(cause: RaftKvError): Promise<true> {
     const message = `the job ${this.#job.id} waits, because ${cause.message}`;
     this.#epoch.report(new RaftKvError(cause.code, message, { cause, limit: cause.limit }), null);
-    if (await this.#settle(() => this.#job.waitForRoom())) this.#outcome = "postponed";
+    if (await this.#settle(() => this.#job.waitForQuota())) this.#outcome = "postponed";
     return true;
   }
 

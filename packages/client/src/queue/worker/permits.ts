@@ -7,9 +7,7 @@ import type { Rate } from "../queue-options.js";
 
 /** A counter outlives its window by this long, so that a worker with a lagging clock does not restart it at 0. */
 const SPARE_MS = 60_000;
-/**
- * If a permit expires while its job is being claimed, the worker keeps the job if a new window begins within this time.
- */
+/** A worker keeps a job whose permit has expired during the claim, if a new window begins within this time. */
 const HOLD_MS_MAX = 5_000;
 /** How often an exhausted counter is polled for returned permits. Only "long" windows, above this, return any. */
 const POLL_MS = 1_000;

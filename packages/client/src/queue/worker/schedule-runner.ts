@@ -32,9 +32,7 @@ interface TrackedSchedule {
  */
 export class ScheduleRunner {
   readonly #epoch: RunContext;
-  /**
-   * The runner has its own calendar, so that counting many missed times delays neither `schedule()` nor other queues.
-   */
+  /** The runner's own calendar, so that counting many missed times delays neither `schedule()` nor other queues. */
   readonly #calendar = new Calendar();
   readonly #byKey = new Map<string, TrackedSchedule>();
   /** The due schedules that wait for their batch. */
@@ -141,7 +139,7 @@ export class ScheduleRunner {
     await batcher.commit({ operation: toOperation(step), keys: new Map([[key, true]]) });
   }
 
-  /** The key under `job` is empty for a dead job, and is gone when the job is done or removed. */
+  /** Whether the job is unfinished. Its key under `job` is empty if it is dead, and gone if it is done or removed. */
   async #isUnfinished(id: string | undefined): Promise<boolean> {
     const { client, layout } = this.#epoch.context;
     return id !== undefined && Boolean((await client.get(layout.job + id))?.text());

@@ -18,7 +18,7 @@ import type { JobHandler, WorkerCloseOptions, WorkerErrorListener, WorkerOptions
 import type { WorkerConfig } from "./config.js";
 import type { JobRun } from "./job-run.js";
 import { RETRY_MS, WorkerEpoch } from "./worker-epoch.js";
-import { lastingSignals, willPass } from "../../base/passing.js";
+import { longLivedSignals, willPass } from "../../base/passing.js";
 import { WARN_EVERY_MS } from "../../base/outage-warning.js";
 
 const TTL_SECONDS = 10;
@@ -103,7 +103,7 @@ export class Worker {
   async #work(ttlSeconds: number): Promise<void> {
     const { closed } = this.#config.context.stm;
     const { signal } = this.#closing;
-    lastingSignals.add(signal);
+    longLivedSignals.add(signal);
     const stopListening = whenAborted(closed, () => this.#closing.abort());
     for (let failures = 0; !signal.aborted && !closed.aborted;) {
       try {
