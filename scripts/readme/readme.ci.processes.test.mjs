@@ -17,6 +17,7 @@ case "$*" in
   *--broken*) exit 1 ;;
   start) echo "starting …"; echo "The cluster is up"; exec sleep 600 ;;
   *bench*) echo PASSED ;;
+  chaos*) echo "PASS: every acknowledged write" ;;
   --version) echo 11.0.0 ;;
   *get\\ greeting | hello.mjs | app.mjs) echo hello ;;
 esac
@@ -48,8 +49,11 @@ function failuresOf(text) {
 describe("the check of the README", () => {
   it("passes when every command does, and fails for each single one that is broken", async () => {
     expect(await failuresOf(README)).to.deep.equal([]);
-    const commands = [...README.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(({ 1: block, index }) =>
-      [...block.matchAll(/^\S+/gm)].map((word) => index + "```sh\n".length + word.index + word[0].length),
+    const commands = [...README.matchAll(/^(```(sh|console)\n)([^]*?)^```/gm)].flatMap(
+      ({ 1: fence, 2: kind, 3: block, index }) =>
+        [...block.matchAll(kind === "sh" ? /^\S+/gm : /^\$ \S+/gm)].map(
+          (word) => index + fence.length + word.index + word[0].length,
+        ),
     );
     expect(commands).to.have.length.above(15);
     for (const at of commands.filter((_, index) => index % byTier(8, 1) === 0)) {

@@ -9,7 +9,7 @@ export const TEST_COMMAND = "npm test";
 
 const PAGES = ["README.md", "docs/getting-started.md"];
 const BLOCKS = {
-  raftkv: ["firstScreen", "tests"],
+  raftkv: ["twoCommands", "transcript"],
   "The library": ["hello", "runHello"],
   Design: ["synced"],
   "Kill a node": ["start", "kill", "restart", "etcdctl", "demo"],
@@ -29,13 +29,19 @@ export function readPages() {
 /** @throws {Failure} the pages have a block that is not run, or lack one that is. */
 export function readmeBlocks(text = readPages()) {
   const blocks = namedBlocks(PAGES.join(" with "), text, BLOCKS);
-  const [test, ...chaos] = blocks.tests.split("\n");
+  const [start, test] = blocks.twoCommands
+    .replaceAll(/ +#.*/g, "")
+    .trim()
+    .split(/\n(.*)/s);
+  const typed = blocks.transcript.match(/(?<=^\$ ).*\n/gm);
+  const chaos = typed.pop();
+  const firstScreen = `${start}\n${typed.join("")}`;
   if (test !== TEST_COMMAND)
     throw new Failure(`README.md tests with \`${test}\`, and .ci/run with \`${TEST_COMMAND}\``);
   // A reader types the later blocks into the terminal in which an earlier one has set the PATH.
   const after = (earlier, block) => `${/^export .*\n/m.exec(earlier)?.[0] ?? ""}${block}`;
-  const [restart, synced] = [after(blocks.kill, blocks.restart), after(blocks.firstScreen, blocks.synced)];
-  return { ...blocks, restart, synced, chaos: after(blocks.firstScreen, chaos.join("\n")) };
+  const [restart, synced] = [after(blocks.kill, blocks.restart), after(firstScreen, blocks.synced)];
+  return { ...blocks, firstScreen, restart, synced, chaos: after(firstScreen, chaos) };
 }
 
 /** Runs the commands for a project that has raftkv installed. The get and the program each print the value. */
@@ -86,8 +92,8 @@ export async function followReadme(blocks, { shell, folder, check, tryTypes }) {
   );
   await check("the README's first screen, and its program", () => followFirstScreen(blocks, shell));
   await check("FSM_SYNC_MODE and raftkv bench", () => runWithCluster(blocks.synced, shell, /PASSED/));
-  await check("the chaos tests", () =>
-    runBlock(blocks.chaos, shell).catch((error) => {
+  await check("raftkv chaos", () =>
+    runBlock(blocks.chaos, { ...shell, expected: /^PASS: every acknowledged write/m }).catch((error) => {
       // The long run's other tests can starve the chaos tests, which then judge nothing.
       const [starved] = /^UNDECIDED: this machine is overloaded.*/m.exec(error.message) ?? [];
       throw starved === undefined ? error : new Skipped(starved);
