@@ -110,6 +110,7 @@ async function compare(
   title: string,
   sides: readonly QueueSide[],
   endpoints: readonly string[],
+  base = "the first row",
 ): Promise<Table> {
   const { rounds, seconds, warmupSeconds } = turns.options;
   const jobs = Math.ceil(seconds * JOBS_PER_SECOND);
@@ -137,9 +138,9 @@ async function compare(
   const rates = [
     "jobs added a second",
     "jobs worked a second",
-    "rate : first row",
+    `ratio to ${base}`,
     "jobs added and worked a second",
-    "rate : first row",
+    `ratio to ${base}`,
   ];
   return {
     title: `${title}, ${rate(jobs)} jobs a round`,
@@ -168,7 +169,15 @@ const bullmq: Part = {
         withBullMq(folder, 2, (replicated) =>
           withBullMq(folder, 0, async (single) => {
             const sides = [replicated, single, ourSide("raftkv, three nodes", client.queue("bench"))];
-            show(await compare(turns, "Beside BullMQ with appendfsync always", sides, endpoints));
+            show(
+              await compare(
+                turns,
+                "Beside BullMQ with appendfsync always",
+                sides,
+                endpoints,
+                "replicated Redis",
+              ),
+            );
           }),
         ),
       ),
