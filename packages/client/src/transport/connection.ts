@@ -204,10 +204,10 @@ export class Connection {
   }
 
   flush(): void {
-    const { requests, session, bytes } = this.#frame;
+    const { requests, session } = this.#frame;
     if (requests.length === 0) return;
     this.#frame.clear();
-    this.#sendFrame(requests, session, bytes);
+    this.#sendFrame(requests, session);
   }
 
   /** Closes the session without waiting for the reply, because the session would expire anyway. */
@@ -318,10 +318,10 @@ export class Connection {
     this.#stopHandshakeTimer = giveUpAfter(ms, giveUp, HANDSHAKE_TURNS);
   }
 
-  #sendFrame(frame: readonly WireRequest[], session: FrameSession | null, expectedBytes = 0): void {
+  #sendFrame(frame: readonly WireRequest[], session: FrameSession | null): void {
     const socket = this.#socket;
     const { maxBufferedBytes } = this.#settings;
-    const bytes = encodeRequests(frame, session === null ? null : session.header, expectedBytes);
+    const bytes = encodeRequests(frame, session === null ? null : session.header);
     // A closing socket accepts no data, so the frame is dropped. The requester finds out shortly, when the connection
     // goes down.
     if (socket.readyState !== WebSocket.OPEN) return;

@@ -34,7 +34,7 @@ writeInPlace(SelfEncoding, (value, reserve) => {
 });
 
 // This extension writes the same bytes as msgpackr's own, which comes only after five other classes were tried. That
-// would cost a client a fifth more for a small put (decision 0006).
+// would cost a client a seventh more for a small put (decision 0006).
 writeInPlace(Uint8Array, (bytes, reserve) => {
   const { length } = bytes;
   const lengthBytes = length < 0x1_00 ? 1 : length < 0x1_00_00 ? 2 : 4;
