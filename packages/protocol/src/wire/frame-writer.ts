@@ -14,17 +14,17 @@ export const HEAD_BYTES_MAX = 14;
 const LEFT_BYTES_MIN = 2048;
 /** A frame needs its header, up to 7 bytes that align it, and the 10 bytes that msgpackr keeps free behind it. */
 const MARGIN_BYTES = HEAD_BYTES_MAX + 7 + 10;
-/** With these options, msgpackr leaves space for the header, and returns its whole buffer with `start` and `end`. */
+/** msgpackr then skips the bytes that the lowest eight bits name, and returns its whole buffer with `start` and `end`. */
 const PACK_OPTIONS = RESERVE_START_SPACE | HEAD_BYTES_MAX | REUSE_BUFFER_MODE;
 const NO_BUFFER = Buffer.alloc(0);
 const BIN_32 = 0xc6;
 const FLOAT_64 = 0xcb;
 
-declare const spaceInFront: unique symbol;
+declare const roomInFront: unique symbol;
 
 /** An encoded frame, preceded in its buffer by HEAD_BYTES_MAX reserved bytes, so that both go out in one write. */
 export type PackedFrame = Buffer & {
-  readonly [spaceInFront]: true;
+  readonly [roomInFront]: true;
   /** @internal The rest of a frame from `packWithTail`, which must be sent right after it. */
   readonly tail?: Uint8Array;
 };
@@ -55,7 +55,7 @@ export function pack(items: readonly unknown[]): PackedFrame {
   return target.subarray(target.start + HEAD_BYTES_MAX, target.end) as PackedFrame;
 }
 
-/** Like `pack`, for a frame that ends with the byte string `tail`, which is not copied. `around` puts it in its place. */
+/** Like `pack`, but does not copy the byte string `tail`. `around` returns the frame's values, with its argument last. */
 export function packWithTail(tail: Uint8Array, around: (tail: unknown) => readonly unknown[]): PackedFrame {
   const head = Buffer.allocUnsafe(5).fill(BIN_32);
   head.writeUInt32BE(tail.length, 1);

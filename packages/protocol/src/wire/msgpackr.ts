@@ -1,5 +1,6 @@
 // This file loads msgpackr and adds our two extensions. It takes the build without `eval`, because msgpackr keeps its
 // buffer and extensions in module-level variables, and the usual build would share them with the user's program.
+// A program that takes this same build, with `moreTypes`, gets a plain Uint8Array back as a Buffer.
 import type * as Msgpackr from "msgpackr";
 // @ts-expect-error -- this build has no declarations, but the same exports as the usual one
 import * as build from "msgpackr/index-no-eval";
