@@ -67,6 +67,7 @@ async function lag(scene: ProgramScene): Promise<string> {
   const { links, nodes } = scene.cluster;
   const leader = await nodes.awaitLeader();
   const othersThan = (name: string): string[] => nodes.names.filter((other) => other !== name);
+  // The loop leaves the last follower in `laggard`, and that one stays cut off.
   let laggard = leader;
   for (laggard of scene.random.shuffled(othersThan(leader))) {
     nodes.network.heal({ dropHeld: false });
@@ -180,6 +181,7 @@ export const PROGRAM_FAULTS: readonly Nemesis<ProgramTarget>[] = [
 export const CRASH: Nemesis<ProgramTarget> = {
   name: "crash",
   about: "SIGKILL to the service just after a write, several times; needs --check",
+  // The planned duration is nominal, because `end` waits until the crashes are over.
   lastsMs: [1, 2],
   groups: ["processes", "links"],
   isRequired: true,

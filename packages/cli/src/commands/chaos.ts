@@ -144,6 +144,7 @@ function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): numb
   const lacksOutput = plan.program.length > 0 && !run.hasRecordedOutput;
   const page = (): string => renderPage(run.timeline, { verdict, headline, hints, lacksOutput });
   const files = [plan.report, start === null ? null : join(cluster.dir, "report.html")];
+  // The page is written to each of these files, and `report` is the first one that could be written.
   const [report = null] = files.filter(
     (file) => file !== null && tryWriting(context, () => writeFileSync(file, page())),
   );

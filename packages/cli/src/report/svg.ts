@@ -95,6 +95,7 @@ export function faultLabels(faults: readonly ReportFault[], axis: TimeAxis): str
     const text = faults.length > LABEL.fullLabelsMax ? kind : label.replace(/,.*/s, "");
     const [from, to, width] = [axis.x(start), axis.x(end ?? axis.to), text.length * LABEL.letterWidth];
     const x = Math.min(from, WIDTH - width);
+    // The label takes the first row that is free at `x`. The -1 stands for a new, empty row.
     const row = [...rowEnds, -1].findIndex((rowEnd) => rowEnd < x);
     if (row >= LABEL.rowsMax) return "";
     rowEnds[row] = Math.max(x + width, to) + LABEL.letterWidth;

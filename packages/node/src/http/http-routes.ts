@@ -74,10 +74,12 @@ async function answer(
   response: ServerResponse,
   protocols: CombinedHandler,
 ): Promise<void> {
+  // The console answers the requests for its own paths.
   if (protocols.ownPage(request, response)) return;
   request.resume();
   const url = targetOf(request);
   if (url === null) return sendJson(response, 400, { error: `${request.url} is not a valid request target` });
+  // A web page must not use its visitor's browser against this node. A report of damage may even name a key.
   const denial = guardAgainstPages(request, response, url, options.options, reportsDamage(options));
   if (denial !== null) return sendJson(response, 403, denial);
   const allowed = METHODS[url.pathname] ?? ["GET", "HEAD"];

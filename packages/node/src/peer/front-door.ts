@@ -1,6 +1,10 @@
 // Admits or refuses peers at their handshakes, so that only one process (a *run*) counts as each member, even if another
-// was started from a copy of its disk (R41). It gathers the facts for judge.ts, which defines the terms, and carries out
-// the verdicts. It also stops this node, or marks it as a copy, when a peer shows that it is outdated, replaced or a copy.
+// was started from a copy of its disk (R41). It gathers the facts of a handshake (a *hello*), and `meet` carries out
+// the *verdict* of judge.ts: to admit the peer, to refuse it, only to answer it, to defer the decision, or to stop this
+// node because the hello shows it to be outdated or removed.
+//
+// It also keeps this node's own *role*. A "member" becomes a "copy" when another member tells it so, and then dials
+// nobody. While a member calls it, it is a "calledCopy" and dials again. It is a "member" again once it is welcomed.
 import { randomBytes } from "node:crypto";
 import { LANES } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
@@ -40,7 +44,10 @@ export class FrontDoor {
   #provenCopies: readonly string[] = [];
   /** The run that was last admitted, by its member's name. */
   readonly #countedRuns = new Map<string, Run>();
-  /** Hellos that would stop this node wait here for a dial, with their evidence, since the log may outgrow that. */
+  /**
+   * A hello that would stop this node may come from a copy, so it waits here until its member's address was dialled.
+   * `evidence` is its proof that this node has lost data. That is kept, since a log that grows meanwhile would hide it.
+   */
   readonly #deferredHellos = new Map<string, { peer: PeerIdentity; evidence: string | null }>();
 
   constructor(options: FrontDoorOptions) {
@@ -60,11 +67,15 @@ export class FrontDoor {
     return this.#role === "member" ? null : this.#copyAdvice;
   }
 
-  /** Returns whether a peer is the run that counts as its member. Version 0.1.0 does, though it looks like a command. */
+  /**
+   * Returns whether a peer's messages count, which they do unless another run was admitted as its member. A node of
+   * version 0.1.0 sends no watermarks, and so looks like a command. Whatever looks like one therefore always counts.
+   */
   counts(peer: PeerIdentity): boolean {
     return isCommand(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
   }
 
+  /** Returns whether a peer's Raft frames count. None do while a hello is deferred, as this node may be outdated. */
   hearsRaftFrom(peer: PeerIdentity): boolean {
     return this.#deferredHellos.size === 0 && this.hasTried(peer);
   }
@@ -235,7 +246,10 @@ function isCommand({ floors = [] }: PeerIdentity): boolean {
   return floors.length === 0;
 }
 
-/** Returns a refusal with the code WRONG_NODE, for which alone no version fails its liveness probe. */
+/**
+ * Returns a refusal with the code WRONG_NODE. Any other code would make some versions of the refused node fail their
+ * liveness probe.
+ */
 function refusal(message: string): PeerRefusal {
   return { code: "WRONG_NODE", message };
 }

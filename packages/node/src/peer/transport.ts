@@ -24,7 +24,7 @@ import { decodePing, encodeSpacePing, encodeFitnessPings } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
 import { Watermarks } from "./watermarks.js";
 
-/** The shortest interval between two reports of this server's *watermark*: the term and log index that it has synced. */
+/** The least time between reports of the *watermark* (`floor` in the protocol): the synced term and log index. */
 const SEND_WATERMARK_MS = 250;
 
 /** Returns the size limit of a peer frame. Raft's largest message and the largest entry both fit with room to spare. */
@@ -92,6 +92,7 @@ export class PeerTransport {
         this.#door.meet(peer, null),
       onMisdirected: (peer) => this.#door.overhear(peer),
       onGreeted: ({ lane, name }) => {
+        // A node that runs from a copied disk dials only while a member calls it, to ask whether it counts now (R41).
         if (lane === "control" && this.#isCalled) this.#door.step("called");
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
@@ -137,6 +138,7 @@ export class PeerTransport {
     this.#nonMembers.greet(
       initialCluster.filter(({ name }) => name !== record.name && !otherMembers.has(name)),
     );
+    // Each link also dials the other addresses that are known for its member, in case that member has moved.
     for (const link of this.#links.values()) link.lookElsewhere();
     const isExcluded = (peer: PeerHello): boolean =>
       formation.member(peer.serverId) === null || peer.logFormat < formation.logFormat;
@@ -189,10 +191,7 @@ export class PeerTransport {
     for (const lane of LANES) link.lanes[lane].redial();
   }
 
-  /**
-   * Repeats every handshake, because this node's identity has changed. In particular, peers ignore all frames on a
-   * connection whose handshake had no cluster id (R25).
-   */
+  /** Repeats every handshake with this node's new identity. Peers ignore frames after one with no cluster id (R25). */
   greetAgain(): void {
     for (const [name, link] of this.#links) {
       link.serverId = this.#committedIdOf(name);
@@ -272,10 +271,7 @@ export class PeerTransport {
     return this.#links.get(name)?.lanes.control.lastError ?? null;
   }
 
-  /**
-   * Returns the newest log format that a server supports, or null if the server is down. A server that is down may
-   * come back as an older version.
-   */
+  /** Returns a server's newest log format, or null if it is down, since it may come back as an older version. */
   logFormatOf(server: ServerId): number | null {
     const { formation } = this.#options;
     const isUp = server === formation.record.serverId || this.reaches(server);
@@ -355,6 +351,8 @@ export class PeerTransport {
       case "space":
         this.spaceReports.set(id, ping.report);
         return onSpaceReport();
+      // A peer that meets a second process under our server id sends us that one's run id, and we send it back behind
+      // our own. This echo proves that both processes run at once, so the second one was started from a copy (R41).
       case "echoRequest":
         return this.#links
           .get(name)
@@ -371,6 +369,7 @@ export class PeerTransport {
   #incomingLost(peer: PeerHello): void {
     const isLate = peer.lane === "bulk" && !this.#acceptor.has(peer.serverId, "control");
     if (peer.lane !== "control" && !isLate) return;
+    // A node that runs from a copied disk stops dialling once no member calls it.
     if (!this.#isCalled) this.#door.step("callersGone");
     this.spaceReports.delete(peer.serverId);
     this.fitnessReports.delete(peer.serverId);

@@ -42,7 +42,10 @@ export class NodeCondition {
     this.#reached = new Reached(facts);
   }
 
-  /** The calls that the node serves now. It says "all" for "local", since a call notices a missing leader by itself. */
+  /**
+   * The calls that the node serves now. A node without a leader can serve only "local" calls, but this still says
+   * "all", because a call that needs a leader finds out by itself that there is none.
+   */
   get calls(): Calls {
     const outage = this.#outage();
     return outage === null ? "all" : CONDITIONS[outage].calls;
@@ -68,25 +71,29 @@ export class NodeCondition {
   /** Returns the condition without asking another node. `isConfirmed` says whether a leader has just confirmed a read. */
   now(isConfirmed?: boolean): Condition {
     const { failure, forAnybody, formation, serving, whyCopy } = this.#facts;
-    const [name, error, group] = [this.#outage(), failure(), serving()?.group];
+    // `outage` is null if the node serves its data, and `group` is undefined until its Raft group runs.
+    const [outage, error, group] = [this.#outage(), failure(), serving()?.group];
     if (error !== null) return { name: "failed", code: codeOf(error), reason: forAnybody(error.message) };
-    if (name === "copy") return { name, code: "RUNS_FROM_COPY", reason: whyCopy() ?? "" };
-    const refusal = isConfirmed === true || name === "starting" ? null : formation.refusal;
+    if (outage === "copy") return { name: outage, code: "RUNS_FROM_COPY", reason: whyCopy() ?? "" };
+    // Other nodes may refuse this one. If they are expected to accept it without help (`isWaiting`), it is "contested"
+    // if it serves its data, and "waiting" if it has no group. If they are not, it is "excluded" if it serves its
+    // data, and otherwise "refused".
+    const refusal = isConfirmed === true || outage === "starting" ? null : formation.refusal;
     if (refusal?.isWaiting === false) {
       const reason = whyRefused(formation, refusal);
-      return { name: name === null ? "excluded" : "refused", code: refusal.code, reason };
+      return { name: outage === null ? "excluded" : "refused", code: refusal.code, reason };
     }
     if (group === undefined)
-      return { name: refusal === null ? (name ?? "forming") : "waiting", reason: whyNotFormed(formation) };
-    if (name === null && refusal !== null) return { name: "contested", reason: refusal.message };
+      return { name: refusal === null ? (outage ?? "forming") : "waiting", reason: whyNotFormed(formation) };
+    if (outage === null && refusal !== null) return { name: "contested", reason: refusal.message };
     const receiving = whyReceiving(group);
-    if (name === "healing")
+    if (outage === "healing")
       return {
-        name,
+        name: outage,
         reason: `${forAnybody(group.healing?.reason ?? "")}${receiving ? `; ${receiving}` : ""}`,
       };
-    if (name !== null || receiving !== null || !(isConfirmed ?? group.leader !== null))
-      return { name: name ?? "behind", reason: receiving ?? this.#whyUnconfirmed(group) };
+    if (outage !== null || receiving !== null || !(isConfirmed ?? group.leader !== null))
+      return { name: outage ?? "behind", reason: receiving ?? this.#whyUnconfirmed(group) };
     return this.#asMember(group);
   }
 
@@ -96,6 +103,7 @@ export class NodeCondition {
     const mayRead =
       group !== undefined && (this.#outage() ?? "starting") === "starting" && !whyReceiving(group);
     const condition = this.now(mayRead && (await confirmsRead(group)));
+    // The further checks can only make `raftkv health` fail, so they are skipped if it fails already (`command`).
     if (!isThorough || !CONDITIONS[condition.name].command) return condition;
     const file = await (this.#search ??= this.#facts.missingFile().finally(() => (this.#search = null)));
     if (file !== null) return { name: "incomplete", reason: `${file} is missing, ${CANNOT_START}` };

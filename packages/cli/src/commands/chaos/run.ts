@@ -61,7 +61,10 @@ export class Run {
   readonly #plan: Plan;
   readonly #context: Context;
   readonly #reporter: Reporter;
-  /** Whether to set ETCDCTL_ENDPOINTS. It breaks `etcdctl --endpoints`, so 0.9.0's faults set it only if the caller has. */
+  /**
+   * Whether the program gets ETCDCTL_ENDPOINTS. That variable breaks `etcdctl --endpoints`, which worked in 0.9.0.
+   * So it is set only if the caller has set it too, or if a fault is aimed at the program, which 0.9.0 could not do.
+   */
   readonly #namesEtcdctl: boolean;
   readonly #hasProgramFaults: boolean;
   readonly #faultsOver = new AbortController();
@@ -264,6 +267,7 @@ export class Run {
         if (signal.aborted) return;
         plannedEndMs = planned.startMs + planned.lastsMs;
         const endedMs = await this.#play(planned, pauses);
+        // The time that the recovery took shortens the next rest, and a fault at the program lengthens it.
         plannedEndMs += timeline.nowMs() - endedMs - (isProgramFault(planned.nemesis.name) ? SETTLE_MS : 0);
         if (this.#mustMeetAll && this.met.size === faults.length) return;
         // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
@@ -304,23 +308,28 @@ export class Run {
     const before = { closed: links.closed, atMs: timeline.nowMs() };
     const fault = await nemesis.strike({ cluster, random, signal, over: signal });
     // Most faults at the program wait in `strike` for a write, so they begin when it returns. Others begin at its call.
-    const hasWaited = isProgramFault(kind) && nemesis.isGradual !== true;
-    const { closed, atMs } = hasWaited ? { closed: links.closed, atMs: timeline.nowMs() } : before;
-    const struckMs = isProgramFault(kind) ? timeline.nowMs() : atMs;
-    // The fault is left out of the timeline if the program has ended during `strike`.
-    const isInTime = !signal.aborted || (!hasWaited && this.failure !== null);
-    const span = isInTime ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, atMs) : null;
+    const beginsAfterStrike = isProgramFault(kind) && nemesis.isGradual !== true;
+    const { closed: closedAtStart, atMs: startMs } = beginsAfterStrike
+      ? { closed: links.closed, atMs: timeline.nowMs() }
+      : before;
+    // The fault's duration counts from `struckMs`. That is after `startMs` only for a gradual fault at the program.
+    const struckMs = isProgramFault(kind) ? timeline.nowMs() : startMs;
+    // If the faults were ended during `strike`, this one is shown only if it had begun and may explain a failure.
+    const isShown = !signal.aborted || (!beginsAfterStrike && this.failure !== null);
+    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, startMs) : null;
     if (span !== null) timeline.mark(span.label, struckMs);
-    if (isInTime || !isProgramFault(kind))
+    if (isShown || !isProgramFault(kind))
       pauses.struck({ kind, label: fault.label, start: struckMs, end: null, hadEffect: true }, false);
     await this.#rest(struckMs + lastsMs - timeline.nowMs());
-    const wasConnected = (): boolean => links.opened > closed || this.#plan.program.length === 0;
-    const wasConnectedInTime = wasConnected();
+    // The program has had a connection since the start if it has opened more than had been closed by then.
+    const wasConnected = (): boolean => links.opened > closedAtStart || this.#plan.program.length === 0;
+    const wasConnectedDuringFault = wasConnected();
     const hadEffect = await fault.end();
     const endedMs = timeline.nowMs();
     if (span === null) return this.#recovered(pauses).then(() => endedMs);
     span.end = endedMs;
-    span.isMissed = isProgramFault(kind) && !(hadEffect && (wasConnectedInTime || kind === CRASH.name));
+    // A fault at the program has missed it if it had no effect or met no connection. A crash needs no connection.
+    span.isMissed = isProgramFault(kind) && !(hadEffect && (wasConnectedDuringFault || kind === CRASH.name));
     const ending = `${kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
     timeline.mark(ending);
     // The end is reported after the recovery, because only then is the fault's start reported, with its cost.

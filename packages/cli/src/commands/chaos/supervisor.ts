@@ -73,6 +73,7 @@ export class Supervisor {
       const { opened } = links;
       const code = await this.#runLimited(`run ${(this.#runs += 1)}`, plan.program);
       if (code !== 0) return this.#options.fail(`it exited with ${code}`);
+      // A run that made no connection is not repeated, unless a fault has cut the program off.
       if (!plan.repeats || (links.opened === opened && !links.isCut)) return;
       await this.#awaitRestart(0);
     } while (!faultsOver.aborted);
@@ -150,6 +151,7 @@ export class Supervisor {
   async #run(name: string, command: readonly string[], isService: boolean): Promise<number> {
     const { context, mark, plan, timeline } = this.#options;
     const output = [this.#taps[0]?.fd ?? 1, this.#taps.at(-1)?.fd ?? 2] as const;
+    // The processes that the command leaves behind end with it, and its daemons are paused and stopped with it.
     const options = { graceMs: GRACE_MS, endsWithCommand: true, hasDaemons: true, isService, output };
     const span = timeline.begin("runs", "run", name);
     mark(`${name} began${isService && this.#runs > 1 ? ": the service was started again" : ""}`);
