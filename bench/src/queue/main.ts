@@ -110,7 +110,7 @@ async function compare(
   title: string,
   sides: readonly QueueSide[],
   endpoints: readonly string[],
-  base = "the first row",
+  baseline = "the first row",
 ): Promise<Table> {
   const { rounds, seconds, warmupSeconds } = turns.options;
   const jobs = Math.ceil(seconds * JOBS_PER_SECOND);
@@ -138,9 +138,9 @@ async function compare(
   const rates = [
     "jobs added a second",
     "jobs worked a second",
-    `ratio to ${base}`,
+    `ratio to ${baseline}`,
     "jobs added and worked a second",
-    `ratio to ${base}`,
+    `ratio to ${baseline}`,
   ];
   return {
     title: `${title}, ${rate(jobs)} jobs a round`,
