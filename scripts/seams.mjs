@@ -48,6 +48,7 @@ export const HARMLESS = {
   "fsm/src/stream/append.ts": ["scratch"],
   "protocol/src/wire/frame-writer.ts": ["slab", "slabFreeAt"],
   // These files load pure code or a constant.
+  "protocol/src/wire/msgpackr.ts": ["msgpackr/index-no-eval"],
   "raft/src/crc.ts": ["createRequire", "addon", "__filename"],
   "node/src/base/version.ts": ["createRequire"],
   "node/src/settings/config-file.ts": ["createRequire"],

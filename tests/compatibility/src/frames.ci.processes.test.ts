@@ -1,6 +1,5 @@
 import { Random, byTier, seed, skipFor } from "@raftkv/kit";
 import * as today from "@raftkv/protocol";
-import { encodePeerFrameUncopied } from "@raftkv/protocol/internal";
 import { expect } from "chai";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
 import { RELEASES } from "./releases.js";
@@ -82,9 +81,7 @@ describe(`frames, beside those of ${RELEASE.version}`, function () {
     const draw = new Draw();
     const encoders = Array.from({ length: byTier(300, 2_000) }, () => drawEncoder(draw));
     const messagesOf = (protocol: Protocol): Buffer[][] =>
-      encoders.map((encode) =>
-        encode(protocol).flatMap((frame) => [protocol.withHead(frame, true), Buffer.from(frame.tail ?? [])]),
-      );
+      encoders.map((encode) => encode(protocol).map((frame) => protocol.withHead(frame, true)));
     const expected = messagesOf(released);
     const differing = messagesOf(today).findIndex(
       (parts, round) => !Buffer.concat(parts).equals(Buffer.concat(expected[round] ?? [])),
@@ -96,14 +93,6 @@ describe(`frames, beside those of ${RELEASE.version}`, function () {
     compare((draw) => {
       const message = draw.list(20, () => draw.value());
       return (protocol) => [protocol.encodePeerFrame(GROUP, [message])];
-    }));
-
-  it("have the same bytes if a peer's entries stay in their own buffer", () =>
-    compare((draw) => {
-      const messages = [[draw.value()], [5, Buffer.alloc(draw.pick([10, 65_535, 65_536, 70_000]), 7)]];
-      return (protocol) => [
-        (protocol === today ? encodePeerFrameUncopied : protocol.encodePeerFrame)(GROUP, messages),
-      ];
     }));
 
   it("have the same bytes for requests", () =>

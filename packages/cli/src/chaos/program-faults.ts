@@ -1,6 +1,6 @@
 // Defines the faults that `raftkv chaos` aims at the user's program: cut-off, lose-replies, freeze, lag and crash. Most
 // last longer than the client's timeout, which would hide a shorter one. The program reaches the nodes through proxies,
-// `links`, in which "there" is the direction of requests and "back" that of replies.
+// `links`, in which "there" is the direction of requests and "back" that of replies. A cut holds data back.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Child } from "../child/child.js";
 import { waitUntil } from "../cluster-dir/wait.js";
@@ -56,7 +56,10 @@ async function afterWrite(scene: ProgramScene): Promise<void> {
   await waitUntil(() => isConnected() || signal.aborted, { limitMs: AIM_MS, everyMs: 1 });
 }
 
-/** Resolves between a write and its reply. At a random moment, a program would mostly be sleeping or reading. */
+/**
+ * Delays all replies until the links are healed, and resolves between a write and its reply. At a random moment, a
+ * program would mostly be sleeping or reading.
+ */
 function beforeReply({ cluster }: ProgramScene): Promise<void> {
   cluster.links.set("back", { delayMs: REPLY_DELAY_MS });
   return cluster.nextWrite(AIM_MS);
@@ -76,7 +79,7 @@ async function lag(scene: ProgramScene): Promise<string> {
     await rest(scene, FALL_BEHIND_MS);
   }
   await beforeReply(scene);
-  // The write gets its reply, and the request after it goes to the laggard.
+  // Requests are held back until the write has its reply. They then find every node barred except the laggard.
   links.set("there", { cut: true });
   await rest(scene, 2 * REPLY_DELAY_MS);
   links.bar(othersThan(laggard));

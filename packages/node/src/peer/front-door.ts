@@ -94,13 +94,14 @@ export class FrontDoor {
     const notYet = refusal(`another ${name} counts until this one ${WORDING.otherRun}`);
     switch (this.#judge(peer, evidence, isFromRecordedAddress)) {
       case "admit":
-      case "stop":
+      case "stop": // This hello is believed too, and believing it is what stops this node.
         return this.#believe(peer, address, evidence);
       case "defer":
         this.#deferredHellos.set(name, { peer, evidence });
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
+        // A caller gets this node's identity, but is not recorded. A link must not come up to a run that does not count.
         return address === null ? checkPeer(formation, peer) : notYet;
       case "refuseAndProve":
         // This ping also ends a connection that a power loss has left dead.

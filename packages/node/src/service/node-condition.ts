@@ -122,7 +122,7 @@ export class NodeCondition {
       await delay(POLL_MS);
   }
 
-  /** Returns the condition that keeps the node from serving its data, or null. */
+  /** Returns the condition that keeps the node from serving its data, or null. It also notes that a start is over. */
   #outage(): ConditionName | null {
     const { failure, formation, serving, whyCopy } = this.#facts;
     if (failure() !== null) return "failed";
