@@ -1,3 +1,4 @@
+import { createRequire } from "node:module";
 import { runInNewContext } from "node:vm";
 import {
   DEFAULT_LIMITS,
@@ -66,6 +67,12 @@ describe("The writer of frames", () => {
     expect(packr.pack("text").buffer).to.equal(own.buffer);
     own.fill(0);
     expect(frame.toString("hex")).to.equal("9201919107");
+  });
+
+  it("does not change how a program that takes the same build of msgpackr encodes bytes", () => {
+    const shared = createRequire(import.meta.url)("msgpackr/index-no-eval") as { Packr: typeof Packr };
+    const packed = new shared.Packr({ moreTypes: true }).pack(Uint8Array.of(1, 2));
+    expect(packed.toString("hex")).to.equal("c70374010102");
   });
 
   it("writes bytes from another realm, or with a toJSON of their own, as bytes", () => {

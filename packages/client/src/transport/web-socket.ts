@@ -19,7 +19,8 @@ const CLOSE_GRACE_MS = 500;
  */
 function fromPackage(): typeof ws.WebSocket {
   try {
-    const load = loaderFor(import.meta.url ?? __filename);
+    // `call` hides the loader from webpack, which would warn of the computed path.
+    const load = loaderFor.call(undefined, import.meta.url ?? __filename);
     return load(load.resolve("ws/package.json").replace(/package\.json$/, "index.js")) as typeof ws.WebSocket;
   } catch {
     // In a bundle the path does not exist. The first connection will report that it cannot access the socket.

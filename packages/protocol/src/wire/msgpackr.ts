@@ -1,6 +1,6 @@
 // This file loads msgpackr and adds our two extensions. It takes the build without `eval`, because msgpackr keeps its
 // buffer and extensions in module-level variables, and the usual build would share them with the user's program.
-// A program that takes this same build, with `moreTypes`, gets a plain Uint8Array back as a Buffer.
+// docs/platforms.md names the limits for a program that takes this same build.
 import type * as Msgpackr from "msgpackr";
 // @ts-expect-error -- this build has no declarations, but the same exports as the usual one
 import * as build from "msgpackr/index-no-eval";
@@ -12,7 +12,7 @@ export const { RESERVE_START_SPACE, REUSE_BUFFER_MODE } = build as typeof Msgpac
 /** Byte strings up to this length are copied in a loop, which is faster than a native call. */
 const LOOP_BYTES_MAX = 24;
 
-export const packr = new Packr({ useRecords: false });
+export const packr = new Packr({ useRecords: false, useToJSON: false });
 /** Decodes single strings and numbers. 64-bit integers become numbers, since indexes and revisions stay below 2^53. */
 export const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
@@ -35,8 +35,9 @@ writeInPlace(SelfEncoding, (value, reserve) => {
 });
 
 // This extension writes the same bytes as msgpackr's own, which comes only after five other classes were tried. That
-// would cost a client a seventh more for a small put (decision 0006).
-writeInPlace(Uint8Array, (bytes, reserve) => {
+// would cost a client a seventh more for a small put (decision 0006). It leaves out other byte arrays, since a program
+// that shares this build may want those encoded otherwise.
+writeInPlace(Buffer, (bytes, reserve) => {
   const { length } = bytes;
   const lengthBytes = length < 0x1_00 ? 1 : length < 0x1_00_00 ? 2 : 4;
   const { target, position } = reserve(1 + lengthBytes + length);
