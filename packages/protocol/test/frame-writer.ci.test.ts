@@ -83,6 +83,12 @@ describe("The writer of frames", () => {
       expect(encodePeerFrame(1 as GroupId, [[bytes]]).toString("hex")).to.equal("92019191c4020203");
   });
 
+  it("writes an array whose memory was transferred as empty, and does not fail the frame", () => {
+    const bytes = Uint8Array.of(1, 2);
+    structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
+    expect(encodePeerFrame(1 as GroupId, [[bytes]]).toString("hex")).to.equal("92019191c400");
+  });
+
   it("throws a TypeError for an unsupported value, and still writes the next frame correctly", () => {
     expect(() => encodePeerFrame(1 as GroupId, [[Buffer.alloc(100_000), {}]])).to.throw(TypeError);
     expect(() => encodePeerFrame(1 as GroupId, [[undefined]])).to.throw(TypeError);

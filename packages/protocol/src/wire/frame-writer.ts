@@ -16,7 +16,7 @@ const LEFT_BYTES_MIN = 2048;
 const MARGIN_BYTES = HEAD_BYTES_MAX + 7 + 10;
 /** msgpackr then skips the bytes that the lowest eight bits name, and returns its whole buffer with `start` and `end`. */
 const PACK_OPTIONS = RESERVE_START_SPACE | HEAD_BYTES_MAX | REUSE_BUFFER_MODE;
-/** This is the class that msgpackr saw when it was loaded. A test runner may replace the global one later. */
+/** This class is noted when msgpackr is loaded, because a test runner may replace the global one later. */
 const KnownBytes = Uint8Array;
 const NO_BUFFER = Buffer.alloc(0);
 const BIN_32 = 0xc6;
@@ -71,7 +71,8 @@ function plainBytesMax(items: readonly unknown[]): number {
     const item = items[index];
     if (typeof item === "number") bytes += item >= 0 ? 9 : NaN;
     else if (Array.isArray(item)) bytes += plainBytesMax(item as readonly unknown[]);
-    else if (item instanceof KnownBytes) bytes += 5 + item.length;
+    else if (item instanceof KnownBytes)
+      bytes += item.length > 0 || Buffer.isBuffer(item) ? 5 + item.length : NaN;
     else if (item instanceof SelfEncoding) bytes += item.bytesMax;
     else bytes += item === null || typeof item === "boolean" ? 1 : NaN;
   }
@@ -84,8 +85,9 @@ function normalize(value: unknown): unknown {
   if (value === null || typeof value === "boolean" || value instanceof SelfEncoding) return value;
   // msgpackr writes half of a surrogate pair as invalid UTF-8, where Node.js writes U+FFFD.
   if (typeof value === "string") return toUSVString(value);
-  // msgpackr takes bytes from another realm, such as Jest's, for an object.
-  if (isByteArray(value)) return Buffer.from(value.buffer, value.byteOffset, value.length);
+  // msgpackr takes bytes from another realm, such as Jest's, for an object, and fails on a detached array.
+  if (isByteArray(value))
+    return value.length === 0 ? NO_BUFFER : Buffer.from(value.buffer, value.byteOffset, value.length);
   if (typeof value !== "number") throw new TypeError(`a value of type ${typeof value} cannot be encoded`);
   if (value >= 0) return value;
   // A negative number travels as a float 64, where msgpackr would choose a signed integer.
