@@ -265,8 +265,9 @@ export class Collector {
     let count = 1;
     for (; count < this.#pace.stepFactor; count += 1) {
       const next = this.#nextMerge(count);
-      if (next?.from !== range.to || this.#spaceNeededFor(joined(range, next)) + URGENT_BYTES > freeBytes)
-        break;
+      // The next range may begin inside this one, because it takes in the blocks that this merge will leave empty.
+      if (next === null || next.from < range.from || next.from > range.to) break;
+      if (this.#spaceNeededFor(joined(range, next)) + URGENT_BYTES > freeBytes) break;
       range = joined(range, next);
     }
     const beginMs = performance.now();

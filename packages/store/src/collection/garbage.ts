@@ -38,7 +38,7 @@ export interface MergeRange {
 export function joined(first: MergeRange, next: MergeRange): MergeRange {
   return {
     from: first.from,
-    to: next.to,
+    to: Math.max(first.to, next.to),
     bytes: first.bytes + next.bytes,
     deadBytes: first.deadBytes + next.deadBytes,
     records: first.records + next.records,

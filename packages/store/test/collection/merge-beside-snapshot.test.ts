@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { nextTurn } from "raft-ts/timers";
+import { revisionOfChange } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup } from "../support/log.js";
@@ -11,6 +12,7 @@ import { RecordingDisk } from "../support/recording-disk.js";
 class CountingDisk extends RecordingDisk {
   openScans = 0;
   mergesBegun = 0;
+  mergedUpTo = 0;
   beforeScanEnds = (): Promise<void> => Promise.resolve();
 
   override readonly openDatabase: RecordingDisk["openDatabase"] = async (location, options) => {
@@ -31,6 +33,7 @@ class CountingDisk extends RecordingDisk {
       },
       repackedChanges: (...args) => {
         this.mergesBegun += 1;
+        this.mergedUpTo = revisionOfChange(args[1]);
         return database.repackedChanges(...args);
       },
     };
@@ -99,6 +102,8 @@ describe("Collector's merges (S8)", () => {
     pin.release();
     await until("all is written", () => wasBehind.length === 4);
     await whenCollected(store);
+    // LevelDB may free the space by itself, so only this shows that the count of merges is complete.
+    await until("the merges reach the last round", () => disk.mergedUpTo > store.revision - PUTS);
     await until("the space is free", async () => (await store.sizes()).historyBytes < 1_000_000);
     await until("it keeps up again", () => !store.isCollectionBehind);
     await store.close();
