@@ -6,7 +6,7 @@ export interface ReportFault {
   readonly start: number;
   /** Null if the fault lasted until the end of the run. */
   readonly end: number | null;
-  /** When the first later write was acknowledged, or null if none was. The fault is shaded at least until then. */
+  /** When writes were seen to succeed again, or null if they never did. The fault is shaded at least until then. */
   readonly resumed?: number | null;
 }
 

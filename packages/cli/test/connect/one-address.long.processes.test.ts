@@ -223,6 +223,8 @@ describe("the commands through one address of a follower, when no advertised add
   it("health fails for a member that is down, and for members without a majority", async () => {
     const { cluster, follower, leader, other } = await startHidden(await freePorts(3));
     const env = { RAFTKV_ENDPOINTS: await forwardTo(cluster, follower) };
+    // A member that has never passed would fail too, for as long as the leader takes the killed one for alive.
+    await until("health passes", async () => (await run("health", env)).code === 0);
     await cluster.kill(other);
     const oneDown = await run("health", env);
     expect(oneDown.code).to.equal(1);

@@ -18,7 +18,7 @@ export function readWatermarks(dataDir: string): readonly LogFloor[] {
   }
 }
 
-/** Saves without syncing, since safety does not depend on the file. If a power loss damages it, it is ignored. */
+/** Saves without syncing. If a power loss takes or damages the file, only fewer old copies are detected (R27). */
 export async function saveWatermarks(dataDir: string, floors: readonly LogFloor[]): Promise<void> {
   const path = pathIn(dataDir);
   await writeFile(`${path}.tmp`, checkedJson({ floors }), { mode: 0o600 });

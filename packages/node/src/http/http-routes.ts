@@ -1,5 +1,5 @@
 // Serves the node's own HTTP endpoints: health probes, status, metrics, snapshots and administration. It checks a request's
-// origin, method and login before it routes by path. Other paths, such as the console's, go to the protocols' handlers.
+// origin, method and login before it routes by path. The console's pages come first, and the protocols' paths last.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { performance } from "@raftkv/protocol/timers";

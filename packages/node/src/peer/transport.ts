@@ -24,7 +24,7 @@ import { decodePing, encodeSpacePing, encodeFitnessPings } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
 import { Watermarks } from "./watermarks.js";
 
-/** The least time between reports of the *watermark* (`floor` in the protocol): the synced term and log index. */
+/** The least time between reports of the *watermark* (`floor` in the protocol): the synced term and committed index. */
 const SEND_WATERMARK_MS = 250;
 
 /** Returns the size limit of a peer frame. Raft's largest message and the largest entry both fit with room to spare. */
@@ -255,7 +255,7 @@ export class PeerTransport {
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
   }
 
-  /** Returns whether this node and the member have reached each other, both ways, one way or not at all. */
+  /** Returns whether this node and the member have reached each other, both ways, only in part or not at all. */
   linkTo(name: string): "both" | "one" | "none" {
     const id = this.#options.formation.serverIdOf(name) ?? "";
     const lanes = this.#links.get(name)?.lanes;

@@ -108,8 +108,10 @@ export class Operator {
     else cluster.machine(left).losePower();
   }
 
+  /** Stops a member, or cuts its power. A member that was stopped before keeps what it has not synced. */
   async #halt(name: string): Promise<void> {
     const [cluster, machine] = [this.#cluster, this.machineOf(name)];
+    if (!cluster.running.includes(machine)) return;
     if (cluster.world.random.chance(0.5)) await cluster.stop(machine);
     else cluster.machine(machine).losePower();
   }

@@ -14,7 +14,7 @@ export const HEAD_BYTES_MAX = 14;
 const LEFT_BYTES_MIN = 2048;
 /** A frame needs its header, up to 7 bytes that align it, and the 10 bytes that msgpackr keeps free behind it. */
 const MARGIN_BYTES = HEAD_BYTES_MAX + 7 + 10;
-/** msgpackr then skips the bytes that the lowest eight bits name, and returns its whole buffer with `start` and `end`. */
+/** These options make msgpackr skip the header's bytes, and return its whole buffer with `start` and `end`. */
 const PACK_OPTIONS = RESERVE_START_SPACE | HEAD_BYTES_MAX | REUSE_BUFFER_MODE;
 /** This class is noted when msgpackr is loaded, because a test runner may replace the global one later. */
 const KnownBytes = Uint8Array;
@@ -41,8 +41,18 @@ let slabFreeAt = 0;
  */
 export function pack(items: readonly unknown[]): PackedFrame {
   const plainBytes = plainBytesMax(items);
-  const value = Number.isNaN(plainBytes) ? normalize(items) : items;
-  const bytes = Math.max(value === items ? plainBytes : packedBytesMax(value), LEFT_BYTES_MIN) + MARGIN_BYTES;
+  try {
+    if (!Number.isNaN(plainBytes)) return packPlain(items, plainBytes);
+  } catch {
+    // msgpackr fails on a detached array, which looks like any empty one until it is copied.
+  }
+  const value = normalize(items);
+  return packPlain(value, packedBytesMax(value));
+}
+
+/** Encodes a value that msgpackr takes as it is, and that needs at most `bytesMax`. */
+function packPlain(value: unknown, bytesMax: number): PackedFrame {
+  const bytes = Math.max(bytesMax, LEFT_BYTES_MIN) + MARGIN_BYTES;
   // msgpackr gets a buffer that is large enough. It would grow one fourfold, and keep that size for all later frames.
   if (bytes > SHARED_BYTES_MAX) packr.useBuffer(Buffer.allocUnsafeSlow(bytes));
   else {
@@ -71,8 +81,7 @@ function plainBytesMax(items: readonly unknown[]): number {
     const item = items[index];
     if (typeof item === "number") bytes += item >= 0 ? 9 : NaN;
     else if (Array.isArray(item)) bytes += plainBytesMax(item as readonly unknown[]);
-    else if (item instanceof KnownBytes)
-      bytes += item.length > 0 || Buffer.isBuffer(item) ? 5 + item.length : NaN;
+    else if (item instanceof KnownBytes) bytes += 5 + item.length;
     else if (item instanceof SelfEncoding) bytes += item.bytesMax;
     else bytes += item === null || typeof item === "boolean" ? 1 : NaN;
   }

@@ -52,7 +52,7 @@ export interface Reporter {
 export class Run {
   readonly cluster: ScratchCluster;
   readonly timeline = new Timeline();
-  /** The kinds of fault that count as tested: they struck while the program, if any, was connected, and had an effect. */
+  /** The kinds of fault that count as tested: they met the program connected, and had an effect if aimed at it. */
   readonly met = new Set<string>();
   failure: Failure | null = null;
   /** Null until the cluster has started. */
@@ -328,7 +328,7 @@ export class Run {
     const endedMs = timeline.nowMs();
     if (span === null) return this.#recovered(pauses).then(() => endedMs);
     span.end = endedMs;
-    // A fault at the program has missed it if it had no effect or met no connection. A crash needs no connection.
+    // A fault at the program has missed it if it had no effect or met no connection. A crash checks both itself.
     span.isMissed = isProgramFault(kind) && !(hadEffect && (wasConnectedDuringFault || kind === CRASH.name));
     const ending = `${kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
     timeline.mark(ending);
