@@ -74,7 +74,7 @@ export function packWithTail(tail: Uint8Array, around: (tail: unknown) => readon
   return Object.assign(pack(around(new Packed(head))), { tail });
 }
 
-/** Like `packedBytesMax`, but returns NaN if the array may need `normalize`. Puts and gets then take only one pass. */
+/** Like `packedBytesMax`, but returns NaN for values of other kinds. Puts and gets then take only one pass. */
 function plainBytesMax(items: readonly unknown[]): number {
   let bytes = 5;
   for (let index = 0; index < items.length; index += 1) {

@@ -5,7 +5,7 @@ import type { Keyed } from "./probes.js";
 
 /** The size of a `Block`, in LevelDB tables. */
 const TABLES_PER_BLOCK = 4;
-/** Limits the size of one merge, because checkpoints and `close` have to wait for it. */
+/** Limits the size of a merge, because checkpoints and `close` wait for it. A late collector joins several (C29). */
 const BLOCKS_PER_MERGE = 2;
 /** The assumed size of a change when a sample finds no live changes to measure. */
 const CHANGE_BYTES = 256;

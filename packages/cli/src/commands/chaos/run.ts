@@ -52,7 +52,7 @@ export interface Reporter {
 export class Run {
   readonly cluster: ScratchCluster;
   readonly timeline = new Timeline();
-  /** The kinds of fault that count as tested: they met the program connected, and had an effect if aimed at it. */
+  /** The kinds of fault that count as tested: any program was connected, and those aimed at it had an effect. */
   readonly met = new Set<string>();
   failure: Failure | null = null;
   /** Null until the cluster has started. */
