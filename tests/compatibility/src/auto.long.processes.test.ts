@@ -78,8 +78,12 @@ describe(`n1 and n2 with --auto, beside an n3 of ${RELEASE.version} (R30, F10)`,
 
   it("refuses an empty n1 while n3 leads, and replaces it once n2 leads", async () => {
     await client.members.transferLeadership({ to: "n3" });
+    // n3 must reach n2 before n1 goes, or it loses its majority, and n2 takes over and rightly replaces n1.
+    await nodes.converged();
+    const { term } = await nodes.status("n3");
     const old = await wipe("n1");
     await until("n1 reports that it is refused", async () => {
+      expect((await nodes.status("n2")).term, "the term in which n3 leads").to.equal(term);
       const { body, ok } = await httpGet(nodes.endpoint("n1"), "/health");
       return !ok && body.includes('"refused"');
     });
