@@ -29,6 +29,8 @@ export class Operator {
   /** From this time on, the operator raises a limit that keeps a member from catching up. */
   raisesLimitsFromMs = Infinity;
   readonly mayRunOutOfSpace = new Set<string>();
+  /** The members whose log is new, and has no group yet. */
+  readonly newcomers = new Set<string>();
   readonly #cluster: SimulatedCluster;
   readonly #plan: Plan;
   readonly #random: Random;
@@ -62,6 +64,8 @@ export class Operator {
     if (source === this.lost && !this.#mayBeReplaced && text.startsWith("info: the cluster has formed"))
       world.fail(new Error(`${source} takes part although it has lost its log`));
     if (world.nowMs >= this.raisesLimitsFromMs && OUTRUN.test(text)) this.#keepMoreLog(source);
+    if (/^info: opened the log: .* epoch 1$/.test(text)) this.newcomers.add(source);
+    if (text.startsWith("info: opened group")) this.newcomers.delete(source);
     const term = Number(ELECTED.exec(text)?.[1] ?? 0);
     if (term === 0) return;
     const other = this.#leaders.get(term) ?? source;

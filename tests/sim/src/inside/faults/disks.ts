@@ -76,8 +76,10 @@ export const flip: Fault = {
   },
 };
 
-function flipBit({ random }: Scene, { disk }: Machine): string | null {
+function flipBit({ operator, random }: Scene, { disk, name }: Machine): string | null {
   const paths = disk.paths().filter((path) => {
+    // A store without a log does not heal, because the node cannot tell that from a log that was lost (S12).
+    if (operator.newcomers.has(name) && path.startsWith("/data/groups/")) return false;
     const inode = disk.get(path);
     return inode instanceof File
       ? STORE_FILE.test(path) && inode.size > 0
