@@ -78,7 +78,7 @@ export const flip: Fault = {
 
 function flipBit({ operator, random }: Scene, { disk, name }: Machine): string | null {
   const paths = disk.paths().filter((path) => {
-    // A store without a log does not heal, because the node cannot tell that from a log that was lost (S12).
+    // A store does not heal before its group has a log, which is a limit that S12 names.
     if (operator.newcomers.has(name) && path.startsWith("/data/groups/")) return false;
     const inode = disk.get(path);
     return inode instanceof File
