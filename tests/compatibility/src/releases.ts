@@ -81,6 +81,13 @@ export const RELEASES = [
     logFormat: 14,
     queueLayout: "v1",
   },
+  {
+    version: "0.11.0",
+    commit: "096e71282dafb98e25a3e124b587c9a4fae68240",
+    storeFormat: 7,
+    logFormat: 14,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */
