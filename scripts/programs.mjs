@@ -54,7 +54,7 @@ export const PROGRAMS = {
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
     controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", "tests/jepsen-lite/dist/run/controls/main.js"],
     readme: [3, "the commands in the README, Getting started and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
-    packages: [10, "raftkv installs and runs with npm, pnpm and yarn, and from git", installing("./package/check.mjs", "checkPackages")],
+    packages: [15, "raftkv installs with npm, pnpm and yarn, and from git, and its client loads in test runners, bundlers, Bun and Deno", installing("./package/check.mjs", "checkPackages")],
     platforms: [6, "npm test passes on a bare machine with the newest Node.js, and on an imitated Mac", installing("./platforms/check.mjs", "checkPlatforms")],
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
   },

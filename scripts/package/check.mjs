@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { manifestOf } from "../install.mjs";
 import { packInto, repositoryIn } from "./fresh.mjs";
+import { LOADERS, tryLoader } from "./loaders.mjs";
 import {
   attempt,
   exitCodeOf,
@@ -104,6 +105,15 @@ const WAYS = {
       await tryCommand(own, ["npx", "--yes", url]);
     },
   },
+  ...Object.fromEntries(
+    Object.entries(LOADERS).map(([name, loader]) => [
+      name,
+      {
+        title: `the client in ${loader.title}`,
+        check: (shell, { tarballs }) => tryLoader(shell, tarballs[0], loader),
+      },
+    ]),
+  ),
 };
 
 /** Resolves with 0 on success, 1 on failure, 2 for an unknown way, or 77 if the registry is unreachable. */

@@ -18,13 +18,19 @@ const CLOSE_GRACE_MS = 500;
  * imports the package's stub for browsers, which lacks the class.
  */
 function fromPackage(): typeof ws.WebSocket {
+  const { prepareStackTrace } = Error as { prepareStackTrace?: unknown };
   try {
+    // A stack frame gives this file's path, because Jest cannot compile a module that asks for its own URL.
+    Error.prepareStackTrace = (_error, [frame]) => frame?.getFileName();
+    const path = new Error("here").stack as string;
     // `call` hides the loader from webpack, which would warn of the computed path.
-    const load = loaderFor.call(undefined, import.meta.url ?? __filename);
+    const load = loaderFor.call(undefined, path);
     return load(load.resolve("ws/package.json").replace(/package\.json$/, "index.js")) as typeof ws.WebSocket;
   } catch {
     // In a bundle the path does not exist. The first connection will report that it cannot access the socket.
     return ws.WebSocket;
+  } finally {
+    Object.assign(Error, { prepareStackTrace });
   }
 }
 
