@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Lock } from "@raftkv/client";
 import type { Context } from "../base/context.js";
 import { Child } from "../child/child.js";
@@ -35,7 +36,7 @@ export async function runHolding(
   const { key, name, token } = lock;
   // The margin is a percentage of the TTL. The lock was just acquired, so `remainingMs` is close to the full TTL.
   const marginMs = (lock.remainingMs * marginPercent) / 100;
-  let deadlineMs = Infinity;
+  let deadlineMs = -Infinity;
   let wasStalled = false;
   let hasHandledLoss = false;
   // Once the work has had SIGTERM, the guard ignores the deadline.
@@ -49,7 +50,9 @@ export async function runHolding(
     onSignal: noteStall,
   });
   const moveDeadline = (): void => {
-    deadlineMs = machineMs() + lock.remainingMs - marginMs / 2;
+    // A suspend does not bring the deadline forward, because the cluster may yet confirm the lock (C33).
+    const earliestMs = hasHandledLoss ? -Infinity : deadlineMs;
+    deadlineMs = Math.max(earliestMs, machineMs() + lock.remainingMs - marginMs / 2);
     child.guardUntil(deadlineMs);
   };
   const onLost = (): void => {
@@ -65,10 +68,7 @@ export async function runHolding(
   // The guard must learn of a renewal before the old deadline passes, so the deadline is sent frequently. After a
   // stall the guard may have stopped the command, so a renewal that is read late must not save the run.
   const everyMs = Math.min(Math.max(marginMs / 4, DEADLINE_INTERVAL_MS.least), DEADLINE_INTERVAL_MS.most);
-  // After a suspend, the next deadline would be in the past, and the guard would send a second SIGTERM.
-  const isLate = (): boolean =>
-    hasMissedDeadline() || (!child.isTerminating && lock.remainingMs <= marginMs / 2);
-  const timer = setInterval(() => (isLate() ? onLost() : moveDeadline()), everyMs);
+  const timer = setInterval(() => (hasMissedDeadline() ? onLost() : moveDeadline()), everyMs);
   lock.signal.addEventListener("abort", onLost);
   try {
     moveDeadline();
@@ -80,5 +80,7 @@ export async function runHolding(
   } finally {
     clearInterval(timer);
     lock.signal.removeEventListener("abort", onLost);
+    // A job that ends just after a suspend has held the lock only if the cluster confirms it.
+    while (lock.remainingMs === 0 && !lock.signal.aborted) await sleep(DEADLINE_INTERVAL_MS.least);
   }
 }

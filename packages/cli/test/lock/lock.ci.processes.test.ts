@@ -1,12 +1,12 @@
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, connect as dial } from "node:net";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, skipFor, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { startCommand } from "../support/process.js";
@@ -34,6 +34,38 @@ describe("raftkv lock", () => {
     expect(token(readFileSync(join(cwd(), "second"), "utf8"))).to.be.greaterThan(token(first.output()));
     expect(await lock("token", "--", "sh", "-c", "kill -KILL $$")).to.include({ code: 137 });
     expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
+  });
+
+  describe("after a suspend (C33)", () => {
+    // The wall clock and the uptime leap an hour once the job has made the file `slept`. The node does not notice.
+    const CLOCKS = `import fs from "node:fs"; import os from "node:os"; import module from "node:module";
+      const [{ now }, { uptime }, leap] = [Date, os, () => (fs.existsSync(process.env.SLEPT) ? 3600 : 0)];
+      Date.now = () => now() + leap() * 1000;
+      os.uptime = () => uptime() + leap();
+      module.syncBuiltinESMExports();`;
+    const onLaptop = (name: string, ttl: string, script: string) =>
+      startCommand(["lock", name, "--ttl", ttl, "--", "sh", "-c", script], cwd(), {
+        ...env(),
+        SLEPT: join(cwd(), name),
+        NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(CLOCKS)}`,
+      });
+    const AWAIT_END = "echo held; until [ -e $SLEPT.end ]; do sleep 0.05; done";
+
+    it("lets the job finish if the cluster confirms the lock", async function () {
+      skipFor(this, process.platform === "linux" ? null : "only Linux leaves a suspend out of its clock");
+      // The job outlasts the half second of asking, and the interval at which the guard gets its deadline.
+      const job = onLaptop("slept", "30s", "touch $SLEPT; sleep 1.5");
+      expect(await job.ended(), job.output()).to.equal(0);
+    });
+
+    it("fails if the job ends at once, and the cluster has given the lock up", async function () {
+      skipFor(this, process.platform === "linux" ? null : "only Linux leaves a suspend out of its clock");
+      const job = onLaptop("expired", "10m", `${AWAIT_END}; touch $SLEPT`);
+      await job.printed(/held/);
+      await client.revokeLease((await client.getRange({ prefix: "expired/" })).entries[0]?.lease ?? 0);
+      writeFileSync(join(cwd(), "expired.end"), "");
+      expect(await job.ended(), job.output()).to.equal(5);
+    });
   });
 
   it("shares the lock with as many as --holders allows (C32)", async () => {

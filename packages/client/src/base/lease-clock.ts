@@ -10,33 +10,40 @@ const WALL_STEP_MS = 100;
  * leaves that time out of the monotonic clock, but not out of its uptime, which nobody can set.
  */
 export class LeaseClock {
-  suspendedMs = 0;
+  readonly #onWoken: (sleptMs: number) => void;
+  #suspendedMs = 0;
   #wallLeadMs = Infinity;
-  /** An upper bound on the machine's uptime minus the process's, as of the last `look`. */
+  /** An upper bound on the machine's uptime minus the process's, as of the last reading. */
   #uptimeLeadMs = Infinity;
+
+  /** @param onWoken is called by the first `now` after a suspend, before that returns. */
+  constructor(onWoken: (sleptMs: number) => void) {
+    this.#onWoken = onWoken;
+  }
 
   now(): number {
     const nowMs = performance.now();
-    // The uptime is read only after the wall clock has jumped, as at every suspend, because it comes from a file.
-    if (this.#hasWallStepped(nowMs)) this.look();
-    return nowMs + this.suspendedMs;
+    // The uptime comes from a file, which can stall in a container. So it is read at the first call, and then only
+    // after the wall clock has jumped, as it does at every suspend.
+    const sleptMs = this.#hasWallStepped(nowMs) ? this.#readSleptMs() : 0;
+    this.#suspendedMs += sleptMs;
+    if (sleptMs > 0) this.#onWoken(sleptMs);
+    return nowMs + this.#suspendedMs;
   }
 
-  /** Adds any suspend since the last call to `suspendedMs`. It uses `process.uptime()`, which tests do not fake. */
-  look(): void {
-    // The wall clock is read on both sides of the uptime, so that a suspend in between shows now or at the next look.
-    const wallLeadMs = Date.now() - performance.now();
+  /** Returns the time of any suspend since the last call. It uses `process.uptime()`, which tests do not fake. */
+  #readSleptMs(): number {
+    // The wall clock is noted before the uptime is read, so that a suspend in between leads to another reading.
+    this.#wallLeadMs = Date.now() - performance.now();
     try {
-      if (process.platform !== "linux") return;
+      if (process.platform !== "linux") return 0;
       const [before, machine, after] = [process.uptime(), uptime(), process.uptime()];
       const gainMs = (machine - after) * 1000 - this.#uptimeLeadMs;
-      // The wall clock must have jumped too, because a container's uptime jumps when it falls back to the host's.
-      if (gainMs > SUSPEND_MS_MIN && this.#hasWallStepped(performance.now())) this.suspendedMs += gainMs;
       this.#uptimeLeadMs = (machine - before) * 1000;
+      return gainMs > SUSPEND_MS_MIN ? gainMs : 0;
     } catch {
       // The error is ignored, because leases must also work in a sandbox that hides the uptime.
-    } finally {
-      this.#wallLeadMs = wallLeadMs;
+      return 0;
     }
   }
 

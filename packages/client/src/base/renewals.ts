@@ -5,6 +5,8 @@ export const RENEWALS = Symbol("renewals");
 
 /** If a timer was late by more than this fraction of the TTL, a lost lease is blamed on a blocked event loop. */
 const BLOCKED_SHARE = 0.1;
+/** After a suspend, the cluster has this long to confirm a lease. It may have slept too, and then still has it (C33). */
+const ASKING_MS = 500;
 
 /**
  * Tracks the keep-alives ("renewals") of one lease: when the next is due, and which are unanswered.
@@ -26,6 +28,8 @@ export class Renewals {
   /** The times at which the unanswered renewals were sent. */
   readonly #unanswered: number[] = [];
   #onRenewed: (() => void) | null = null;
+  /** This is a time of `performance.now()`, so that a second suspend does not use it up. */
+  #askingUntilMs = -Infinity;
 
   constructor(ttlMs: number, keepUp: () => void, clock: { now(): number } = performance) {
     this.#clock = clock;
@@ -37,8 +41,18 @@ export class Renewals {
     return this.#unanswered.length > 0;
   }
 
-  /** A suffix for the message of a lost lease. It is empty unless a blocked event loop is the likely cause. */
+  /** The time that the cluster still has to confirm the lease after a suspend. It is negative once that is over. */
+  get askingMs(): number {
+    return this.#askingUntilMs - performance.now();
+  }
+
+  beginAsking(): void {
+    this.#askingUntilMs = performance.now() + ASKING_MS;
+  }
+
+  /** A suffix for the message of a lost lease. It is empty unless a suspend or a blocked event loop is the likely cause. */
   get hint(): string {
+    if (this.askingMs > -ASKING_MS) return "; the machine was suspended";
     if (this.lateMs <= this.#ttlMs * BLOCKED_SHARE) return "";
     return `; the event loop was blocked for at least ${Math.floor(this.lateMs)} ms: block it for less than half of ttlSeconds, or raise ttlSeconds`;
   }

@@ -173,12 +173,11 @@ export class Lease {
     if (this.#isRenewing) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#msUntilLost / 4)));
   }
 
-  /** @internal Resets the timers or loses the lease after a suspend, because timers do not count that time (C33). */
-  woke(): void {
-    if (this.#msUntilLost > 0 || this[RENEWALS].mayHaveSaved(this.#expiresAtMs, this.#marginMs))
-      return this.#rearm(0);
-    const message = `the machine was suspended, so lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
-    this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
+  /** @internal Resets the timers after a suspend, because they do not count that time (C33). */
+  woke(sleptMs: number): void {
+    // A lease that was overdue before this suspend gets no more time, or short wakings would keep it for ever.
+    if (this.#expiresAtMs - this.#marginMs > this.#clock.now() - sleptMs) this[RENEWALS].beginAsking();
+    this.#rearm(0);
   }
 
   /** @internal */
@@ -191,16 +190,16 @@ export class Lease {
   }
 
   get #msUntilLost(): number {
-    return this.#expiresAtMs - this.#marginMs - this.#clock.now();
+    return Math.max(this.#expiresAtMs - this.#marginMs - this.#clock.now(), this[RENEWALS].askingMs);
   }
 
   /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
   #rearm(pauseMs: number): void {
+    const [nowMs, msUntilLost] = [this.#clock.now(), this.#msUntilLost];
     this.#clearTimers();
-    this.#lossTimer = timer(this.#msUntilLost, () => this.#checkForLoss(false));
+    this.#lossTimer = timer(msUntilLost, () => this.#checkForLoss(false));
     const renewals = this[RENEWALS];
     if (renewals.isUnanswered) return;
-    const nowMs = this.#clock.now();
     // The renewal is due when two thirds of the TTL are left, but not before `pauseMs` has passed.
     renewals.dueAtMs = Math.max(nowMs + pauseMs, this.#expiresAtMs - (this.ttlMs * 2) / 3);
     this.#renewalTimer = timer(renewals.dueAtMs - nowMs, () => {
@@ -223,7 +222,8 @@ export class Lease {
     // After a blocked event loop, timers fire before sockets are read, so a renewal's reply may still be unread. The
     // check is therefore repeated after the next read. If that read extends the lease, the program may have blocked
     // again since, so the reply to a later renewal gets the same chance.
-    if (!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs))
+    const wasAsking = renewals.askingMs > expiresAtMs - this.#marginMs - this.#clock.now();
+    if (!hasReadReplies && (wasAsking || renewals.mayHaveSaved(expiresAtMs, this.#marginMs)))
       return void setImmediate(() => this.#checkForLoss(this.#expiresAtMs === expiresAtMs));
     const quota =
       this.#failure?.code === "QUOTA_EXCEEDED" ? this.#failure : this.#keeper.dispatcher.hedge?.refusal;

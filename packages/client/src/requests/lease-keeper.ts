@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
-import { clearInterval, setInterval, setTimeout } from "@raftkv/protocol/timers";
+import { clearInterval, setImmediate, setInterval, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "../calls/rare-calls.js";
 import type { Dispatcher } from "./dispatcher.js";
@@ -21,13 +21,13 @@ const LEASES_IN_REQUEST_MAX = 512;
 const COLLECT_MS = 10;
 /** A client with this many leases, such as those of a long line of waiters, would otherwise renew all the time. */
 const MANY_LEASES = 8;
-/** A client with leases checks this often for a suspend, because nothing tells a process that its machine has woken. */
+/** A client with leases reads its clock this often, because nothing tells a process that its machine has woken. */
 const WAKING_POLL_MS = 400;
 
 /** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
 export class LeaseKeeper {
   readonly dispatcher: Dispatcher;
-  readonly clock = new LeaseClock();
+  readonly clock = new LeaseClock((sleptMs) => this.#woke(sleptMs));
   readonly #timeoutMs: number;
   readonly #limits: () => Limits | null;
   readonly #leases = new Set<Lease>();
@@ -35,8 +35,6 @@ export class LeaseKeeper {
   readonly #dueLeases = new Set<Lease>();
   #nextKeepUpAtMs = 0;
   #wakingPoll: Timer | null = null;
-  /** The suspended time that the timers of the leases take into account. */
-  #suspendedMs = 0;
   #closed = false;
 
   /** @param limits returns the cluster's limits, or null until a node has reported them. */
@@ -126,15 +124,14 @@ export class LeaseKeeper {
     const lease = new Lease(this, granted, onLost ? inCallersContext(onLost) : null);
     this.#leases.add(lease);
     this.dispatcher.resumptions.keepUp ??= () => this.keepUp();
-    this.#wakingPoll ??= setInterval(() => this.#noticeWaking(), WAKING_POLL_MS).unref();
+    this.#wakingPoll ??= setInterval(() => this.clock.now(), WAKING_POLL_MS).unref();
     return lease;
   }
 
-  #noticeWaking(): void {
-    this.clock.look();
-    if (this.clock.suspendedMs === this.#suspendedMs) return;
-    this.#suspendedMs = this.clock.suspendedMs;
-    for (const lease of this.#leases) lease.woke();
+  /** Any reading of the clock may call this method, so the renewals go out in a callback of their own. */
+  #woke(sleptMs: number): void {
+    for (const lease of this.#leases) lease.woke(sleptMs);
+    setImmediate(() => this.#renewOverdue());
   }
 
   #renewOverdue(): void {
@@ -169,7 +166,9 @@ export class LeaseKeeper {
     const sentAt = this.clock.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
     // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
-    const leftMs = leases.map((lease) => Math.max(lease.remainingMs, lease[RENEWALS].hopedMs));
+    const leftMs = leases.map((lease) =>
+      Math.max(lease.remainingMs, lease[RENEWALS].hopedMs, lease[RENEWALS].askingMs),
+    );
     const timeoutMs = Math.min(this.#timeoutMs, Math.max(1, Math.ceil(Math.max(...leftMs))));
     for (const lease of leases) lease[RENEWALS].sent(sentAt, timeoutMs);
     this.dispatcher.submit(call, timeoutMs, null).then(

@@ -44,7 +44,7 @@ export const TIMING_MUTANTS: readonly Mutant[] = [
   mutantsIn("model/lease.ts", "stalls")(
     "F5",
     "a lease is lost although its renewal's reply is waiting to be read",
-    ["!hasReadReplies && renewals", "hasReadReplies && renewals"],
+    ["!hasReadReplies && (", "hasReadReplies && ("],
   ),
   mutantsIn("recipes/registration.ts", "stalls")(
     "C24",

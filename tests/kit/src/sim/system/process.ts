@@ -33,7 +33,8 @@ export class Process {
   /** The sockets and listeners that the operating system closes when the process ends. */
   readonly resources = new Set<{ processEnded(): void }>();
   readonly #onCrash: (error: unknown) => void;
-  readonly #startedAtMs: number;
+  /** A suspend moves this time forward, so that the monotonic clock skips it. */
+  #startedAtMs: number;
   readonly #timerSalt: number;
   readonly #timers = new Heap<PendingTimer>();
   readonly #locals = new Map<() => unknown, unknown>();
@@ -92,6 +93,15 @@ export class Process {
   /** Runs no callback for `ms`, like a process that got SIGSTOP. */
   stall(ms: number): void {
     this.#stalledUntilMs = Math.max(this.#stalledUntilMs, this.world.nowMs + ms);
+  }
+
+  /** Suspends the machine for `ms`, as Linux does: the wall clock and the uptime count that time, and timers do not. */
+  suspend(ms: number): void {
+    this.post(() => {
+      this.#startedAtMs += ms;
+      this.nowMs += ms;
+      this.#stalledUntilMs = Math.max(this.#stalledUntilMs, this.nowMs);
+    });
   }
 
   /** Ends the process as SIGKILL does. Its promises never settle. */

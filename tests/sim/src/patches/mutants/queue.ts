@@ -66,7 +66,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       ["this.dispatcher.flush();", ""],
     ),
     mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/model/lease.ts", [
-      "!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs)",
+      "wasAsking || renewals.mayHaveSaved(expiresAtMs, this.#marginMs)",
       "false",
     ]),
     mutant("C15", "handlers that block after their reads add up", "client/src/requests/dispatcher.ts", [
