@@ -1,6 +1,5 @@
 // The rule by which several contenders share a lock (C32). An entry's value says how many holders it allows.
 import { asBuffer } from "../base/key-value-forms.js";
-import type { KeyValue } from "../model/key-value.js";
 
 const NUMBERED = /^raftkv-holders=([1-9]\d*|Infinity)$/;
 
@@ -16,8 +15,8 @@ export function valueFor(holders: number): string {
 }
 
 /** Reads how many holders an entry allows. Any other value, such as an election's or an older client's, means 1. */
-export function toContender({ createRevision, key, value }: KeyValue<Uint8Array>): Contender {
-  return { key, createRevision, holders: Number(NUMBERED.exec(asBuffer(value).toString())?.[1] ?? 1) };
+export function holdersIn(value: Uint8Array): number {
+  return Number(NUMBERED.exec(asBuffer(value).toString())?.[1] ?? 1);
 }
 
 export function leastHolders(ahead: readonly Contender[], own: number): number {
@@ -38,4 +37,11 @@ export function blockersAmong(ahead: readonly Contender[], own: number): Contend
   const least = leastHolders(ahead, own);
   const strictest = least === own ? ahead[0] : ahead.find(({ holders }) => holders === least);
   return [strictest as Contender, ...ahead.filter((one) => one !== strictest).slice(0, 2 * least - 2)];
+}
+
+/** Returns whether the contender holds the lock as soon as its only blocker has left. `ahead` is all that is ahead. */
+export function hasLastBlocker(ahead: readonly Contender[], own: number): boolean {
+  const [blocker, ...more] = blockersAmong(ahead, own);
+  const others = ahead.filter((one) => one !== blocker);
+  return blocker !== undefined && more.length === 0 && !mustWaitBehind(others, own);
 }

@@ -4,7 +4,7 @@
 import { LEASE_DIGITS, namesLease } from "@raftkv/protocol/internal";
 import { toBytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
-import { blockersAmong, leastHolders, mustWaitBehind, toContender } from "./holders.js";
+import { blockersAmong, hasLastBlocker, holdersIn, leastHolders, mustWaitBehind } from "./holders.js";
 import type { Contender } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { KeyValue } from "../model/key-value.js";
@@ -85,10 +85,8 @@ export class WaitingLine {
   }
 
   /**
-   * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null.
-   * It reads pages of older keys at one revision, from the highest key down, and stops once it has enough blockers and
-   * has passed `own`. Lease ids grow with time, so these are usually the direct predecessors. If they are not, the
-   * candidate merely wakes up too early, and searches again.
+   * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null. It returns no
+   * blockers only after it, or the `earlier` search, has read every older key.
    * @param earlier the previous search for `own`, whose blockers have left. It narrows the range to read.
    */
   async ahead(own: LineEntry | null, earlier: Ahead | null, options: RangeOptions): Promise<Ahead> {
@@ -96,61 +94,63 @@ export class WaitingLine {
     const ownKey = Buffer.from(own?.key ?? "");
     // After its last blocker, a candidate reads only its own entry, because many readers may wake up at once.
     const seeksOnlyOwn = earlier?.isLastBlocker === true;
-    const start = seeksOnlyOwn ? ownKey : toBytes("key", this.prefix);
+    // The key `name/g` is above all entries, because a lease's id begins with a minus or a hex digit.
+    const range = seeksOnlyOwn
+      ? { start: ownKey, end: keyAfter(ownKey) }
+      : { start: toBytes("key", this.prefix), end: earlier?.end ?? Buffer.from(`${this.prefix}g`) };
     // The values say how many holders each entry allows, which is irrelevant to an exclusive candidate.
     const keysOnly = holders === 1;
-    const filter = {
-      minModRevision: entriesSince.get(this.#client)?.get(this.prefix),
-      maxCreateRevision: own?.token,
-    };
-    const found: KeyValue<Uint8Array>[] = [];
-    // The key `name/g` is above all entries, because a lease's id begins with a minus or a hex digit.
-    let unreadEnd = seeksOnlyOwn ? keyAfter(ownKey) : (earlier?.end ?? Buffer.from(`${this.prefix}g`));
-    let limit = Math.min(2 * holders + 1, PAGE_KEYS.firstMax);
-    let older: Contender[] = [];
-    let hasReadAll = true;
-    let revision = 0;
-    let dataKeys = 0;
-    for (;;) {
-      const query = { ...options, ...filter, order: "descending", keysOnly, limit, revision } as const;
-      const page = await this.#client.getRange({ start, end: unreadEnd }, query);
-      revision = page.revision;
-      for (const kv of page.entries) {
-        if (this.isEntry(kv)) found.push(kv);
-        else dataKeys += 1;
-      }
-      older = found.filter(({ key }) => !ownKey.equals(key)).map(toContender);
-      const last = page.entries.at(-1)?.key;
-      if (!page.more || last === undefined || Buffer.compare(last, start) <= 0) break;
-      const hasEnough = mustWaitBehind(older, holders);
-      hasReadAll &&= !hasEnough;
-      // With enough blockers, only the own entry remains to be found, so the search skips to it or ends below it.
-      const sideOfOwn = own === null ? -1 : Buffer.compare(last, ownKey);
-      if (hasEnough && sideOfOwn < 0) break;
-      unreadEnd = hasEnough && sideOfOwn > 0 ? keyAfter(ownKey) : last;
-      if (!hasEnough) limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.last);
-    }
-    const [highest] = found;
+    const { found, hasReadAll, revision } = await this.#readDown(range, own, { ...options, keysOnly });
+    const highestKey = found[0]?.key ?? ownKey;
+    const end = keyAfter(highestKey);
+    let older = othersAmong(found, ownKey);
     // An older entry with a higher key shows that the order of the keys is not that of the line.
-    const isOutOfOrder = own !== null && highest !== undefined && Buffer.compare(highest.key, ownKey) > 0;
-    if (isOutOfOrder && mustWaitBehind(older, holders))
-      older = await this.#withPredecessors(older, own, keyAfter(highest.key), {
-        ...options,
-        keysOnly,
-        revision,
-      });
+    if (own !== null && Buffer.compare(highestKey, ownKey) > 0 && mustWaitBehind(older, holders))
+      older = await this.#withPredecessors(older, own, end, { ...options, keysOnly, revision });
     older.sort((left, right) => right.createRevision - left.createRevision);
-    const hasOwn = found.some(
-      ({ key, createRevision }) => ownKey.equals(key) && createRevision === own?.token,
-    );
-    const blockers = blockersAmong(older, holders);
-    const others = older.filter((one) => one !== blockers[0]);
-    const isLastBlocker =
-      !keysOnly && hasReadAll && blockers.length === 1 && !mustWaitBehind(others, holders);
-    this.#sharesPrefixWithData ||= dataKeys >= DATA_KEYS_MIN;
+    const hasOwn = found.some((kv) => ownKey.equals(kv.key) && kv.createRevision === own?.token);
     if (older.length === 0 && !seeksOnlyOwn && (own === null || hasOwn))
       this.#rememberNoEntriesBefore(own?.token ?? revision);
-    return { blockers, isLastBlocker, end: keyAfter(highest?.key ?? ownKey), hasOwn, revision };
+    const isLastBlocker = !keysOnly && hasReadAll && hasLastBlocker(older, holders);
+    return { blockers: blockersAmong(older, holders), isLastBlocker, end, hasOwn, revision };
+  }
+
+  /**
+   * Reads `own` and the older entries in pages of one revision, from the highest key down. It leaves keys out only once
+   * it has enough blockers. Lease ids grow with time, so those are usually the direct predecessors. If they are not,
+   * the candidate merely wakes up too early, and searches again.
+   */
+  async #readDown(
+    range: { start: Uint8Array; end: Uint8Array },
+    own: LineEntry | null,
+    options: RangeOptions,
+  ) {
+    const ownKey = Buffer.from(own?.key ?? "");
+    const minModRevision = entriesSince.get(this.#client)?.get(this.prefix);
+    const query = { ...options, minModRevision, maxCreateRevision: own?.token, order: "descending" } as const;
+    const read = { found: [] as KeyValue<Uint8Array>[], keyCount: 0, hasReadAll: true, revision: 0 };
+    let { end } = range;
+    let limit = Math.min(2 * this.holders + 1, PAGE_KEYS.firstMax);
+    for (;;) {
+      const page = await this.#client.getRange(
+        { ...range, end },
+        { ...query, limit, revision: read.revision },
+      );
+      read.revision = page.revision;
+      read.keyCount += page.entries.length;
+      read.found = read.found.concat(page.entries.filter((kv) => this.isEntry(kv)));
+      const last = page.entries.at(-1)?.key;
+      if (!page.more || last === undefined || Buffer.compare(last, range.start) <= 0) break;
+      end = last;
+      if (mustWaitBehind(othersAmong(read.found, ownKey), this.holders)) {
+        // Only the own entry remains to be found, so the search skips to it, or ends if it has passed it.
+        read.hasReadAll = false;
+        if (own === null || Buffer.compare(last, ownKey) < 0) break;
+        if (Buffer.compare(last, ownKey) > 0) end = keyAfter(ownKey);
+      } else limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.last);
+    }
+    this.#sharesPrefixWithData ||= read.keyCount - read.found.length >= DATA_KEYS_MIN;
+    return read;
   }
 
   /** Adds the entries that joined just before the candidate, whose keys a burst from many clients has shuffled. */
@@ -179,6 +179,14 @@ export class WaitingLine {
     const lines = known === undefined || known.size >= LINES_MAX ? new Map<string, number>() : known;
     entriesSince.set(this.#client, lines.set(this.prefix, revision));
   }
+}
+
+function toContender({ createRevision, key, value }: KeyValue<Uint8Array>): Contender {
+  return { key, createRevision, holders: holdersIn(value) };
+}
+
+function othersAmong(entries: readonly KeyValue<Uint8Array>[], ownKey: Buffer): Contender[] {
+  return entries.filter(({ key }) => !ownKey.equals(key)).map(toContender);
 }
 
 /** Picks out the request options, because `commit` and `getRange` may reject the caller's other fields. */

@@ -357,12 +357,12 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
     "C32",
     "a reader takes the nearest writer for the last, without having read the rest",
-    ["hasReadAll &&= !hasEnough", "hasReadAll &&= true"],
+    ["read.hasReadAll = false", "read.hasReadAll = true"],
   ),
-  mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
+  mutantsIn("recipes/holders.ts", "recipes/holders")(
     "C32",
     "a reader overlooks a second writer that it has read",
-    ["!mustWaitBehind(others, holders)", "others.length >= 0"],
+    ["!mustWaitBehind(others, own)", "others.length >= 0"],
   ),
   mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
     "C32",
@@ -370,13 +370,37 @@ export const MUTANTS: readonly Mutant[] = [
     [" && !seeksOnlyOwn", ""],
   ),
   mutantsIn("base/lease-clock.ts", "suspend")("C33", "a lease does not age during a suspend", [
-    "this.suspendedMs += gainMs",
-    "this.suspendedMs += 0",
+    "this.#suspendedMs += sleptMs",
+    "this.#suspendedMs += 0",
+  ]),
+  mutantsIn("base/lease-clock.ts", "suspend")("C33", "a second suspend replaces the first", [
+    "this.#suspendedMs += sleptMs",
+    "this.#suspendedMs = sleptMs || this.#suspendedMs",
+  ]),
+  mutantsIn("base/lease-clock.ts", "suspend")(
+    "C33",
+    "a suspend counts again at the next step of the wall clock",
+    [
+      "this.#uptimeLeadMs = (machine - before) * 1000",
+      "this.#uptimeLeadMs = Math.min(this.#uptimeLeadMs, (machine - before) * 1000)",
+    ],
+  ),
+  mutantsIn("model/lease.ts", "suspend")("C33", "a lease gives up after a suspend without asking", [
+    "this[RENEWALS].beginAsking()",
+    "void sleptMs",
+  ]),
+  mutantsIn("model/lease.ts", "suspend")("C33", "each short waking gives an unconfirmed lease more time", [
+    "this.#clock.now() - sleptMs",
+    "-Infinity - sleptMs",
+  ]),
+  mutantsIn("recipes/holders.ts", "recipes/holders")("C32", "a number of two digits counts as 1", [
+    "[1-9]\\d*|",
+    "[1-9]|",
   ]),
   mutantsIn("requests/lease-keeper.ts", "suspend")(
     "C33",
     "a lease's timers are not set anew after a suspend",
-    ["lease.woke()", "void lease"],
+    ["lease.woke(sleptMs)", "void [lease, sleptMs]"],
   ),
   mutantsIn("queue/claims.ts", "queue/claims")("C15", "claims are read in the order of their keys", [
     "keys.toSorted((a, b) => a.createRevision - b.createRevision)",

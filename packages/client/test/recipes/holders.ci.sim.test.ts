@@ -55,6 +55,16 @@ describe("a lock with several holders (C32)", () => {
       expect(await holding(line)).to.equal("HHH");
     }));
 
+  for (const holders of [10, 12, 21])
+    it(`has exactly ${holders} places, also at the second and third turn`, () =>
+      alone(async (client) => {
+        const line = await lineOf(client, [...Array<number>(holders + 2).fill(holders), Infinity]);
+        for (let turn = 0; turn < 4; turn += 1) {
+          expect(await holding(line)).to.equal("H".repeat(holders).padEnd(line.length, "-"));
+          await line.splice(turn, 1)[0]?.leave();
+        }
+      }));
+
   it("lets readers share it, and keeps later readers behind a writer", () =>
     alone(async (client) => {
       const line = await lineOf(client, [Infinity, Infinity, undefined, Infinity, Infinity]);
@@ -82,7 +92,7 @@ describe("a lock with several holders (C32)", () => {
       const line: Contender[] = [];
       for (let step = 0; step < byTier(80, 600); step += 1) {
         if (line.length > random.below(14)) await line.splice(random.below(line.length), 1)[0]?.leave();
-        else line.push(await join(client, random.pick([1, 2, 3, 3, 5, 5, Infinity, Infinity, Infinity])));
+        else line.push(await join(client, random.pick([1, 2, 3, 3, 5, 10, Infinity, Infinity, Infinity])));
         expect(await holding(line), line.map(({ holders }) => holders).join()).to.equal(byTheRule(line));
       }
     }));
