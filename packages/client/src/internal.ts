@@ -19,6 +19,8 @@ export { JOB_KEY, NAMESPACED_ROOT, PLAIN_ROOT, QUEUE_KEY, queueOfTimeStream, roo
 export { toOperation, txn, withAll } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
 export { patiently, willPass } from "./base/passing.js";
+export { holdersIn, mustWaitBehind, valueFor } from "./recipes/holders.js";
+export type { Contender } from "./recipes/holders.js";
 export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
 export { lacksChanges, tooEarly } from "./past/past.js";

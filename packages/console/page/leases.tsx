@@ -106,14 +106,11 @@ async function firstLocks(from: number, signal: AbortSignal): Promise<Result<"lo
   return page.locks.length > 0 || page.next === null ? page : firstLocks(page.next, signal);
 }
 
-/**
- * Shows the holder and the waiters of one lock or election. A lock's entries have empty values, whereas a candidate's
- * entry has the value that it campaigns with.
- */
+/** Shows the holders and the waiters of one lock or election. */
 function Line({ isComplete, length, line, name }: Result<"locks">["locks"][number]) {
   return (
     <>
-      {line.map(({ id, key, lease, token, value }, at) => (
+      {line.map(({ id, key, lease, place, token, value }, at) => (
         <tr key={key} class={at === 0 ? undefined : "continued"}>
           <td class="mono">
             {at === 0 && (
@@ -123,13 +120,7 @@ function Line({ isComplete, length, line, name }: Result<"locks">["locks"][numbe
             )}
           </td>
           <td>
-            {!isComplete ? (
-              "unknown"
-            ) : at === 0 ? (
-              <span class="badge good">{value === "" ? "holds" : "leads"}</span>
-            ) : (
-              <span class="badge">waits</span>
-            )}
+            {isComplete ? <span class={place === "waits" ? "badge" : "badge good"}>{place}</span> : "unknown"}
           </td>
           <td class="mono cut">
             <Text bytes={value} />

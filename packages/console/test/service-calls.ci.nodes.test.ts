@@ -264,6 +264,28 @@ describe("the console's calls for members, locks and leases", () => {
     expect((await call("members", {})).map(({ role }) => role)).to.deep.equal(["voter", "voter"]);
   });
 
+  it("gives each contender the place that it has by the client's rule (C32)", async () => {
+    const { client, call } = await setUp();
+    const lines = {
+      exclusive: ["", ""],
+      long: Array<string>(25).fill("raftkv-holders=12"),
+      readers: ["raftkv-holders=Infinity", "raftkv-holders=Infinity", "", "raftkv-holders=Infinity"],
+      vote: ["a", "b"],
+    };
+    for (const [name, values] of Object.entries(lines))
+      for (const value of values) {
+        const lease = await client.lease({ ttlSeconds: 600 });
+        await client.put(`${name}/${lease.id.toString(16)}`, value, { lease });
+      }
+    const { locks } = await call("locks", { from: 0 });
+    expect(locks.map(({ line }) => line.map(({ place }) => place[0]).join(""))).to.deep.equal([
+      "hw",
+      "h".repeat(12).padEnd(20, "w"),
+      "hhww",
+      "lw",
+    ]);
+  });
+
   it("lists a lock's holder and waiters in order of arrival, and pages through many locks", async () => {
     const { client, call } = await setUp();
     const [older, newer] = [await client.lease({ ttlSeconds: 600 }), await client.lease({ ttlSeconds: 600 })];

@@ -1,3 +1,5 @@
+import { holdersIn, mustWaitBehind, valueFor } from "@raftkv/client/internal";
+import type { Contender } from "@raftkv/client/internal";
 import { DUE_MARKS_FROM, HANDLES_FROM } from "@raftkv/fsm";
 import { leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
 import type { LeaseTimeToLiveReply } from "@raftkv/protocol";
@@ -94,7 +96,7 @@ async function lockNames(
 }
 
 /**
- * Returns a lock's "line": its holder or leader first, and then its waiters. If the prefix has too many keys, the
+ * Returns a lock's "line": its holders or its leader first, and then its waiters. If the prefix has too many keys, the
  * holder may be missing.
  */
 async function lineOf(view: View, name: string) {
@@ -107,13 +109,17 @@ async function lineOf(view: View, name: string) {
   const contenders = entries
     .filter((entry) => lockNameOf(view, entry) === name)
     .sort((one, other) => one.createRevision - other.createRevision);
-  const line = contenders.slice(0, LINE.shown).map(({ createRevision, key, lease }) => ({
-    key: byteString(key),
-    lease,
-    id: String(view.machine.leaseIdOf(lease)),
-    token: createRevision,
-    value: byteString(view.store.get(key)?.value.subarray(0, VALUE_BYTES) ?? Buffer.alloc(0)),
-  }));
+  const ahead: Contender[] = [];
+  const line = contenders.slice(0, LINE.shown).map(({ createRevision, key, lease }) => {
+    const bytes = view.store.get(key)?.value.subarray(0, VALUE_BYTES) ?? Buffer.alloc(0);
+    const [value, holders] = [byteString(bytes), holdersIn(bytes)];
+    // A lock's entry says only how many holders it allows, and a candidate's has the value that it campaigns with.
+    const head = value === valueFor(holders) ? "holds" : "leads";
+    const place = mustWaitBehind(ahead, holders) ? "waits" : head;
+    ahead.push({ key, createRevision, holders });
+    const id = String(view.machine.leaseIdOf(lease));
+    return { key: byteString(key), lease, id, token: createRevision, value, place };
+  });
   return { name, line, length: contenders.length, isComplete: !more };
 }
 
