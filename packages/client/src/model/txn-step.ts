@@ -4,30 +4,45 @@ import { setImmediate } from "@raftkv/protocol/timers";
 const METHODS = ["if", "then", "else"] as const;
 type Method = (typeof METHODS)[number];
 
+/** The results of one method of one builder. They are numbered from 1, in the order in which they were made. */
+interface Results {
+  made: number;
+  used: number;
+  latestUsed: number;
+}
+
+interface Origin {
+  readonly step: TxnStep;
+  readonly results: Results;
+  /** The number is 0 if the call added nothing, so that it cannot be missed. */
+  readonly number: number;
+  isUsed: boolean;
+}
+
 /**
- * Records the calls that led to a transaction builder, to detect a program that ignores the result of `txn.if(…)`. A
- * method's result is "dropped" only if all its results on that builder are unused, so a template may have spare
- * variants.
+ * Records the calls that led to a transaction builder, to detect a program that ignores the result of `txn.if(…)`.
+ * That is assumed if more results of one method were dropped than used, so a template may have a spare variant.
  */
 export class TxnStep {
-  readonly #from: { readonly step: TxnStep; readonly method: Method } | null;
-  /** An entry is true once a result of that method is used, and missing if the method was not called. */
-  readonly #isUsed: Partial<Record<Method, boolean>> = {};
+  readonly #from: Origin | null;
+  readonly #results: Partial<Record<Method, Results>> = {};
 
-  constructor(from: { readonly step: TxnStep; readonly method: Method } | null = null) {
+  constructor(from: Origin | null = null) {
     this.#from = from;
   }
 
   next(method: Method, addedCount: number): TxnStep {
-    if (addedCount > 0) this.#isUsed[method] ??= false;
-    return new TxnStep({ step: this, method });
+    const results = (this.#results[method] ??= { made: 0, used: 0, latestUsed: 0 });
+    return new TxnStep({ step: this, results, number: addedCount > 0 ? ++results.made : 0, isUsed: false });
   }
 
-  /** Marks the steps that have led here as used, and returns a method whose result was dropped on the way, if any. */
+  /** Marks the steps that have led here as used, and returns a method whose results were dropped on the way, if any. */
   use(): Method | undefined {
     let dropped = this.#dropped;
     for (let from = this.#from; from !== null; from = from.step.#from) {
-      from.step.#isUsed[from.method] = true;
+      if (!from.isUsed) from.results.used += 1;
+      from.isUsed = true;
+      from.results.latestUsed = Math.max(from.results.latestUsed, from.number);
       dropped ??= from.step.#dropped;
     }
     return dropped;
@@ -46,6 +61,13 @@ export class TxnStep {
   }
 
   get #dropped(): Method | undefined {
-    return METHODS.find((method) => this.#isUsed[method] === false);
+    return METHODS.find((method) => isMostlyDropped(this.#results[method]));
   }
+}
+
+/** A result after the latest used one is not dropped yet, because a program may commit a prepared list one by one. */
+function isMostlyDropped(results: Results | undefined): boolean {
+  if (results === undefined) return false;
+  const { latestUsed, made, used } = results;
+  return (used === 0 ? made : latestUsed - used) > used;
 }
