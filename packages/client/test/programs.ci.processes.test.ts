@@ -20,6 +20,11 @@ describe("a program with the client", () => {
 
   const SLIPS = [
     ["then", 'for (const key of "ab") txn.then(put(key, "1")); await txn.commit(); await txn.commit()'],
+    ["then", 'for (const key of "ab") txn.then(put(key, "1")); await txn.then(get("a")).commit()'],
+    [
+      "then",
+      'for (const key of "ab") txn.then(put(key, "1")); const one = txn.then(get("a")); one.build(); await one.commit()',
+    ],
     ["if", 'txn.if(isNew); await txn.then(put("a", "1")).commit()'],
     ["if", 'txn.if(isNew).then(put("a", "1")); await txn.commit()'],
     ["else", 'const inner = nested(); inner.else(get("a")); await txn.then(inner).commit()'],
@@ -42,6 +47,31 @@ describe("a program with the client", () => {
       filled.if(...[]);
       await filled.commit()`);
     expect(stderr).to.equal("");
+  });
+
+  it("is not warned of a spare variant, of a template in steady use, or of a list that is committed slowly", async () => {
+    const { stderr } = await run(`const spare = txn.then(put("a", "1"));
+      for (let at = 0; at < 20; at += 1) await txn.then(put("a", String(at))).commit();
+      const other = client.txn(), unused = other.else(get("a"));
+      await other.else(...[]).commit();
+      const base = client.txn();
+      for (const prepared of [..."abcdefgh"].map((key) => base.then(put(key, "1")))) {
+        await prepared.commit();
+        await client.get("a");
+      }`);
+    expect(stderr).to.equal("");
+  });
+
+  it("refuses to load with a msgpackr that cannot write into a given buffer", async () => {
+    const program = `import { createRequire } from "node:module";
+      const { Packr } = createRequire(import.meta.resolve("@raftkv/protocol"))("msgpackr/index-no-eval");
+      Packr.prototype.useBuffer = (buffer) => { throw new TypeError("as in 1.11.2"); };
+      await import("@raftkv/client").catch(({ code }) => console.log(code));`;
+    const cwd = new URL("..", import.meta.url);
+    const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], {
+      cwd,
+    });
+    expect(stdout).to.equal("UNSUPPORTED_PLATFORM\n");
   });
 
   it("keeps a lock while fake timers leap a day, and ends by itself (C33)", async () => {

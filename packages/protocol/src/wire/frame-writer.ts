@@ -14,7 +14,10 @@ export const HEAD_BYTES_MAX = 14;
 const LEFT_BYTES_MIN = 2048;
 /** A frame needs its header, up to 7 bytes that align it, and the 10 bytes that msgpackr keeps free behind it. */
 const MARGIN_BYTES = HEAD_BYTES_MAX + 7 + 10;
-/** These options make msgpackr skip the header's bytes, and return its whole buffer with `start` and `end`. */
+/**
+ * These options make msgpackr skip the header's bytes, and return its whole buffer with `start` and `end`. It reads
+ * the low byte of the options as the number of bytes to skip.
+ */
 const PACK_OPTIONS = RESERVE_START_SPACE | HEAD_BYTES_MAX | REUSE_BUFFER_MODE;
 /** This class is noted when msgpackr is loaded, because a test runner may replace the global one later. */
 const KnownBytes = Uint8Array;
