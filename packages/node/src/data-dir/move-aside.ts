@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, renameSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
 import type { NodeOptions } from "../settings/node-options.js";
@@ -84,10 +84,10 @@ export function partOf(dataDir: string, part: "wal" | "groups"): string {
 /** Moves the entries of `from` to `to`. If `from` is on a disk of its own, they go to its subdirectory `fallback`, if any. */
 export function moveContents(from: string, to: string, fallback: string | null): void {
   if (!existsSync(from)) return;
-  const names = readdirSync(from).filter((name) => !STAYS.has(name) && !isSetAside(name));
-  const moveTo = (target: string): void => {
+  const moveTo = (target: string, move: (from: string, to: string) => void = renameSync): void => {
     createDirectory(target);
-    for (const name of names) renameSync(join(from, name), join(target, name));
+    for (const name of readdirSync(from).filter((one) => !STAYS.has(one) && !isSetAside(one)))
+      move(join(from, name), join(target, name));
     syncDirectory(target);
   };
   try {
@@ -99,7 +99,21 @@ export function moveContents(from: string, to: string, fallback: string | null):
         "UNFINISHED",
         `${from} is on another disk than ${to}: move its contents there, and run the command again`,
       );
-    moveTo(join(from, fallback));
+    moveTo(join(from, fallback), moveOnOneDisk);
   }
   syncDirectory(from);
+}
+
+/** Renames a file or a directory. overlayfs cannot rename a directory of an image's layer, so that goes file by file. */
+function moveOnOneDisk(from: string, to: string): void {
+  try {
+    renameSync(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+    const names = readdirSync(from);
+    createDirectory(to);
+    for (const name of names) moveOnOneDisk(join(from, name), join(to, name));
+    syncDirectory(to);
+    rmdirSync(from);
+  }
 }

@@ -58,6 +58,26 @@ describe("machines that return after a recovery (R38)", () => {
         await expectSound(cluster);
       }));
 
+  it("are recovered and rejoined although their directories cannot be renamed, as in an image's layer", () =>
+    simulate({ settings: AUTO }, async (cluster) => {
+      expect(await put(cluster, "n1", "kept")).to.equal(true);
+      await cluster.settled();
+      for (const name of cluster.names) {
+        cluster.kill(name);
+        const { disk } = cluster.machine(name);
+        const [rename, lower] = [disk.rename.bind(disk), disk.find("/data/groups/1")];
+        disk.rename = (from, to) => {
+          if (disk.find(from) === lower) throw Object.assign(new Error("a lower layer"), { code: "EXDEV" });
+          return rename(from, to);
+        };
+      }
+      const before = cluster.files("n2", "groups/1");
+      await rejoin(cluster, "n1", await recover(cluster, "n2"));
+      expect(await (await cluster.connect()).get("kept")).not.to.equal(null);
+      const aside = cluster.files("n2", "groups").find((name) => name.startsWith("before-restore-"));
+      expect(cluster.files("n2", `groups/${aside}/1`)).to.include.members(before);
+    }));
+
   it("are told by a rejoined member, even of an earlier recovery, and remember it while nobody runs", () =>
     simulate({ settings: AUTO }, async (cluster) => {
       for (const name of cluster.names) cluster.kill(name);
