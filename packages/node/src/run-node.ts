@@ -1,6 +1,6 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
-import { EXIT, exitCodeOf, isFailedRead } from "./base/errors.js";
+import { EXIT, exitCodeOf, isFailedRead, isRefusedSync } from "./base/errors.js";
 import { checkPlatform } from "./base/platform.js";
 import { RecoveredError } from "./data-dir/recovered-file.js";
 import { remedyFor } from "./group/healing/remedy.js";
@@ -82,6 +82,8 @@ async function withRemedy(
     return new RecoveredError(options, error.clusterId, `${await lastWriteText(options)}. `, settingsText);
   if (error instanceof Error && isFailedRead(error))
     error.message += `; check the disk, and start the node again. If the error stays, ${remedyFor(options)}`;
+  if (error instanceof Error && isRefusedSync(error))
+    error.message += `; ${options.dataDir} needs a file system that can sync files and directories, such as a local disk`;
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
   // The OLDER_COPY message has its own instructions.
   if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;

@@ -64,7 +64,12 @@ function quotedValue(text: string, start: number, line: number): Value {
   const looksLikePath = /^"[a-z]:\\|\\[^nrt"$]/i.test(typed);
   if (quote === '"' && looksLikePath && /\\[nr]/.test(typed))
     throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
-  return { typed, value: parse(`value=${typed}`)["value"] ?? "" };
+  try {
+    return { typed, value: parse(`value=${typed}`)["value"] ?? "" };
+  } catch {
+    // dotenv's regular expression overflows the stack at several million characters.
+    throw badLine(line, `has a quoted value of ${typed.length} characters, which is too long to read`);
+  }
 }
 
 /**

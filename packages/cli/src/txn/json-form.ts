@@ -1,3 +1,4 @@
+import { usageError } from "../base/errors.js";
 import { hasPrefix } from "../input/key-arguments.js";
 import { repeatedField } from "../input/repeated-field.js";
 import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
@@ -15,6 +16,8 @@ import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan
 type Fields = Readonly<Record<string, unknown>>;
 type Warn = (text: string) => void;
 
+/** This duplicates the cluster's limit, because a far deeper transaction would overflow the stack on its way there. */
+const DEPTH_MAX = 4;
 const KEY_FIELDS = ["key", "prefix", "start", "end"].flatMap((name) => [name, `${name}Base64`]);
 
 function fieldsOf(value: unknown, where: string, allowed: readonly string[]): Fields {
@@ -159,6 +162,9 @@ function operationIn(value: unknown, where: string, warn: Warn): OperationPlan {
       return { op, keys: keysIn(fields, where), previous: flagIn(fields, "previous", where) };
     }
     case "txn":
+      // The path has one part for each enclosing transaction.
+      if (where.split(".").length >= DEPTH_MAX)
+        throw usageError(`transactions are nested more than ${DEPTH_MAX} levels deep`, "INVALID_ARGUMENT");
       return { op, plan: planIn(value, where, warn, ["op"]) };
   }
 }

@@ -123,6 +123,12 @@ export function isFailedRead(error: unknown): boolean {
   return code === "EIO" && syscall === "read";
 }
 
+/** Whether this error, or its cause, says that the file system does not support `fsync` there. */
+export function isRefusedSync(error: unknown): boolean {
+  const { cause, code, syscall } = (error ?? {}) as NodeJS.ErrnoException;
+  return (code === "EINVAL" && syscall === "fsync") || (cause !== undefined && isRefusedSync(cause));
+}
+
 /** Socket errors. They have a `syscall` field, as file system errors do, but are not storage failures. */
 const NETWORK_CODES = new Set([
   "ECONNRESET",

@@ -52,9 +52,11 @@ interface HttpActivity {
 
 const TIMED_OUT = "ERR_HTTP_REQUEST_TIMEOUT";
 
+const TOO_LONG = "HPE_HEADER_OVERFLOW";
+const TOO_LONG_BODY = `{"code":"TOO_LARGE","error":"the URL and the headers exceed 16 KiB, the limit of Node.js (--max-http-header-size)"}\n`;
 const HEAD_ERRORS: Readonly<Record<string, string>> = {
   [TIMED_OUT]: "408 Request Timeout",
-  HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
+  [TOO_LONG]: "431 Request Header Fields Too Large",
 };
 
 export const TOO_MANY_CONNECTIONS = `HTTP/1.1 503 ${WORDING.tooManyConnections}\r\nconnection: close\r\nretry-after: 1\r\n\r\n`;
@@ -384,7 +386,11 @@ export class ConnectionGate {
     const kind = this.#describeError(error);
     lines.warn(kind, { remote, code }, `cut a connection: ${kind}`);
     if (this.#owesAnswer(socket)) socket.destroy();
-    else refuseUpgrade(socket, `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
+    else
+      refuseUpgrade(
+        socket,
+        `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n${code === TOO_LONG ? TOO_LONG_BODY : ""}`,
+      );
   }
 
   /**

@@ -8,6 +8,12 @@ import { changeRefusalOf, denialOf } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 
 const TABLE_FULL_RETRY_MS = 100;
+/** The flag follows a limit's own name, which stays because released commands look for it. */
+const FLAGS: Readonly<Record<string, string>> = {
+  answerBytesMax: " (--max-answer-bytes)",
+  rangeDeleteKeysMax: " (--max-range-delete-keys)",
+  leaseKeysMax: " (--max-lease-keys)",
+};
 
 export function refusalReply(requestId: number, refusal: RequestRefusal): WireReply {
   const { code, message } = refusal;
@@ -140,7 +146,7 @@ export function revisionRefusal(error: unknown): RequestRefusal | null {
 function named(facts: Readonly<Record<string, number>>): string {
   return (
     Object.entries(facts)
-      .map(([name, value]) => `${name} is ${value}`)
+      .map(([name, value]) => `${name} is ${value}${FLAGS[name] ?? ""}`)
       .join(", ") || "no details"
   );
 }

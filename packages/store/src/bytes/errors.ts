@@ -75,7 +75,7 @@ export class StoreOpenError extends StoreError {
   readonly file: string;
 
   constructor(file: string, cause: unknown) {
-    super("STORE_OPEN_FAILED", `${file} cannot be opened: ${messageOf(cause)}`, { cause });
+    super("STORE_OPEN_FAILED", `${file} cannot be opened: ${explained(cause)}`, { cause });
     this.file = file;
   }
 }
@@ -85,7 +85,7 @@ export class StoreFailedError extends StoreError {
   override readonly name = "StoreFailedError";
 
   constructor(cause: unknown) {
-    super("STORE_FAILED", `the store failed and must be opened again: ${messageOf(cause)}`, { cause });
+    super("STORE_FAILED", `the store failed and must be opened again: ${explained(cause)}`, { cause });
   }
 }
 
@@ -162,4 +162,11 @@ export function asError(error: unknown): Error {
 
 export function messageOf(error: unknown): string {
   return isError(error) ? error.message : String(error);
+}
+
+/** Returns the error's message. LevelDB reports a refused `mmap` only by the system's words for ENODEV. */
+function explained(error: unknown): string {
+  const text = messageOf(error);
+  if (!text.endsWith(": No such device")) return text;
+  return `${text}; the data directory needs a file system that supports shared mmap, such as a local disk`;
 }

@@ -38,7 +38,15 @@ async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan
   const kind = kindOf(Buffer.from(text));
   if (kind !== null) throw usageError(`standard input is ${kind.says}`, "BAD_INPUT");
   const warn = (line: string): void => void context.err.write(`warning: ${line}\n`);
-  return text.trimStart().startsWith("{") ? parseTxnJson(text, warn) : parseTxnText(text);
+  try {
+    return text.trimStart().startsWith("{") ? parseTxnJson(text, warn) : parseTxnText(text);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw usageError(
+      "standard input is nested too deeply, or has a quoted word that is too long",
+      "BAD_INPUT",
+    );
+  }
 }
 
 type Result = OperationResult<Uint8Array>;
