@@ -49,11 +49,13 @@ describe("a program with the client", () => {
     expect(stderr).to.equal("");
   });
 
-  it("is not warned of a spare variant, of a template in steady use, or of a list that is committed slowly", async () => {
+  it("is not warned of a spare variant, of a template in steady use, or of a list that is committed slowly or backwards", async () => {
     const { stderr } = await run(`const spare = txn.then(put("a", "1"));
       for (let at = 0; at < 20; at += 1) await txn.then(put("a", String(at))).commit();
       const other = client.txn(), unused = other.else(get("a"));
       await other.else(...[]).commit();
+      const stacked = client.txn(), stack = [..."abcdefgh"].map((key) => stacked.then(put(key, "1")));
+      while (stack.length > 2) await stack.pop().commit();
       const base = client.txn();
       for (const prepared of [..."abcdefgh"].map((key) => base.then(put(key, "1")))) {
         await prepared.commit();

@@ -8,7 +8,9 @@ type Method = (typeof METHODS)[number];
 interface Results {
   made: number;
   used: number;
-  latestUsed: number;
+  highestUsed: number;
+  /** Only the transaction that has used a result last judges them, because each further use may clear the suspicion. */
+  judge?: TxnStep;
 }
 
 interface Origin {
@@ -32,26 +34,26 @@ export class TxnStep {
   }
 
   next(method: Method, addedCount: number): TxnStep {
-    const results = (this.#results[method] ??= { made: 0, used: 0, latestUsed: 0 });
+    const results = (this.#results[method] ??= { made: 0, used: 0, highestUsed: 0 });
     return new TxnStep({ step: this, results, number: addedCount > 0 ? ++results.made : 0, isUsed: false });
   }
 
   /** Marks the steps that have led here as used, and returns a method whose results were dropped on the way, if any. */
   use(): Method | undefined {
-    let dropped = this.#dropped;
     for (let from = this.#from; from !== null; from = from.step.#from) {
-      if (!from.isUsed) from.results.used += 1;
+      const { number, results } = from;
+      if (!from.isUsed) results.used += 1;
       from.isUsed = true;
-      from.results.latestUsed = Math.max(from.results.latestUsed, from.number);
-      dropped ??= from.step.#dropped;
+      results.highestUsed = Math.max(results.highestUsed, number);
+      results.judge = this;
     }
-    return dropped;
+    return this.#dropped;
   }
 
   /** Warns of a dropped result after this turn, in which the program may still use it. */
   warnSoon(): void {
     setImmediate(() => {
-      const method = this.use();
+      const method = this.#dropped;
       if (method === undefined) return;
       const message =
         `a transaction lacks what was passed to ${method}(), because the result of that call was dropped. ` +
@@ -61,13 +63,16 @@ export class TxnStep {
   }
 
   get #dropped(): Method | undefined {
-    return METHODS.find((method) => isMostlyDropped(this.#results[method]));
+    let dropped = this.#droppedAt(this);
+    for (let from = this.#from; from !== null; from = from.step.#from) dropped ??= this.#droppedAt(from.step);
+    return dropped;
   }
-}
 
-/** A result after the latest used one is not dropped yet, because a program may commit a prepared list one by one. */
-function isMostlyDropped(results: Results | undefined): boolean {
-  if (results === undefined) return false;
-  const { latestUsed, made, used } = results;
-  return (used === 0 ? made : latestUsed - used) > used;
+  /** A result after the highest used one is not dropped yet, because a program may commit a prepared list in order. */
+  #droppedAt(step: TxnStep): Method | undefined {
+    return METHODS.find((method) => {
+      const { highestUsed = 0, judge, made = 0, used = 0 } = step.#results[method] ?? {};
+      return used === 0 ? made > 0 : judge === this && highestUsed - used > used;
+    });
+  }
 }
