@@ -2,7 +2,7 @@ import { byTier, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { alone } from "./support/simulated.js";
+import { alone, warningsOf } from "./support/simulated.js";
 
 const TTL = { ttlSeconds: 30 };
 
@@ -38,6 +38,46 @@ describe("a client whose machine wakes from a suspend (C33)", () => {
         await until("it is registered", () => registration.registered);
         expect((await client.lease(TTL)).remainingMs).to.be.within(29_000, 30_000);
       }));
+
+  for (const [what, keepsFirst] of [
+    ["after its earlier leases have ended", false],
+    ["when one of two leases has ended", true],
+  ] as const)
+    it(`tells a holder that never looks at its lease, ${what}`, () =>
+      alone(async (client, cluster) => {
+        const [first, second] = [await client.lease(TTL), await client.lease(TTL)];
+        await second.revoke();
+        if (!keepsFirst) await first.revoke();
+        const { id, signal } = keepsFirst ? first : await client.lease(TTL);
+        await client.revokeLease(id);
+        jump(cluster, 600_000, "suspend");
+        await pause(1_000);
+        expect(signal.aborted).to.equal(true);
+      }));
+
+  for (const when of ["before", "after"])
+    it(`keeps a lease although the program blocks the event loop just ${when} the renewal leaves`, () =>
+      alone(async (client, cluster) => {
+        const lease = await client.lease(TTL);
+        cluster.world.network.latencyMs = 20;
+        jump(cluster, 600_000, "suspend");
+        expect(lease.remainingMs).to.equal(0);
+        if (when === "after") await pause(5);
+        cluster.driver.nowMs += 2_000;
+        await pause(2_000);
+        expect(lease.signal.reason?.message).to.equal(undefined);
+      }));
+
+  it("lets a waiter keep its place, and a holder release its lock without a warning", () =>
+    alone(async (client, cluster) => {
+      const warnings = warningsOf(cluster);
+      const holder = await client.lock("l", TTL);
+      const waiting = client.lock("l", TTL);
+      await until("it waits", async () => (await client.count({ prefix: "l/" })) === 2);
+      jump(cluster, 600_000, "suspend");
+      await holder.release();
+      expect([(await waiting).token, warnings]).to.deep.equal([holder.token + 1, []]);
+    }));
 
   it("counts each of several suspends once", () =>
     alone(async (client, cluster) => {

@@ -54,7 +54,7 @@ describe("raftkv lock", () => {
     it("lets the job finish if the cluster confirms the lock", async function () {
       skipFor(this, process.platform === "linux" ? null : "only Linux leaves a suspend out of its clock");
       // The job outlasts the half second of asking, and the interval at which the guard gets its deadline.
-      const job = onLaptop("slept", "30s", "touch $SLEPT; sleep 1.5");
+      const job = onLaptop("slept", "10s", "touch $SLEPT; sleep 1.5");
       expect(await job.ended(), job.output()).to.equal(0);
     });
 

@@ -131,7 +131,11 @@ export class LeaseKeeper {
   /** Any reading of the clock may call this method, so the renewals go out in a callback of their own. */
   #woke(sleptMs: number): void {
     for (const lease of this.#leases) lease.woke(sleptMs);
-    setImmediate(() => this.#renewOverdue());
+    setImmediate(() => {
+      // The cluster's time to answer begins anew, because the program may have blocked the event loop meanwhile.
+      for (const lease of this.#leases) lease.woke(sleptMs);
+      this.#renewOverdue();
+    });
   }
 
   #renewOverdue(): void {

@@ -18,10 +18,11 @@ const CLOSE_GRACE_MS = 500;
  * imports the package's stub for browsers, which lacks the class.
  */
 function fromPackage(): typeof ws.WebSocket {
-  const { prepareStackTrace } = Error as { prepareStackTrace?: unknown };
+  const { prepareStackTrace, stackTraceLimit }: Partial<Record<keyof ErrorConstructor, unknown>> = Error;
   try {
     // A stack frame gives this file's path, because Jest cannot compile a module that asks for its own URL.
     Error.prepareStackTrace = (_error, [frame]) => frame?.getFileName();
+    Error.stackTraceLimit = 1;
     const path = new Error("here").stack as string;
     // `call` hides the loader from webpack, which would warn of the computed path.
     const load = loaderFor.call(undefined, path);
@@ -30,7 +31,7 @@ function fromPackage(): typeof ws.WebSocket {
     // In a bundle the path does not exist. The first connection will report that it cannot access the socket.
     return ws.WebSocket;
   } finally {
-    Object.assign(Error, { prepareStackTrace });
+    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
   }
 }
 

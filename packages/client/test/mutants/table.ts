@@ -400,7 +400,17 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("requests/lease-keeper.ts", "suspend")(
     "C33",
     "a lease's timers are not set anew after a suspend",
-    ["lease.woke(sleptMs)", "void [lease, sleptMs]"],
+    ["this.#woke(sleptMs))", "void [this.#woke, sleptMs])"],
+  ),
+  mutantsIn("requests/lease-keeper.ts", "suspend")(
+    "C33",
+    "a client's second lease does not notice a suspend",
+    ["    this.#wakingPoll = null;\n", ""],
+  ),
+  mutantsIn("model/lease.ts", "suspend")(
+    "C33",
+    "the reply that confirms a lease after a suspend stays unread",
+    ["renewals.askingMs > expiresAtMs", "-Infinity > expiresAtMs"],
   ),
   mutantsIn("queue/claims.ts", "queue/claims")("C15", "claims are read in the order of their keys", [
     "keys.toSorted((a, b) => a.createRevision - b.createRevision)",

@@ -53,7 +53,7 @@ interface HttpActivity {
 const TIMED_OUT = "ERR_HTTP_REQUEST_TIMEOUT";
 
 const TOO_LONG = "HPE_HEADER_OVERFLOW";
-const TOO_LONG_BODY = `{"code":"TOO_LARGE","error":"the URL and the headers exceed 16 KiB, the limit of Node.js (--max-http-header-size)"}\n`;
+const TOO_LONG_BODY = `{"code":"TOO_LARGE","error":"the URL and the headers exceed Node.js's --max-http-header-size, 16 KiB by default"}\n`;
 const HEAD_ERRORS: Readonly<Record<string, string>> = {
   [TIMED_OUT]: "408 Request Timeout",
   [TOO_LONG]: "431 Request Header Fields Too Large",

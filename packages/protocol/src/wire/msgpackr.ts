@@ -16,20 +16,13 @@ export const packr = new Packr({ useRecords: false, useToJSON: false });
 /** Decodes single strings and numbers. 64-bit integers become numbers, since indexes and revisions stay below 2^53. */
 export const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
-/** Older versions of msgpackr cannot write a large number into a buffer that they are given. */
-function writesIntoOurBuffers(): boolean {
-  try {
-    packr.useBuffer(Buffer.alloc(4096));
-    return unpackr.unpack(packr.pack(2 ** 40)) === 2 ** 40;
-  } catch {
-    return false;
-  }
-}
-
-if (!writesIntoOurBuffers()) {
-  const message =
-    "this version of msgpackr is too old for raftkv: remove the override or alias that forces it";
-  throw Object.assign(new Error(message), { code: "UNSUPPORTED_PLATFORM" });
+try {
+  // Older versions of msgpackr cannot write a large number into a buffer that they are given.
+  packr.useBuffer(Buffer.alloc(4096));
+  if (unpackr.unpack(packr.pack(2 ** 40)) !== 2 ** 40) throw new Error("a number was written elsewhere");
+} catch (cause) {
+  const message = "this version of msgpackr is too old for raftkv: remove the override that forces it";
+  throw Object.assign(new Error(message, { cause }), { code: "UNSUPPORTED_PLATFORM" });
 }
 
 type Reserve = (bytes: number) => { readonly target: Buffer; readonly position: number };
