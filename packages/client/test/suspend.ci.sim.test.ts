@@ -62,9 +62,9 @@ describe("a client whose machine wakes from a suspend (C33)", () => {
         cluster.world.network.latencyMs = 20;
         jump(cluster, 600_000, "suspend");
         expect(lease.remainingMs).to.equal(0);
-        if (when === "after") await pause(5);
-        cluster.driver.nowMs += 2_000;
-        await pause(2_000);
+        if (when === "before") cluster.driver.nowMs += 2_000;
+        else cluster.world.at(cluster.world.nowMs + 5, () => cluster.driver.stall(2_000));
+        await pause(4_000);
         expect(lease.signal.reason?.message).to.equal(undefined);
       }));
 
