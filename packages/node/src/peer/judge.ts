@@ -1,5 +1,5 @@
 // Decides from a peer's handshake (its *hello*) whether it counts as the member that it claims to be, or was started from
-// a copy of that member's disk (R27, R41). The functions are pure, and `FrontDoor` carries out their verdicts.
+// a copy of that member's disk (R27, R41). The functions are pure, and `PeerAdmission` acts on their verdicts.
 //
 // A copy of a member's disk has that member's server id, so each process, or *run*, also draws a run id. A member's
 // *recorded address* is the one in the cluster's configuration. Its *watermark* is the term and log index that the

@@ -1,22 +1,31 @@
 // Holds this node's outgoing connections to one member, one per kind of traffic, or *lane*. The control lane finds the
-// member, at its recorded address or at another, and the other lanes follow it. `FrontDoor` judges each handshake.
+// member, at its recorded address or at another, and the other lanes follow it. It reports each handshake to its
+// `LinkAdmission`, which decides whether the peer counts as the member.
 import { LANES } from "@raftkv/protocol";
-import type { AnyLane, Lane } from "@raftkv/protocol";
+import type { AnyLane, Lane, PeerIdentity } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { MemberRecord } from "../data-dir/node-record.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { ForwardLane } from "./forward-lane.js";
-import type { FrontDoor } from "./front-door.js";
+import type { PeerRefusal } from "./formation/peer-refusals.js";
 import { isOtherRun } from "./judge.js";
-import type { Run } from "./judge.js";
+import type { Role, Run } from "./judge.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 import type { Greeting } from "./non-member-probe.js";
+import type { Reason } from "./reason.js";
 import type { TransportOptions } from "./transport-options.js";
+
+export interface LinkAdmission {
+  readonly role: Role;
+  onHandshake(peer: PeerIdentity, address: string, isFromRecordedAddress: boolean): PeerRefusal | null;
+  onRefused(link: Link, reason: Reason, address: string): void;
+  onDialSettled(link: Link): void;
+}
 
 interface LinkOptions extends TransportOptions {
   readonly greeting: Greeting;
-  readonly door: FrontDoor;
+  readonly admission: LinkAdmission;
   readonly onLaneUp: (link: Link) => void;
 }
 
@@ -45,25 +54,26 @@ export class Link {
 
   /** Dials the member's other addresses. Learned ones wait until its recorded address was tried (R41). */
   lookElsewhere(): void {
-    const { door, formation, options } = this.#options;
+    const { admission, formation, options } = this.#options;
     const member = formation.members.find(({ name }) => name === this.name);
     if (member === undefined || !formation.formed) return;
     const { isUntried, prefersOtherRun } = this.lanes.control;
     const listed = options.initialCluster.map(formatHostPort);
     // None is dialled if the member has refused us, and so has not moved, or if we are a copy, which might find others.
-    const known = prefersOtherRun || door.role !== "member" ? [] : formation.elsewhere(member);
+    const known = prefersOtherRun || admission.role !== "member" ? [] : formation.elsewhere(member);
     for (const lane of LANES)
       this.lanes[lane].alsoAt(known.filter((one) => !isUntried || listed.includes(one)));
   }
 
   #dialling(lane: AnyLane): Dialling {
-    const { door, greeting, logger } = this.#options;
+    const { admission, greeting, logger } = this.#options;
     return {
       ...greeting,
       peerName: this.name,
       logger,
-      meet: (peer, at) => door.meet(peer, at, lane === "control" && at === this.address)?.message ?? null,
-      onRefused: (reason, at) => door.refusedBy(this, reason, at),
+      meet: (peer, at) =>
+        admission.onHandshake(peer, at, lane === "control" && at === this.address)?.message ?? null,
+      onRefused: (reason, at) => admission.onRefused(this, reason, at),
     };
   }
 
@@ -81,20 +91,20 @@ export class Link {
       },
       onDown: () => this.#laneDown(lane),
       onMissed: (address) => {
-        if (lane === "control" && address === this.address) this.#dialled();
+        if (lane === "control" && address === this.address) this.#dialSettled();
       },
     });
   }
 
-  #dialled(): void {
-    this.#options.door.dialled(this);
+  #dialSettled(): void {
+    this.#options.admission.onDialSettled(this);
     this.lookElsewhere();
   }
 
   /** Redials the lanes that lead to another process than the control lane, and warns if the member has moved. */
   #found(run: Run, address: string, version: number): void {
     const { address: configured, name } = this;
-    this.#dialled();
+    this.#dialSettled();
     this.forward.found(address, version);
     for (const lane of Object.values(this.lanes))
       if ("run" in lane.presence && isOtherRun(lane.presence.run, run)) lane.redial();

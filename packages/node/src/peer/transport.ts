@@ -1,6 +1,6 @@
 // Carries Raft's frames, and small reports in pings, between this node and the other members. It keeps a `Link` of
 // outgoing connections to each member, one per kind of traffic, or *lane*: control (heartbeats and votes), bulk (entries),
-// snapshot, and forward (clients' requests). `PeerAcceptor` takes theirs, and `FrontDoor` decides whose messages count.
+// snapshot, and forward (clients' requests). `PeerAcceptor` takes theirs, and `PeerAdmission` decides whose messages count.
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
 import { LANES, decodeDataMessage, decodePeerFrame, encodeFloorPing } from "@raftkv/protocol";
@@ -15,11 +15,11 @@ import type { NodeOptions } from "../settings/node-options.js";
 import { PeerAcceptor } from "./acceptor.js";
 import { misdialled } from "./formation/unrelated-nodes.js";
 import type { ForwardLane } from "./forward-lane.js";
-import { FrontDoor } from "./front-door.js";
 import { Link } from "./link.js";
 import { MemberNames } from "./member-names.js";
 import { NonMemberProbe } from "./non-member-probe.js";
 import type { Greeting } from "./non-member-probe.js";
+import { PeerAdmission } from "./peer-admission.js";
 import { decodePing, encodeSpacePing, encodeFitnessPings } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
 import { Watermarks } from "./watermarks.js";
@@ -45,7 +45,7 @@ export class PeerTransport {
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
-  readonly #door: FrontDoor;
+  readonly #admission: PeerAdmission;
   readonly #nonMembers: NonMemberProbe;
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
@@ -68,14 +68,16 @@ export class PeerTransport {
       onNotSaved: ({ message }) =>
         logger.debug({ error: message }, `floors.json was not written: ${message}`),
     });
-    this.#door = new FrontDoor({
+    this.#admission = new PeerAdmission({
       ...transportOptions,
       links: this.#links,
       watermarks: this.#watermarks,
       cut: (isCut) => this.#acceptor.cut(isCut),
       onRoleChanged: () => this.connect(),
     });
-    this.#nonMembers = new NonMemberProbe(this.#greeting, (...node) => this.#door.noteCluster(...node));
+    this.#nonMembers = new NonMemberProbe(this.#greeting, (...node) =>
+      this.#admission.reportOtherCluster(...node),
+    );
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
       certificates: this.certificates,
@@ -89,17 +91,17 @@ export class PeerTransport {
       identity: () => this.#identity(),
       meet: (peer) =>
         (this.certificates === null ? misdialled(formation.identity(), peer) : null) ??
-        this.#door.meet(peer, null),
-      onMisdirected: (peer) => this.#door.overhear(peer),
+        this.#admission.onHandshake(peer, null),
+      onMisdirected: (peer) => this.#admission.onMisdirectedHello(peer),
       onGreeted: ({ lane, name }) => {
         // A node that runs from a copied disk dials only while a member calls it, to ask whether it counts now (R41).
-        if (lane === "control" && this.#isCalled) this.#door.step("called");
+        if (lane === "control" && this.#isCalled) this.#admission.changeRole("called");
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
       onFrame: (peer, bytes, back) => {
         // Frames are ignored if the handshake named another cluster, or happened before the cluster formed (R25).
         if (peer.clusterId === null || peer.clusterId !== formation.record.clusterId) return;
-        if (this.#door.role !== "member" || !this.#door.counts(peer)) return;
+        if (this.#admission.role !== "member" || !this.#admission.counts(peer)) return;
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
       },
@@ -126,7 +128,7 @@ export class PeerTransport {
   /** Dials all other members and disconnects former ones. Call it at startup and whenever the members change. */
   connect(): void {
     if (this.#hasLeft) return;
-    if (this.#door.role === "copy") return this.#disconnect();
+    if (this.#admission.role === "copy") return this.#disconnect();
     const { formation } = this.#options;
     const { members, record } = formation;
     const otherMembers = new Map(members.map((member) => [member.name, member]));
@@ -172,7 +174,7 @@ export class PeerTransport {
     for (const lane of LANES) link.lanes[lane].close();
     link.forward.close();
     this.#links.delete(name);
-    this.#door.forget(name);
+    this.#admission.forget(name);
   }
 
   #ensureLink(member: MemberRecord): void {
@@ -180,8 +182,8 @@ export class PeerTransport {
     const serverId = this.#committedIdOf(member.name);
     const link = this.#links.get(member.name);
     if (link === undefined) {
-      const parts = { greeting: this.#greeting, door: this.#door, onLaneUp: this.#repeatReports.bind(this) };
-      const added = new Link(member, serverId, { ...this.#options, ...parts });
+      const parts = { ...this.#options, greeting: this.#greeting, admission: this.#admission };
+      const added = new Link(member, serverId, { ...parts, onLaneUp: this.#repeatReports.bind(this) });
       this.#links.set(member.name, added);
       for (const lane of LANES) added.lanes[lane].dial();
       return;
@@ -242,7 +244,7 @@ export class PeerTransport {
 
   /** Advice for the operator if this node is known to run from a copy of a member's disk, otherwise null (R41). */
   get whyCopy(): string | null {
-    return this.#door.whyCopy;
+    return this.#admission.whyCopy;
   }
 
   /** The figures of the peer address, for the metrics. */
@@ -281,7 +283,7 @@ export class PeerTransport {
   /** Sends a frame, or drops it if there is no connection, since Raft retransmits what it needs. */
   send(peer: ServerId, lane: Lane, frame: PackedFrame): void {
     const member = this.#options.formation.member(peer);
-    if (member !== null && this.#door.role === "member")
+    if (member !== null && this.#admission.role === "member")
       this.#links.get(member.name)?.lanes[lane].send(frame);
   }
 
@@ -318,7 +320,7 @@ export class PeerTransport {
   #identity(): PeerIdentity {
     const status = this.#options.status();
     const end = status && { logEnd: { term: status.lastTerm, index: status.lastIndex } };
-    const { runId } = this.#door;
+    const { runId } = this.#admission;
     return { ...this.#options.formation.identity(), floors: this.#watermarks.all(), runId, ...end };
   }
 
@@ -330,7 +332,7 @@ export class PeerTransport {
     const { formation, onDataMessage, onFrame } = this.#options;
     const from = serverId(peer.serverId);
     if (peer.lane === "snapshot") onDataMessage(from, decodeDataMessage(bytes));
-    else if (this.#door.hearsRaftFrom(peer))
+    else if (this.#admission.hearsRaftFrom(peer))
       onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
   }
 
@@ -338,10 +340,10 @@ export class PeerTransport {
     const { formation, onSpaceReport, onFitnessReport } = this.#options;
     const { lane, name, serverId: id } = peer;
     const ping = decodePing(id, data);
-    if (ping === null || lane !== "control" || !this.#door.counts(peer)) return;
+    if (ping === null || lane !== "control" || !this.#admission.counts(peer)) return;
     switch (ping.kind) {
       case "watermark":
-        if (formation.member(id) !== null && this.#door.hasTried(peer))
+        if (formation.member(id) !== null && this.#admission.hasTriedAddressOf(peer))
           this.#watermarks.heard(ping.watermark);
         return;
       case "shortFitness":
@@ -356,9 +358,9 @@ export class PeerTransport {
       case "echoRequest":
         return this.#links
           .get(name)
-          ?.lanes.control.ping(Buffer.from(this.#door.runId + ping.runId, "latin1"));
+          ?.lanes.control.ping(Buffer.from(this.#admission.runId + ping.runId, "latin1"));
       case "echo":
-        return this.#door.echoed(ping.runId);
+        return this.#admission.onEcho(ping.runId);
     }
   }
 
@@ -370,7 +372,7 @@ export class PeerTransport {
     const isLate = peer.lane === "bulk" && !this.#acceptor.has(peer.serverId, "control");
     if (peer.lane !== "control" && !isLate) return;
     // A node that runs from a copied disk stops dialling once no member calls it.
-    if (!this.#isCalled) this.#door.step("callersGone");
+    if (!this.#isCalled) this.#admission.changeRole("callersGone");
     this.spaceReports.delete(peer.serverId);
     this.fitnessReports.delete(peer.serverId);
     if (this.#closing === null) void this.#watermarks.save();

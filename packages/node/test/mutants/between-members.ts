@@ -8,7 +8,7 @@ const answered = mutantsIn("service/forward/answered-writes.ts", "service/servic
 const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
 const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
 const judge = mutantsIn("peer/judge.ts", "peer/judge");
-const door = mutantsIn("peer/front-door.ts", "peer/clones");
+const admission = mutantsIn("peer/peer-admission.ts", "peer/clones");
 const pace = mutantsIn("group/raft-options.ts", "pace/quiet");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
@@ -22,7 +22,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "!isVouchedFor && !hasCalled",
     "!isVouchedFor && hasCalled",
   ]),
-  mutantsIn("peer/front-door.ts", "recovery/returning")("R38", "a copy is believed at any address", [
+  mutantsIn("peer/peer-admission.ts", "recovery/returning")("R38", "a copy is believed at any address", [
     "member?.peer !== address",
     "member === undefined",
   ]),
@@ -37,15 +37,21 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   judge("R41", "a clone with its member's settings passes", ["one.runId !== other.runId || ", ""]),
   judge("R41", "a clone is never told that it is one", ['? "refuseAsCopy"', '? "refuseAndProve"']),
   judge("R41", "a clone that calls first is believed", ['? "defer"', '? "stop"']),
-  door("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
-  door("R41", "a restarted copy takes itself for the member", ['"member" : "copy"', '"member" : "member"']),
-  door("R41", "a power loss makes a member a copy", ['reason.cause === "copy"', "reason.cause !== null"]),
+  admission("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
+  admission("R41", "a restarted copy takes itself for the member", [
+    '"member" : "copy"',
+    '"member" : "member"',
+  ]),
+  admission("R41", "a power loss makes a member a copy", [
+    'reason.cause === "copy"',
+    "reason.cause !== null",
+  ]),
   mutantsIn("peer/judge.ts", "peer/obedient-operator")("R41", "a copy stays out for good", [
     'welcomed: "member", ',
     "",
   ]),
   mutantsIn("peer/transport.ts", "peer/obedient-operator")("R41", "a copy hears Raft", [
-    'this.#door.role !== "member" || ',
+    'this.#admission.role !== "member" || ',
     "",
   ]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),

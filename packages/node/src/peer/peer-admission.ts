@@ -1,10 +1,8 @@
-// Admits or refuses peers at their handshakes, so that only one process (a *run*) counts as each member, even if another
-// was started from a copy of its disk (R41). It gathers the facts of a handshake (a *hello*), and `meet` carries out
-// the *verdict* of judge.ts: to admit the peer, to refuse it, only to answer it, to defer the decision, or to stop this
-// node because the hello shows it to be outdated or removed.
+// Admits or refuses peers at their handshakes, so that only one process counts as each member, even if another was
+// started from a copy of its disk (R41). A process is called a *run*, and what it says in a handshake is its *hello*.
 //
-// It also keeps this node's own *role*. A "member" becomes a "copy" when another member tells it so, and then dials
-// nobody. While a member calls it, it is a "calledCopy" and dials again. It is a "member" again once it is welcomed.
+// `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. The other methods
+// that begin with `on` note events that change later verdicts, or this node's own `Role`: whether it is a copy itself.
 import { randomBytes } from "node:crypto";
 import { LANES } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
@@ -19,7 +17,7 @@ import { hasMissedRemoval } from "./formation/member-lists.js";
 import type { PeerRefusal } from "./formation/peer-refusals.js";
 import { isOtherRun, judge, nextRole } from "./judge.js";
 import type { Presence, Role, RoleEvent, Run, Verdict } from "./judge.js";
-import type { Link } from "./link.js";
+import type { Link, LinkAdmission } from "./link.js";
 import { RUN_ID_DIGITS } from "./pings.js";
 import type { Reason } from "./reason.js";
 import type { TransportOptions } from "./transport-options.js";
@@ -28,7 +26,7 @@ import type { Watermarks } from "./watermarks.js";
 /** At most this many run ids of copies are kept, so that one that keeps restarting cannot fill the memory. */
 const PROVEN_COPIES_MAX = 64;
 
-interface FrontDoorOptions extends TransportOptions {
+interface PeerAdmissionOptions extends TransportOptions {
   readonly links: ReadonlyMap<string, Link>;
   readonly watermarks: Watermarks;
   /** Closes the matching incoming connections. */
@@ -36,21 +34,23 @@ interface FrontDoorOptions extends TransportOptions {
   readonly onRoleChanged: () => void;
 }
 
-export class FrontDoor {
+export class PeerAdmission implements LinkAdmission {
   readonly runId: string;
-  readonly #options: FrontDoorOptions;
+  readonly #options: PeerAdmissionOptions;
   readonly #copyAdvice: string;
   #role: Role;
+  /** The ids of the runs that are proven to be copies, oldest first. */
   #provenCopies: readonly string[] = [];
   /** The run that was last admitted, by its member's name. */
   readonly #countedRuns = new Map<string, Run>();
   /**
-   * A hello that would stop this node may come from a copy, so it waits here until its member's address was dialled.
-   * `evidence` is its proof that this node has lost data. That is kept, since a log that grows meanwhile would hide it.
+   * The hellos that say that this node is outdated or removed, by their member's name. Such a hello may come from a
+   * copy, so it waits here until the member's recorded address was dialled. Its proof that this node has lost data is
+   * kept in `lostData`, because a log that grows meanwhile would hide the loss.
    */
-  readonly #deferredHellos = new Map<string, { peer: PeerIdentity; evidence: string | null }>();
+  readonly #deferredHellos = new Map<string, { peer: PeerIdentity; lostData: string | null }>();
 
-  constructor(options: FrontDoorOptions) {
+  constructor(options: PeerAdmissionOptions) {
     this.#options = options;
     const { advertisePeer, dataDir, name } = options.options;
     const copyRunId = readCopy(dataDir, options.formation.record);
@@ -68,43 +68,44 @@ export class FrontDoor {
   }
 
   /**
-   * Returns whether a peer's messages count, which they do unless another run was admitted as its member. A node of
-   * version 0.1.0 sends no watermarks, and so looks like a command. Whatever looks like one therefore always counts.
+   * Returns whether a peer's messages count, which they do unless another run was admitted as its member. A CLI probe
+   * always counts, because a node of version 0.1.0 cannot be told from one.
    */
   counts(peer: PeerIdentity): boolean {
-    return isCommand(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
+    return isCliProbe(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
   }
 
   /** Returns whether a peer's Raft frames count. None do while a hello is deferred, as this node may be outdated. */
   hearsRaftFrom(peer: PeerIdentity): boolean {
-    return this.#deferredHellos.size === 0 && this.hasTried(peer);
+    return this.#deferredHellos.size === 0 && this.hasTriedAddressOf(peer);
   }
 
   /** Returns whether this node has tried a member's address. Until then, a caller of that name may be a clone. */
-  hasTried({ name }: Pick<PeerIdentity, "name">): boolean {
+  hasTriedAddressOf({ name }: Pick<PeerIdentity, "name">): boolean {
     return this.#options.links.get(name)?.lanes.control.isUntried !== true;
   }
 
   /** Returns the reason to refuse a peer, or null. `address` is the one that was dialled, or null if the peer has called. */
-  meet(peer: PeerIdentity, address: string | null, isFromRecordedAddress = false): PeerRefusal | null {
+  onHandshake(peer: PeerIdentity, address: string | null, isFromRecordedAddress = false): PeerRefusal | null {
     const { formation, links, watermarks } = this.#options;
     const { name, runId = "" } = peer;
     const lanes = links.get(name)?.lanes;
-    const evidence = watermarks.evidenceOf(peer);
+    const lostData = watermarks.evidenceOf(peer);
     const notYet = refusal(`another ${name} counts until this one ${WORDING.otherRun}`);
-    switch (this.#judge(peer, evidence, isFromRecordedAddress)) {
+    switch (this.#judge(peer, lostData, isFromRecordedAddress)) {
       case "admit":
-      case "stop": // This hello is believed too, and believing it is what stops this node.
-        return this.#believe(peer, address, evidence);
+      case "stop":
+        // Both verdicts take the hello as true. `#accept` stops this node if it says that this node is outdated or removed.
+        return this.#accept(peer, address, lostData);
       case "defer":
-        this.#deferredHellos.set(name, { peer, evidence });
+        this.#deferredHellos.set(name, { peer, lostData });
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
         // A caller gets this node's identity, but is not recorded. A link must not come up to a run that does not count.
         return address === null ? checkPeer(formation, peer) : notYet;
       case "refuseAndProve":
-        // This ping also ends a connection that a power loss has left dead.
+        // The member answers this ping with an echo. If a power loss has left its connection dead, the ping ends that.
         if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
         return refusal(`another ${name} ${WORDING.otherRun}`);
       case "refuseAsCopy":
@@ -116,26 +117,24 @@ export class FrontDoor {
   }
 
   /** Learns addresses from a peer that has dialled this node in place of another member, if it would be admitted. */
-  overhear(peer: PeerIdentity): void {
+  onMisdirectedHello(peer: PeerIdentity): void {
     if (this.#judge(peer, null, false) === "admit") this.#options.formation.overhear(peer);
   }
 
-  /** Notes that a member has echoed another run's id, which proves that run to be a copy. */
-  echoed(runId: string): void {
+  /** Notes that a member has sent back the id of a refused run. Both have then lived at once, so that run is a copy. */
+  onEcho(runId: string): void {
     this.#provenCopies = [...this.#provenCopies.slice(1 - PROVEN_COPIES_MAX), runId];
   }
 
-  /** Judges a member's deferred hello once its control lane is up, or has failed at the recorded address. */
-  dialled({ lanes: { control }, name }: Link): void {
+  /** Decides what has waited for a member's control lane to come up, or to fail at the recorded address. */
+  onDialSettled({ lanes: { control }, name }: Link): void {
     // A member that refuses this run is not out of reach, so a deferred hello goes on waiting.
     if (control.prefersOtherRun) return;
     const { presence } = control;
     if (presence.state === "atRecordedAddress")
       this.#provenCopies = this.#provenCopies.filter((runId) => runId !== presence.run.runId);
     this.#judgeDeferredHello(name, presence);
-    const all = [...this.#options.links.values()].map(({ lanes }) => lanes.control);
-    if (all.some(({ up }) => up) && !all.some((one) => one.isUntried || one.prefersOtherRun))
-      this.step("welcomed");
+    if (this.#isWelcomed()) this.changeRole("welcomed");
   }
 
   forget(name: string): void {
@@ -144,16 +143,16 @@ export class FrontDoor {
   }
 
   /** Acts on the refusal that a member has given at `address`. */
-  refusedBy({ address: recorded, name }: Link, reason: Reason, address: string): void {
+  onRefused({ address: recorded, name }: Link, reason: Reason, address: string): void {
     if (reason.code === "RECOVERED") this.#stopIfRecovered(name, address, reason.otherClusterId);
     this.#options.formation.refusals.refusedBy(name, reason);
-    this.noteCluster(name, recorded, reason.otherClusterId);
+    this.reportOtherCluster(name, recorded, reason.otherClusterId);
     if (reason.code === "REMOVED") this.#options.onRemoved();
-    if (reason.cause === "copy" && address === recorded) this.step("toldCopy");
+    if (reason.cause === "copy" && address === recorded) this.changeRole("toldCopy");
   }
 
   /** Reports a node that runs in another cluster than this one (R33). */
-  noteCluster(name: string, peer: string, clusterId: string | null): void {
+  reportOtherCluster(name: string, peer: string, clusterId: string | null): void {
     const { formation, logger } = this.#options;
     if (!formation.formed || clusterId === null || clusterId === formation.record.clusterId) return;
     const member = { name, peer, clusterId };
@@ -162,7 +161,7 @@ export class FrontDoor {
   }
 
   /** Advances this node's role, and records on disk when it becomes a copy or ceases to be one. */
-  step(event: RoleEvent): void {
+  changeRole(event: RoleEvent): void {
     const { formation, logger, onCopyChanged, onFailed, onRoleChanged, options } = this.#options;
     const before = this.#role;
     this.#role = nextRole(before, event);
@@ -179,7 +178,13 @@ export class FrontDoor {
     }
   }
 
-  #judge(peer: PeerIdentity, evidence: string | null, isFromRecordedAddress: boolean): Verdict {
+  /** Returns whether all members were tried, one has admitted this run, and none prefers another. */
+  #isWelcomed(): boolean {
+    const all = [...this.#options.links.values()].map(({ lanes }) => lanes.control);
+    return all.some(({ up }) => up) && !all.some((one) => one.isUntried || one.prefersOtherRun);
+  }
+
+  #judge(peer: PeerIdentity, lostData: string | null, isFromRecordedAddress: boolean): Verdict {
     const { formation, links, watermarks } = this.#options;
     const link = links.get(peer.name);
     const isMember =
@@ -187,45 +192,49 @@ export class FrontDoor {
     return judge(this.#role, isMember ? link.lanes.control.presence : { state: "notAMember" }, {
       run: peer,
       isFromRecordedAddress,
-      isCommand: isCommand(peer),
+      isCommand: isCliProbe(peer),
       isProvenCopy: this.#provenCopies.includes(peer.runId ?? ""),
       isBelowItsWatermark: (peer.logEnd?.index ?? Infinity) < watermarks.indexOf(peer.serverId),
-      wouldStopThisNode: evidence !== null || hasMissedRemoval(formation.record, peer),
+      wouldStopThisNode: lostData !== null || hasMissedRemoval(formation.record, peer),
     });
   }
 
+  /** Accepts a deferred hello, unless another run has answered at the member's recorded address. */
   #judgeDeferredHello(name: string, member: Presence): void {
-    const { evidence = null, peer } = this.#deferredHellos.get(name) ?? {};
+    const { lostData = null, peer } = this.#deferredHellos.get(name) ?? {};
     this.#deferredHellos.delete(name);
     if (peer === undefined || (member.state === "atRecordedAddress" && isOtherRun(peer, member.run))) return;
     try {
-      this.#believe(peer, null, evidence);
+      this.#accept(peer, null, lostData);
     } catch (error) {
       this.#options.onFailed(error);
     }
   }
 
-  /** Lets `formation` check and store a peer. With evidence of lost data, this node fails before it can vote (R27). */
-  #believe(peer: PeerIdentity, address: string | null, evidence: string | null): PeerRefusal | null {
+  /**
+   * Lets `formation` check and store a peer, and makes it the run that counts. `formation` stops this node if the hello
+   * shows that it was removed. If the hello proves `lostData`, this node stops before it can vote (R27).
+   */
+  #accept(peer: PeerIdentity, address: string | null, lostData: string | null): PeerRefusal | null {
     const { cut, formation, onFailed, options, watermarks } = this.#options;
     const refused = formation.meet(peer, address);
     if (refused !== null) {
-      this.noteCluster(peer.name, address ?? peer.advertisePeer, peer.clusterId);
+      this.reportOtherCluster(peer.name, address ?? peer.advertisePeer, peer.clusterId);
       return refused;
     }
     formation.foreign.forget(peer.name);
-    if (address !== null || this.hasTried(peer)) watermarks.meet(peer);
-    if (!isCommand(peer) && peer.clusterId !== null) {
+    if (address !== null || this.hasTriedAddressOf(peer)) watermarks.meet(peer);
+    if (!isCliProbe(peer) && peer.clusterId !== null) {
       this.#countedRuns.set(peer.name, peer);
       cut((other) => other.name === peer.name && !this.counts(other));
     }
-    if (evidence === null) return null;
+    if (lostData === null) return null;
     try {
-      formation.foundOlder(evidence);
+      formation.foundOlder(lostData);
     } finally {
-      onFailed(new OlderCopyError(options.dataDir, formation.record, evidence));
+      onFailed(new OlderCopyError(options.dataDir, formation.record, lostData));
     }
-    const message = `the data directory of ${options.name} is an older copy: ${evidence}`;
+    const message = `the data directory of ${options.name} is an older copy: ${lostData}`;
     return { code: "OLDER_COPY", message };
   }
 
@@ -242,8 +251,8 @@ export class FrontDoor {
   }
 }
 
-/** Returns whether the peer is a command such as `recover`, which only asks. Unlike a node, it sends no watermarks. */
-function isCommand({ floors = [] }: PeerIdentity): boolean {
+/** Returns whether the peer is a command such as `recover`, which only asks. Only nodes send watermarks. */
+function isCliProbe({ floors = [] }: PeerIdentity): boolean {
   return floors.length === 0;
 }
 
