@@ -32,8 +32,10 @@ export interface ConditionFacts extends ReachedSource, Pick<StatusSource, "failu
 export class NodeCondition {
   readonly #facts: ConditionFacts;
   readonly #reached: Reached;
-  /** The applied index at the last tick, and when the start ends unless that index rises. It is null after the start. */
-  #start: { readonly index: number; readonly endMs: number } | null = { index: -1, endMs: Infinity };
+  #hasStarted = false;
+  /** The applied index at the last tick, and when a starting node gives up waiting unless that index rises. */
+  #progress = { index: -1, giveUpAtMs: Infinity };
+  #hasGivenUp = false;
   /** All probes share one search for a missing file, so that a hung disk holds only one thread of the pool. */
   #search: Promise<string | null> | null = null;
 
@@ -58,14 +60,14 @@ export class NodeCondition {
     return name === "failed" || name === "copy" ? `this node does not serve: ${reason}` : reason;
   }
 
-  /** Ends "starting" once the applied index has stopped rising. */
+  /** Lets a starting node give up waiting once its applied index has stopped rising. */
   tick(nowMs: number): void {
-    if (this.#start === null) return;
+    if (this.#hasStarted || this.#hasGivenUp) return;
     const { options, serving } = this.#facts;
     const index = serving()?.group.appliedIndex ?? 0;
     const waitMs = Math.min(ELECTIONS_MAX * options.electionTimeoutMs, options.requestTimeoutMs);
-    if (index !== this.#start.index) this.#start = { index, endMs: nowMs + waitMs };
-    else if (nowMs >= this.#start.endMs) this.#start = null;
+    if (index !== this.#progress.index) this.#progress = { index, giveUpAtMs: nowMs + waitMs };
+    else this.#hasGivenUp = nowMs >= this.#progress.giveUpAtMs;
   }
 
   /** Returns the condition without asking another node. `isConfirmed` says whether a leader has just confirmed a read. */
@@ -75,9 +77,10 @@ export class NodeCondition {
     const [outage, error, group] = [this.#outage(), failure(), serving()?.group];
     if (error !== null) return { name: "failed", code: codeOf(error), reason: forAnybody(error.message) };
     if (outage === "copy") return { name: outage, code: "RUNS_FROM_COPY", reason: whyCopy() ?? "" };
-    // Other nodes may refuse this one. If they are expected to accept it without help (`isWaiting`), it is "contested"
-    // if it serves its data, and "waiting" if it has no group. If they are not, it is "excluded" if it serves its
-    // data, and otherwise "refused".
+    // A node that the others refuse is in one of four conditions:
+    //                                                   serves its data   serves none
+    //   they will accept it by themselves (isWaiting)   "contested"       "waiting", if it has no group
+    //   they need an operator                           "excluded"        "refused"
     const refusal = isConfirmed === true || outage === "starting" ? null : formation.refusal;
     if (refusal?.isWaiting === false) {
       const reason = whyRefused(formation, refusal);
@@ -100,8 +103,8 @@ export class NodeCondition {
   /** Returns the condition after trying a read that a majority confirms. `isThorough` also checks files and links. */
   async probe(isThorough = false): Promise<Condition> {
     const group = this.#facts.serving()?.group;
-    const mayRead =
-      group !== undefined && (this.#outage() ?? "starting") === "starting" && !whyReceiving(group);
+    const outage = this.#outage();
+    const mayRead = group !== undefined && (outage === null || outage === "starting") && !whyReceiving(group);
     const condition = this.now(mayRead && (await confirmsRead(group)));
     // The further checks can only make `raftkv health` fail, so they are skipped if it fails already (`command`).
     if (!isThorough || !CONDITIONS[condition.name].command) return condition;
@@ -122,7 +125,7 @@ export class NodeCondition {
       await delay(POLL_MS);
   }
 
-  /** Returns the condition that keeps the node from serving its data, or null. It also notes that a start is over. */
+  /** Returns the condition that keeps the node from serving its data, or null. */
   #outage(): ConditionName | null {
     const { failure, formation, serving, whyCopy } = this.#facts;
     if (failure() !== null) return "failed";
@@ -130,8 +133,13 @@ export class NodeCondition {
     const group = serving()?.group;
     if (group === undefined) return formation.formed ? "starting" : "forming";
     if (group.healing?.isUnderWay === true) return "healing";
-    if (this.#start !== null && group.leader !== null && !group.isReplaying) this.#start = null;
-    return this.#start === null ? null : "starting";
+    this.#endStartIfOver(group);
+    return this.#hasStarted ? null : "starting";
+  }
+
+  /** Ends the start for good, so that a node which loses its leader later is "behind", and not "starting" again. */
+  #endStartIfOver(group: Group): void {
+    this.#hasStarted ||= this.#hasGivenUp || (group.leader !== null && !group.isReplaying);
   }
 
   #asMember(group: Group): Condition {
