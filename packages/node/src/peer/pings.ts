@@ -1,10 +1,12 @@
 // Members send small messages as the payloads of WebSocket pings. Only its length tells the kind of one, and every
 // release ignores the lengths that it does not know.
 import { decodeFloorPing } from "@raftkv/protocol";
-import type { LogFloor } from "@raftkv/protocol";
 import { SPACE } from "../base/space-level.js";
 import type { SpaceLevel, SpaceReport } from "../base/space-level.js";
 import type { FitnessReport } from "../base/fitness-report.js";
+import type { Watermark } from "./watermarks.js";
+
+export { encodeFloorPing as encodeWatermarkPing } from "@raftkv/protocol";
 
 export const RUN_ID_DIGITS = 24;
 const BYTES = { shortFitness: 2, fitness: 13, watermark: 16, space: 17, echoRequest: 24, echo: 48 };
@@ -14,7 +16,7 @@ const HUNG_LATELY = 4;
 
 export type Ping =
   | { readonly kind: "shortFitness" | "fitness"; readonly fitness: FitnessReport }
-  | { readonly kind: "watermark"; readonly watermark: LogFloor }
+  | { readonly kind: "watermark"; readonly watermark: Watermark }
   | { readonly kind: "space"; readonly report: SpaceReport }
   // A member echoes a refused run's id behind its own. It does so in a ping, because a proxy may answer with a pong.
   | { readonly kind: "echoRequest" | "echo"; readonly runId: string };

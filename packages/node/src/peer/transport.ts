@@ -3,8 +3,8 @@
 // snapshot, and forward (clients' requests). `PeerAcceptor` takes theirs, and `PeerAdmission` decides whose messages count.
 import { serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
-import { LANES, decodeDataMessage, decodePeerFrame, encodeFloorPing } from "@raftkv/protocol";
-import type { Lane, LogFloor, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
+import { LANES, decodeDataMessage, decodePeerFrame } from "@raftkv/protocol";
+import type { Lane, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
 import type { SpaceReport } from "../base/space-level.js";
 import type { FitnessReport } from "../base/fitness-report.js";
 import type { MemberRecord } from "../data-dir/node-record.js";
@@ -20,11 +20,12 @@ import { MemberNames } from "./member-names.js";
 import { NonMemberProbe } from "./non-member-probe.js";
 import type { Greeting } from "./non-member-probe.js";
 import { PeerAdmission } from "./peer-admission.js";
-import { decodePing, encodeSpacePing, encodeFitnessPings } from "./pings.js";
+import { decodePing, encodeSpacePing, encodeFitnessPings, encodeWatermarkPing } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
 import { Watermarks } from "./watermarks.js";
+import type { Watermark } from "./watermarks.js";
 
-/** The least time between reports of the *watermark* (`floor` in the protocol): the synced term and committed index. */
+/** The least time between reports of the *watermark*: the synced term and committed index. */
 const SEND_WATERMARK_MS = 250;
 
 /** Returns the size limit of a peer frame. Raft's largest message and the largest entry both fit with room to spare. */
@@ -48,7 +49,7 @@ export class PeerTransport {
   readonly #admission: PeerAdmission;
   readonly #nonMembers: NonMemberProbe;
   /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
-  #sentWatermark: LogFloor | null = null;
+  #sentWatermark: Watermark | null = null;
   #spacePing: Buffer | null = null;
   #fitnessPings: readonly Buffer[] = [];
   #watermarkTickMs = 0;
@@ -214,7 +215,7 @@ export class PeerTransport {
     const watermark = this.#watermarks.own();
     if (watermark === this.#sentWatermark) return;
     this.#sentWatermark = watermark;
-    for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(watermark));
+    for (const { lanes } of this.#links.values()) lanes.control.ping(encodeWatermarkPing(watermark));
   }
 
   /** Sends a report on this node's free disk space to all members, now and whenever one reconnects (W14). */

@@ -5,6 +5,9 @@ import { readWatermarks, saveWatermarks } from "../data-dir/watermarks-file.js";
 /** The interval for saving raised watermarks. They are also saved when a member disconnects or this node stops. */
 const SAVE_MS = 30_000;
 
+/** The protocol and the file `floors.json` call a watermark a floor, and keep that name for earlier releases. */
+export type Watermark = LogFloor;
+
 export type CoreStatus = Pick<
   RaftStatus,
   "currentTerm" | "lastTerm" | "lastIndex" | "durableTerm" | "durableIndex" | "commitIndex"
@@ -34,8 +37,8 @@ export interface WatermarksOptions {
  */
 export class Watermarks {
   readonly #options: WatermarksOptions;
-  readonly #peerWatermarks: Map<string, LogFloor>;
-  #own: LogFloor;
+  readonly #peerWatermarks: Map<string, Watermark>;
+  #own: Watermark;
   #hasUnsavedChanges = false;
   #savedAtMs: number | null = null;
   #saving = Promise.resolve();
@@ -49,7 +52,7 @@ export class Watermarks {
   }
 
   /** Returns this server's watermark. The same object is returned until the watermark rises. */
-  own(): LogFloor {
+  own(): Watermark {
     const status = this.#options.status();
     if (status === null) return this.#own;
     const { base, commitIndex, durableIndex, durableTerm } = status;
@@ -61,7 +64,7 @@ export class Watermarks {
     return this.#own;
   }
 
-  all(): LogFloor[] {
+  all(): Watermark[] {
     return [this.own(), ...this.#ofMembers()];
   }
 
@@ -70,7 +73,7 @@ export class Watermarks {
   }
 
   /** Records the watermark that a server reported for itself. */
-  heard({ index, serverId, term }: LogFloor): void {
+  heard({ index, serverId, term }: Watermark): void {
     const before = this.#peerWatermarks.get(serverId) ?? { serverId, term: 0, index: 0 };
     const watermark = raised(before, term, index);
     if (watermark === before) return;
@@ -117,12 +120,12 @@ export class Watermarks {
     return this.#saving;
   }
 
-  #ofMembers(): LogFloor[] {
+  #ofMembers(): Watermark[] {
     return [...this.#peerWatermarks.values()].filter(({ serverId }) => this.#options.isMember(serverId));
   }
 }
 
-function raised(watermark: LogFloor, term: number, index: number): LogFloor {
+function raised(watermark: Watermark, term: number, index: number): Watermark {
   if (term <= watermark.term && index <= watermark.index) return watermark;
   return {
     serverId: watermark.serverId,
