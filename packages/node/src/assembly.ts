@@ -209,6 +209,7 @@ export function assemble(
   const certificateEnd = (): CertificateEnd | null =>
     earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
   const source = {
+    runId: transport.runId,
     certificateEnd,
     certificateFailing: () => transport.certificates?.whyFailing ?? null,
     certificateKept: () => transport.certificates?.whyKept ?? frontend.certificates?.whyKept ?? null,

@@ -13,10 +13,12 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf, warningsOf } from "../connect/node-warnings.js";
+import { requireOneProcess } from "../connect/one-process.js";
+import type { Sighting } from "../connect/one-process.js";
+import { askReached, identityIn } from "../connect/own-answer.js";
 import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
-import type { Tls } from "../connect/tls.js";
 import { clusterOptions } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 
@@ -46,31 +48,39 @@ function verdictOf(answer: Probe<{ status: number; body: string }>): {
   return { fault: statedReason ?? `HTTP ${status}`, remark: null };
 }
 
-/** Returns why a ready node's condition fails the command, or null. A node before 0.11.0 names no condition. */
-async function whyUnsettled(row: NodeRow, question: Question, mayWait = true): Promise<string | null> {
-  const answer = await httpRequest(row.route, "/reached", question);
-  if (!answer.ok) return answer.reason;
-  const { condition, reason } = fieldsOf(answer.value.body);
-  if (typeof condition !== "string" || (CONDITIONS as Record<string, Answers>)[condition]?.command)
-    return null;
-  if (condition !== "unreached" || !mayWait) return String(reason);
-  return whyUnsettled(row, question, await sleep(CONNECT_MS, false));
-}
-
-/** Returns the node's row, and a warning or null. */
-async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<[Health, string | null]> {
-  const { denial, endpoint, name, reason, route } = row;
-  // A node that requires a login for its status can still be probed, because /health and /ready need no login.
+/** Returns the node's row, a warning or null, and who has answered. */
+async function healthOf(
+  row: NodeRow,
+  question: Question,
+  mayWait = true,
+): Promise<[Health, string | null, Sighting?]> {
+  const { denial, endpoint, name, reason } = row;
+  // A node that requires a login for its status can still be probed, because the probes need no login.
   const reachable = row.reachable || denial === "UNAUTHENTICATED" || denial === "PERMISSION_DENIED";
-  if (!reachable) return [{ name, endpoint, reachable, healthy: false, ready: false, reason }, null];
-  const [health, ready] = await Promise.all([
-    httpRequest(route, "/health", { timeoutMs, tls }),
-    probeOk(route, "/ready", { timeoutMs, tls }),
-  ]);
-  const { fault, remark } = verdictOf(health);
-  const whyNot = ready.ok ? await whyUnsettled(row, { timeoutMs, tls }) : (fault ?? ready.reason);
+  const silent = { name, endpoint, reachable, healthy: false, ready: false, reason };
+  if (!reachable) return [silent, null];
+  const [reached, route] = await askReached(row, question);
+  if (!reached.ok) return [{ ...silent, reason: reached.reason }, null];
+  const { condition, reason: why } = fieldsOf(reached.value.body);
+  if (condition === "unreached" && mayWait) return healthOf(row, question, await sleep(CONNECT_MS, false));
+  const { fault, remark } = verdictOf(await httpRequest(route, "/health", question));
+  const answers = (CONDITIONS as Record<string, Answers>)[String(condition)];
+  let [ready, whyNot] = [answers?.ready ?? false, answers?.command ? null : String(why)];
+  // An older node may name no condition, and is then judged by `/ready`.
+  if (condition === undefined) {
+    const probe = await probeOk(route, "/ready", question);
+    [ready, whyNot] = probe.ok ? [true, null] : [false, fault ?? probe.reason];
+  }
   const warning = remark === null || remark === whyNot ? null : `${name ?? endpoint} says: ${remark}`;
-  return [{ name, endpoint, reachable, healthy: fault === null, ready: ready.ok, reason: whyNot }, warning];
+  const health = {
+    name,
+    endpoint,
+    reachable,
+    healthy: answers?.health ?? fault === null,
+    ready,
+    reason: whyNot,
+  };
+  return [health, warning, { endpoint, route, node: identityIn(reached.value) }];
 }
 
 /** Returns a line for each node that could be asked only through another one. */
@@ -91,9 +101,10 @@ async function run(
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   const wanted = namedCluster(argv, context.env);
   const tls = findTls(argv, context);
-  const nodes = await readNodeRows(endpoints, { timeoutMs, tls, login: await findLogin(argv, context) });
+  const access = { timeoutMs, tls, login: await findLogin(argv, context) };
+  const nodes = await readNodeRows(endpoints, access);
   requireAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
-  const reports = await Promise.all(nodes.map((node) => healthOf(node, timeoutMs, tls)));
+  const reports = await Promise.all(nodes.map((node) => healthOf(node, { timeoutMs, tls })));
   const rows = reports.map(([row]) => row);
   if (argv.json) sayJson(context, rows);
   else {
@@ -101,14 +112,22 @@ async function run(
     await sayTable(context, ["name", "client", "healthy", "ready", "why not"], cells);
   }
   const warnings = reports.flatMap(([, warning]) => warning ?? []);
+  if (nodes.every(({ denial }) => denial !== undefined))
+    warnings.push("only the nodes that have answered are judged, because the login may not read the status");
   for (const line of [...detours(nodes), ...warnings, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
   requireOneCluster(nodes, wanted);
-  // A member that has not started has no row, so the newest log names it.
-  const [newest] = nodes
-    .flatMap(({ status }) => (status?.awaitedVoters ? status : []))
-    .sort((a, b) => b.lastIndex - a.lastIndex);
+  await requireOneProcess(
+    nodes,
+    access,
+    reports.flatMap(([, , sighting]) => sighting ?? []),
+  );
+  // A member has no row if only other nodes have answered for it, or if it has not started. The newest log names it.
+  const [newest] = nodes.flatMap(({ status }) => status ?? []).sort((a, b) => b.lastIndex - a.lastIndex);
   const failing = rows.flatMap((row) => (row.ready && row.reason === null ? [] : (row.name ?? row.endpoint)));
-  const bad = [...new Set([...failing, ...(newest?.awaitedVoters ?? [])])];
+  const unheard = (newest?.members ?? []).flatMap(({ client, name }) =>
+    client === null || rows.some((row) => row.name === name) ? [] : name,
+  );
+  const bad = [...new Set([...failing, ...unheard, ...(newest?.awaitedVoters ?? [])])];
   if (bad.length === 0) {
     const hasDiverged = nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED");
     if (!hasDiverged || argv.ignoreBackup) return EXIT.done;
@@ -132,7 +151,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           describe: "judge only the members, as between two restarts",
         })
         .epilogue(
-          "Exits with 0 if every member and every given endpoint is ready and every member that is meant to vote does, 1 if not or if the backup holds writes that the cluster lacks, and 3 if no node answers.",
+          'Exits with 0 if the next member may be stopped, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
         )
         .example("$0 health", "one row per node")
         .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),

@@ -8,6 +8,7 @@ import type { ExitCode } from "../base/exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { backupLines, warningsOf } from "../connect/node-warnings.js";
+import { requireOneProcess } from "../connect/one-process.js";
 import { fitsTerminal, sayColumns, sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
@@ -116,6 +117,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         for (const line of [...backupLines(rows), ...warningsOf(rows)]) context.err.write(`${line}\n`);
       }
       requireOneCluster(rows, wanted);
+      await requireOneProcess(rows, { timeoutMs, tls, login });
       if (rows.some((row) => row.reachable)) return EXIT.done;
       const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
       const message = `no node answers${hint === null ? "" : `; ${hint}`}`;

@@ -66,8 +66,9 @@ async function otherMembers(rows: readonly NodeRow[], question: Question): Promi
 /** Returns the row for a member's answer, or none if it would only repeat one of `rows`. */
 function rowsToAdd(rows: readonly NodeRow[], member: ListedMember, answer: Found): NodeRow[] {
   const row = rowOf(member, answer);
-  // The member's address may lead to another node that has a row already, as when all members advertise one address.
-  const leadsToKnownNode = row.name !== member.name && rows.some(({ name }) => name === row.name);
+  // The member's address may lead to another node that gets a row of its own, as when all members advertise one address.
+  const known = [...rows, ...member.entrance.status.members];
+  const leadsToKnownNode = row.name !== member.name && known.some(({ name }) => name === row.name);
   if (!leadsToKnownNode) return [row];
   // The member is then reported as unreachable, since relaying has failed too. But nothing is known about it if a node
   // is too old to relay, or if another cluster has answered. That answer is shown instead, once for each address.
@@ -121,11 +122,12 @@ interface Question {
 async function withHash(row: NodeRow, { hash = false, ...question }: Question): Promise<NodeRow> {
   const { endpoint: address, name, route, status } = row;
   if (status === null || hash === false) return row;
-  if (hash !== "quick")
-    return rowOf({ address, name }, { route, probe: await statusAlong(route, hash, question) });
-  if (status.keys > QUICKLY_HASHED_KEYS) return row;
-  const probe = await statusAlong(route, true, question);
-  return probe.ok ? rowOf({ address, name }, { route, probe }) : row;
+  if (hash === "quick" && status.keys > QUICKLY_HASHED_KEYS) return row;
+  const ask = (along: Route) => statusAlong(along, hash === "quick" || hash, question);
+  let probe = await ask(route);
+  // A load balancer may have chosen another node this time.
+  if (probe.ok && probe.value.name !== name) probe = await ask({ ...route, member: status.name });
+  return probe.ok || hash !== "quick" ? rowOf({ address, name }, { route, probe }) : row;
 }
 
 /**

@@ -22,7 +22,7 @@ const DENIALS: readonly Denial[] = ["UNAUTHENTICATED", "LOGIN_FAILED", "PERMISSI
 /** The size limit for a response. A raftkv node never sends this much. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
-interface HttpAnswer {
+export interface HttpAnswer {
   readonly status: number;
   readonly body: string;
 }

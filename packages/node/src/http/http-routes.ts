@@ -94,7 +94,7 @@ async function answer(
     case "/ready":
     case "/voting":
     case "/reached":
-      return readiness(options, response, url.pathname.slice(1) as Probe);
+      return readiness(options, response, url.pathname.slice(1) as Probe, url.searchParams);
     case "/v1/status":
       return status(options, enqueue, request, response, url.searchParams);
     case "/v1/clients":
@@ -153,10 +153,20 @@ function health(
 
 type Probe = "ready" | "voting" | "reached";
 
-async function readiness(options: HttpRoutesOptions, response: ServerResponse, probe: Probe): Promise<void> {
+async function readiness(
+  options: HttpRoutesOptions,
+  response: ServerResponse,
+  probe: Probe,
+  query: URLSearchParams,
+): Promise<void> {
   const { name, ...cause } = await options.condition.probe(probe === "reached");
-  if (CONDITIONS[name][probe]) sendJson(response, 200, { status: probe });
-  else sendJson(response, 503, { status: `not ${probe}`, ...cause, condition: name });
+  const { clusterId, name: member } = options.formation.record;
+  const identity = query.get("identify") === "true" && {
+    condition: name,
+    node: { name: member, clusterId, runId: options.runId },
+  };
+  if (CONDITIONS[name][probe]) sendJson(response, 200, { status: probe, ...identity });
+  else sendJson(response, 503, { status: `not ${probe}`, ...cause, condition: name, ...identity });
 }
 
 async function status(

@@ -22,8 +22,7 @@ import type { Greeting } from "./non-member-probe.js";
 import { PeerAdmission } from "./peer-admission.js";
 import { decodePing, encodeSpacePing, encodeFitnessPings, encodeWatermarkPing } from "./pings.js";
 import type { TransportOptions } from "./transport-options.js";
-import { Watermarks } from "./watermarks.js";
-import type { Watermark } from "./watermarks.js";
+import { Watermarks, type Watermark } from "./watermarks.js";
 
 /** The least time between reports of the *watermark*: the synced term and committed index. */
 const SEND_WATERMARK_MS = 250;
@@ -43,6 +42,7 @@ export class PeerTransport {
   readonly #options: TransportOptions;
   readonly certificates: LiveCertificates | null;
   readonly names: MemberNames;
+  readonly runId: string;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
@@ -76,6 +76,7 @@ export class PeerTransport {
       cut: (isCut) => this.#acceptor.cut(isCut),
       onRoleChanged: () => this.connect(),
     });
+    this.runId = this.#admission.runId;
     this.#nonMembers = new NonMemberProbe(this.#greeting, (...node) =>
       this.#admission.reportOtherCluster(...node),
     );
@@ -321,8 +322,12 @@ export class PeerTransport {
   #identity(): PeerIdentity {
     const status = this.#options.status();
     const end = status && { logEnd: { term: status.lastTerm, index: status.lastIndex } };
-    const { runId } = this.#admission;
-    return { ...this.#options.formation.identity(), floors: this.#watermarks.all(), runId, ...end };
+    return {
+      ...this.#options.formation.identity(),
+      floors: this.#watermarks.all(),
+      runId: this.runId,
+      ...end,
+    };
   }
 
   #committedIdOf(name: string): string | null {
@@ -357,9 +362,7 @@ export class PeerTransport {
       // A peer that meets a second process under our server id sends us that one's run id, and we send it back behind
       // our own. This echo proves that both processes run at once, so the second one was started from a copy (R41).
       case "echoRequest":
-        return this.#links
-          .get(name)
-          ?.lanes.control.ping(Buffer.from(this.#admission.runId + ping.runId, "latin1"));
+        return this.#links.get(name)?.lanes.control.ping(Buffer.from(this.runId + ping.runId, "latin1"));
       case "echo":
         return this.#admission.onEcho(ping.runId);
     }

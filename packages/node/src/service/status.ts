@@ -27,6 +27,8 @@ export interface NodeStatus {
   readonly serverId: string;
   readonly clusterId: string | null;
   readonly pid: number;
+  /** Tells two processes of one member apart, also on different machines (R41). */
+  readonly runId?: string | undefined;
   readonly version: string;
   /** A witness votes and stores the log but has no data, so its revision is 0 and it has no hash (R24). */
   readonly witness: boolean;
@@ -134,6 +136,7 @@ export type StatusMember = Pick<MemberRecord, "name" | "serverId" | "peer" | "cl
 export interface StatusSource {
   readonly options: NodeOptions;
   readonly formation: Formation;
+  readonly runId?: string;
   readonly space: () => Pick<DiskSpace, "admits" | "freeBytes" | "low" | "tightestFolder">;
   readonly hungDisks?: () => readonly string[];
   readonly snapshotShortage?: () => SnapshotShortage | null;
@@ -173,6 +176,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     serverId: record.serverId,
     clusterId: record.clusterId,
     pid: process.pid,
+    runId: source.runId,
     version: VERSION,
     witness: isWitness(record),
     role: failure === null ? (raft?.role ?? roleWithoutRaft) : "failed",

@@ -1,0 +1,49 @@
+// Gets a member's condition from that member itself, although an address may lead to another node each time (C30).
+import type { NodeStatus } from "@raftkv/node";
+import { normalAddress } from "../base/address.js";
+import type { NodeRow } from "./node-table.js";
+import { fieldsOf, httpRequest } from "./probe.js";
+import type { HttpAnswer, Probe, Question } from "./probe.js";
+import type { Route } from "./route.js";
+
+/** A node of 0.12.0 or newer adds its condition and its identity, `node`, to the answer. */
+export const REACHED = "/reached?identify=true";
+
+export type Identity = Pick<NodeStatus, "clusterId" | "name" | "runId"> & Partial<NodeStatus>;
+
+export const identityIn = ({ body }: HttpAnswer) => fieldsOf(body)["node"] as Identity | undefined;
+
+/** Returns the client address that a node's own list gives for it. */
+export const clientOf = ({ members, name }: Identity) => members?.find((one) => one.name === name)?.client;
+
+/**
+ * Returns the member's own answer to `/reached`, and the route on which it came. An older node does not say who it is,
+ * so its answer counts only on a route that leads to no other member.
+ */
+export async function askReached(row: NodeRow, question: Question): Promise<[Probe<HttpAnswer>, Route]> {
+  const { name, route: first, status } = row;
+  const isOwn = (node: Identity | undefined, route: Route): boolean =>
+    node === undefined
+      ? status?.runId === undefined && leadsOnlyTo(status, route)
+      : node.name === (name ?? node.name) && node.clusterId === (status ?? node).clusterId;
+  const others = [
+    { ...first, member: name ?? undefined },
+    { address: (status && clientOf(status)) ?? first.address },
+  ];
+  for (const route of leadsOnlyTo(status, first) ? [first, ...others] : [...others, first]) {
+    const answer = await httpRequest(route, REACHED, question);
+    if (answer.ok ? isOwn(identityIn(answer.value), route) : route === first) return [answer, route];
+  }
+  return [{ ok: false, reason: `no answer at ${first.address} is known to be its own` }, first];
+}
+
+/** Returns whether a route names the member, or has an address that only this member advertises. */
+function leadsOnlyTo(status: NodeStatus | null, { address, member }: Route): boolean {
+  // A node before 0.4.0 cannot be asked by name, so its address has to be trusted.
+  if (status === null || member !== undefined || /^0\.[1-3]\./.test(status.version)) return true;
+  if (clientOf(status) === undefined) return status.clusterId !== null;
+  const there = status.members.filter(
+    ({ client }) => client && normalAddress(client) === normalAddress(address),
+  );
+  return status.members.length === 1 || (there.length === 1 && there[0]?.name === status.name);
+}
