@@ -212,7 +212,10 @@ export function assemble(
     runId: transport.runId,
     certificateEnd,
     certificateFailing: () => transport.certificates?.whyFailing ?? null,
-    certificateKept: () => transport.certificates?.whyKept ?? frontend.certificates?.whyKept ?? null,
+    certificateKept: () =>
+      [transport, frontend]
+        .map(({ certificates }) => certificates?.whyNotLoaded ?? certificates?.whyKept)
+        .find(Boolean) ?? null,
     options,
     formation,
     space: () => space,

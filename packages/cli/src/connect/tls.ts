@@ -110,7 +110,11 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   const { rejectUnauthorized = true, ...files } = tls;
   let secureContext: SecureContext;
   try {
-    secureContext = createSecureContext({ ...files, minVersion: "TLSv1.2" });
+    secureContext = createSecureContext({
+      ...files,
+      allowPartialTrustChain: "ca" in files,
+      minVersion: "TLSv1.2",
+    });
   } catch (error) {
     throw usageError(`--cacert, --cert and --key cannot be used: ${(error as Error).message}`);
   }

@@ -183,6 +183,7 @@ export class Link {
     // A URL cannot have the zone of an IPv6 address, so only the socket gets it.
     const client = new GrpcClient(`${tls === null ? "http" : "https"}://${address.replace(/%.*\]/, "]")}`, {
       ...tls,
+      allowPartialTrustChain: tls?.ca !== undefined,
       ...(address.includes("%") ? splitAddress(address) : {}),
       lookup: NAMES.lookup,
     });

@@ -9,7 +9,7 @@ import { tolerateUnknownFields } from "./refusal.js";
 
 /** The TLS settings of a client. Certificates and keys are PEM contents, not file names. */
 export interface TlsOptions {
-  /** The CA that signed the nodes' certificates. Defaults to the CAs that Node.js trusts. */
+  /** The CA that signed the nodes' certificates, which may be an intermediate. Defaults to the CAs that Node.js trusts. */
   readonly ca?: Bytes | undefined;
   /** The client's certificate, for nodes that run with `--client-cert-auth`. It requires `key`. */
   readonly cert?: Bytes | undefined;
@@ -105,7 +105,7 @@ function contextOf(ca: Buffer | null, cert: Buffer | null, key: Buffer | null): 
   try {
     return createSecureContext({
       minVersion: "TLSv1.2",
-      ...(ca === null ? {} : { ca }),
+      ...(ca === null ? {} : { ca, allowPartialTrustChain: true }),
       ...(cert === null || key === null ? {} : { cert, key }),
     });
   } catch (error) {

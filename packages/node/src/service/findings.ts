@@ -116,7 +116,7 @@ function* certificateFindings(status: NodeStatus, nowMs: number): Generator<Find
       ...headline(name, "warn", "certificate", "keeps its old certificate"),
       reason: certificateKept,
       advice:
-        "A restart would load the new one. Correct it, add its CA to the CA file of every member, or put the old certificate and key back.",
+        "Do not restart it, because it would use the new files. Correct them, add its CA to the CA file of every member, or put the old files back.",
     };
   if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_WARNING_MS) return;
   const { atMs, issuer } = certificateEnd;

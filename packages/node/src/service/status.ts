@@ -115,7 +115,7 @@ export interface NodeStatus {
   readonly setAside?: readonly string[];
   /** The earliest expiry among the certificates of both addresses and their CAs, or null without TLS. */
   readonly certificateEnd?: CertificateEnd | null;
-  /** Why the node goes on with its old peer certificate, or null. */
+  /** Why the node goes on with an old certificate, or null. */
   readonly certificateKept?: string | null;
   /** Why the peer certificate that the node has taken fails a handshake, or null. */
   readonly certificateFailing?: string | null;

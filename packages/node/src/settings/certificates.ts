@@ -3,7 +3,7 @@ import type { KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
-import type { SecureContext, SecureContextOptions } from "node:tls";
+import type { SecureContext, SecureContextOptions, Server } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
 import { certificateEndOf } from "./certificate-end.js";
 import type { CertificateEnd } from "./certificate-end.js";
@@ -55,7 +55,7 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
   const contextOptions: Certificates["contextOptions"] = {
     cert: certPem,
     key: keyPem,
-    ...(caPem === null ? {} : { ca: caPem }),
+    ...(caPem === null ? {} : { ca: caPem, allowPartialTrustChain: true }),
     minVersion: "TLSv1.2",
     // Session tickets are disabled so that every connection is verified against the current CA. Node.js would trust a
     // session resumed from a ticket even without a certificate. Disabling tickets costs little, as connections are
@@ -75,6 +75,17 @@ export function withCa(old: Certificates, ca: Buffer): Certificates {
   const contextOptions = { ...old.contextOptions, ca };
   const end = certificateEndOf(contextOptions.cert, ca);
   return { ...old, contextOptions, context: createSecureContext(contextOptions), end };
+}
+
+/**
+ * Lets a server trust an intermediate CA without its root, until its context is replaced. Node.js drops the option
+ * `allowPartialTrustChain` for servers, so this sets it on the private context. If that goes away, the root is needed.
+ */
+export function trustingEveryCa<Tls extends Server>(server: Tls): Tls {
+  const { ca, _sharedCreds: shared } = server as { ca?: unknown; _sharedCreds?: SecureContext };
+  if (ca)
+    (shared?.context as { setAllowPartialTrustChain?(): void } | undefined)?.setAllowPartialTrustChain?.();
+  return server;
 }
 
 /** Returns warnings about certificate problems that let the node start but make others refuse to connect. */

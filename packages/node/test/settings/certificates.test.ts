@@ -260,6 +260,26 @@ describe("LiveCertificates", () => {
       expect(shownBy(live)).to.include(isKept ? "server" : renewal);
     });
 
+  for (const [peerHost, isTaken] of [
+    ["localhost", true],
+    ["127.0.0.1", false],
+  ] as const)
+    it(`${isTaken ? "gives clients, with a warning," : "withholds"} a renewal for localhost alone if members dial ${peerHost}`, async () => {
+      const ca = await issue("ca", 2120);
+      const live = openShared("server", { advertisePeer: `${peerHost}:7501` });
+      const { keys, pem } = await issueWith({
+        name: "new",
+        by: ca,
+        hosts: [{ type: "dns", value: "localhost" }],
+      });
+      appendFileSync(join(folder, "ca"), ca.pem);
+      writeFileSync(join(folder, "cert"), pem);
+      writeFileSync(join(folder, "key"), keyPemOf(keys));
+      await look(live, 2);
+      expect([shownBy(live) === "CN=new", live.whyKept === null]).to.deep.equal([isTaken, isTaken]);
+      expect(logged.at(-1)).to.include("is not for 127.0.0.1");
+    });
+
   // OpenSSL reads the real clock, so these two wait for it.
   for (const when of ["it becomes valid", "the old one expires"])
     it(`takes a certificate that is not valid yet once ${when}, although no file changes then @ci`, async () => {

@@ -6,7 +6,7 @@ import { formatHostPort, isLoopback } from "../../settings/host-port.js";
 import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CertificateEnd } from "../../settings/certificate-end.js";
-import { readCertificates, warningsAbout, withCa } from "../../settings/certificates.js";
+import { readCertificates, trustingEveryCa, warningsAbout, withCa } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 import type { NodeOptions } from "../../settings/node-options.js";
 import { WRONG_HOST, refusalOf } from "./trial-handshake.js";
@@ -23,14 +23,16 @@ export class LiveCertificates {
   whyKept: string | null = null;
   /** Says why the renewed certificate fails its trial, if the old one was no better. It is null otherwise. */
   whyFailing: string | null = null;
+  /** Says why the files cannot be loaded, so that the node would not start again. It is null otherwise. */
+  whyNotLoaded: string | null = null;
   /** The attempt to load new files that is in progress, if any. It never rejects. */
   renewal: Promise<void> | null = null;
   readonly #files: CertificateFiles;
   /** The host that clients or peers connect to, which the certificate should cover. */
   readonly #advertisedHost: string;
   readonly #checkMs: number;
-  /** Whether these are the members' files, which the client address may share. Only they tell whom the peer trusts. */
-  readonly #hasMembersFiles: boolean;
+  /** The advertised peer host if these are the members' files, which the client address may share. Only they are tried. */
+  readonly #peerHost: string | null;
   readonly #logger: Logger;
   #certificates: Certificates;
   readonly #servers: Server[] = [];
@@ -44,7 +46,8 @@ export class LiveCertificates {
 
   private constructor(files: CertificateFiles, advertisedHost: string, options: NodeOptions, logger: Logger) {
     const { ca, cert } = options.peerCertificates ?? {};
-    this.#hasMembersFiles = files.cert.path === cert?.path && files.ca?.path === ca?.path;
+    const hasMembersFiles = files.cert.path === cert?.path && files.ca?.path === ca?.path;
+    this.#peerHost = hasMembersFiles ? options.advertisePeer.host : null;
     this.#files = files;
     this.#advertisedHost = advertisedHost;
     this.#checkMs = options.certCheckMs;
@@ -93,7 +96,7 @@ export class LiveCertificates {
     // off so that ConnectionGate can reject the connection with an explanation.
     const verification = { requestCert: this.areWanted, rejectUnauthorized: false };
     const server = createServer({ ...options, ...contextOptions, ...verification });
-    this.#servers.push(server);
+    this.#servers.push(trustingEveryCa(server));
     return server;
   }
 
@@ -118,6 +121,8 @@ export class LiveCertificates {
       const renewed = readCertificates(this.#files);
       const [certificates, fault] = await this.#choose(renewed);
       for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
+      this.#servers.forEach(trustingEveryCa);
+      this.whyNotLoaded = null;
       this.#certificates = certificates;
       [this.whyFailing, this.whyKept] = certificates === renewed ? [fault, null] : [null, fault];
       if (fault === null) {
@@ -127,6 +132,7 @@ export class LiveCertificates {
         this.#logger.info({ path, validTo }, text);
       }
     } catch (error) {
+      this.whyNotLoaded = `it could not start with the new files: ${(error as Error).message}`;
       const text = `the certificate for ${who} is not renewed, the old one stays: ${(error as Error).message}`;
       if (this.#loggedFailure !== fingerprint + text) this.#logger.error({ path }, text);
       this.#loggedFailure = fingerprint + text;
@@ -137,10 +143,12 @@ export class LiveCertificates {
   /** Returns the new certificate and its fault, or the old one with the new CA file if that gets further in a handshake. */
   async #choose(renewed: Certificates): Promise<[Certificates, string | null]> {
     const { ca } = renewed.contextOptions;
-    if (!this.#hasMembersFiles || ca === undefined) return [renewed, null];
+    if (this.#peerHost === null || ca === undefined) return [renewed, null];
     const host = this.#advertisedHost;
     const refusal = await refusalOf(renewed.contextOptions, host);
-    if (refusal === null) return [renewed, null];
+    // A certificate that members can use is this node's own. Clients get it too, since they may dial the same name.
+    if (refusal === null || (await refusalOf(renewed.contextOptions, this.#peerHost)) === null)
+      return [renewed, null];
     const old = withCa(this.#certificates, ca);
     const ofOld = await refusalOf(old.contextOptions, host);
     // A certificate for another host replaces an old one that fails too, since others may dial this node by another name.
