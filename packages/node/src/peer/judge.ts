@@ -11,7 +11,7 @@
 // - A member that *restarts after a power loss* looks like a clone until its old connection has ended. No echo comes,
 //   so it is never told that it is a copy.
 // - A *moved member* is admitted from any address while no other run is connected. So is a clone that first calls then.
-//   A run that answers at the recorded address takes the place of any other, even if it was a copy.
+//   It stays while it answers. Otherwise the run at the recorded address takes its place, even if that was a copy.
 // - An *older copy* is below its watermark. It stops for good when a member's handshake shows that.
 import type { PeerIdentity } from "@raftkv/protocol";
 
@@ -86,7 +86,9 @@ function judgeOtherRun(member: Presence, hello: Hello): Verdict {
   const canProve = member.state === "atRecordedAddress" && member.run.runId && hello.run.runId;
   if (canProve) return hello.isProvenCopy ? "refuseAsCopy" : "refuseAndProve";
   // This run cannot be told that it is a copy. If its data is outdated, the watermark in the answer stops it.
-  return hello.isBelowItsWatermark ? "answerOnly" : "refuseAndDial";
+  if (hello.isBelowItsWatermark) return "answerOnly";
+  // A member that has moved stays while it answers, so its old machine at the recorded address is not dialled.
+  return member.state === "elsewhere" ? "refuseAndProve" : "refuseAndDial";
 }
 
 /** Returns whether two processes claim one server id. Versions before 0.10.0 have no run id, and differ only by address. */

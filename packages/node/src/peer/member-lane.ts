@@ -93,14 +93,6 @@ export class MemberLane {
     this.dial();
   }
 
-  /** Dials the recorded address, although a connection to another may be up. That one serves until this one answers. */
-  dialRecordedAddress(): void {
-    if (this.#serving !== null && this.#serving.address !== this.#address)
-      this.#formerAddress = this.#serving.address;
-    this.dial();
-    this.hurry();
-  }
-
   /** Sets alternative addresses, which are dialled whenever no connection is up. */
   alsoAt(addresses: readonly string[]): void {
     this.#alternativeAddresses = addresses;

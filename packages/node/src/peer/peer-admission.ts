@@ -107,11 +107,11 @@ export class PeerAdmission implements LinkAdmission {
       case "refuseAndProve":
         // The member answers this ping with an echo. If a power loss has left its connection dead, the ping ends that.
         if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
-        return refusal(`another ${name} ${WORDING.otherRun}`);
+        return refusal(`another ${name} ${WORDING.otherRun}, or has moved and answers elsewhere`);
       case "refuseAsCopy":
         return refusal(`another ${name} ${WORDING.otherRun}, ${WORDING.runsFromCopy}: stop one of them`);
       case "refuseAndDial":
-        for (const lane of LANES) lanes?.[lane].dialRecordedAddress();
+        for (const lane of LANES) lanes?.[lane].hurry();
         return notYet;
     }
   }
