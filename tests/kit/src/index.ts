@@ -3,6 +3,7 @@ export { atExit } from "./at-exit.js";
 export { pemFile } from "./certificates.js";
 export { temporaryDirectory } from "./directory.js";
 export { codeOf, failure } from "./failure.js";
+export { forwarder } from "./forwarder.js";
 export { Heap } from "./heap.js";
 export { httpGet } from "./http.js";
 export { metricOf } from "./metric.js";

@@ -10,6 +10,8 @@ import type { Route } from "./route.js";
 
 /** A load balancer may need several requests to lead to the same process again. */
 const LOOKS_MAX = 12;
+const ADVICE =
+  'Stop and disable each that runs on an old machine or a copied disk, and follow "The addresses have changed" in docs/troubleshoot.md';
 
 export interface Sighting {
   readonly endpoint: string;
@@ -31,14 +33,14 @@ export async function requireOneProcess(
     ...further,
     ...(await listedElsewhere(rows, question)),
   ];
+  const twins = new Map<string | undefined, string>();
   for (const [at, one] of all.entries())
     for (const other of all.slice(at + 1))
-      if (await areTwins(one, other, question))
-        throw new CliError(
-          "DUPLICATE_MEMBER",
-          EXIT.negative,
-          `two processes answer for ${one.node?.name}, at ${one.endpoint} and at ${other.endpoint}. Stop and disable the one on an old machine or a copied disk, and see "The addresses have changed" in docs/troubleshoot.md`,
-        );
+      if (!twins.has(one.node?.name) && (await areTwins(one, other, question)))
+        twins.set(one.node?.name, `for ${one.node?.name} (at ${one.endpoint} and ${other.endpoint})`);
+  if (twins.size === 0) return;
+  const message = `two processes answer ${[...twins.values()].join(" and ")}. ${ADVICE}`;
+  throw new CliError("DUPLICATE_MEMBER", EXIT.negative, message);
 }
 
 /** Asks for each member that a node lists at another address than the member's own row does, through that node. */

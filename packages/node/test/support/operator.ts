@@ -14,8 +14,11 @@ export class Operator {
   readonly #health: ReturnType<typeof healthCommand>;
   readonly #machines: Map<string, string>;
   readonly #proxies = new Map<string, string>();
+  readonly #balancer: string | null;
 
-  constructor(cluster: SimulatedCluster) {
+  /** With a `balancer`, the command gets no other address. */
+  constructor(cluster: SimulatedCluster, balancer: string | null = null) {
+    this.#balancer = balancer;
     this.#cluster = cluster;
     this.#health = healthCommand(cluster, ["--ignore-backup"]);
     this.#machines = new Map(cluster.names.map((name) => [name, name]));
@@ -47,7 +50,7 @@ export class Operator {
     const { random } = this.#cluster.world;
     const endpoints = random.chance(0.5) ? this.endpoints : [random.pick(this.endpoints)];
     const passes = async (): Promise<true> => {
-      const { exitCode, output } = await this.#health(endpoints);
+      const { exitCode, output } = await this.#health(this.#balancer === null ? endpoints : [this.#balancer]);
       if (exitCode !== 0) throw new Error(output);
       return true;
     };
