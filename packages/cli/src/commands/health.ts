@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { CONDITIONS } from "@raftkv/node/internal/light";
 import type { Answers } from "@raftkv/node/internal/light";
 import type { Argv } from "yargs";
-import { fieldsOf, httpRequest, probeOk, probeReason } from "../connect/probe.js";
+import { httpRequest, probeOk, probeReason } from "../connect/probe.js";
 import type { Probe, Question } from "../connect/probe.js";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
@@ -15,7 +15,7 @@ import type { NodeRow } from "../connect/node-table.js";
 import { throughOf, warningsOf } from "../connect/node-warnings.js";
 import { requireOneProcess } from "../connect/one-process.js";
 import type { Sighting } from "../connect/one-process.js";
-import { askReached, identityIn } from "../connect/own-answer.js";
+import { askReached, reachedIn } from "../connect/own-answer.js";
 import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
@@ -48,39 +48,28 @@ function verdictOf(answer: Probe<{ status: number; body: string }>): {
   return { fault: statedReason ?? `HTTP ${status}`, remark: null };
 }
 
-/** Returns the node's row, a warning or null, and who has answered. */
-async function healthOf(
-  row: NodeRow,
-  question: Question,
-  mayWait = true,
-): Promise<[Health, string | null, Sighting?]> {
+/** A node's row, a warning or null, and the process that has answered. */
+type Report = [Health, string | null, Sighting?];
+
+async function healthOf(row: NodeRow, question: Question, mayWait = true): Promise<Report> {
   const { denial, endpoint, name, reason } = row;
   // A node that requires a login for its status can still be probed, because the probes need no login.
   const reachable = row.reachable || denial === "UNAUTHENTICATED" || denial === "PERMISSION_DENIED";
-  const silent = { name, endpoint, reachable, healthy: false, ready: false, reason };
-  if (!reachable) return [silent, null];
+  if (!reachable) return [{ name, endpoint, reachable, healthy: false, ready: false, reason }, null];
   const [reached, route] = await askReached(row, question);
-  if (!reached.ok) return [{ ...silent, reason: reached.reason }, null];
-  const { condition, reason: why } = fieldsOf(reached.value.body);
+  const { condition, node, reason: why } = reachedIn(reached);
   if (condition === "unreached" && mayWait) return healthOf(row, question, await sleep(CONNECT_MS, false));
   const { fault, remark } = verdictOf(await httpRequest(route, "/health", question));
-  const answers = (CONDITIONS as Record<string, Answers>)[String(condition)];
+  const answers = (CONDITIONS as Record<string, Answers>)[condition ?? ""];
+  const healthy = answers?.health ?? fault === null;
   let [ready, whyNot] = [answers?.ready ?? false, answers?.command ? null : String(why)];
   // An older node may name no condition, and is then judged by `/ready`.
   if (condition === undefined) {
-    const probe = await probeOk(route, "/ready", question);
+    const probe = reached.ok ? await probeOk(route, "/ready", question) : reached;
     [ready, whyNot] = probe.ok ? [true, null] : [false, fault ?? probe.reason];
   }
   const warning = remark === null || remark === whyNot ? null : `${name ?? endpoint} says: ${remark}`;
-  const health = {
-    name,
-    endpoint,
-    reachable,
-    healthy: answers?.health ?? fault === null,
-    ready,
-    reason: whyNot,
-  };
-  return [health, warning, { endpoint, route, node: identityIn(reached.value) }];
+  return [{ name, endpoint, reachable, healthy, ready, reason: whyNot }, warning, { endpoint, route, node }];
 }
 
 /** Returns a line for each node that could be asked only through another one. */
@@ -116,17 +105,17 @@ async function run(
     warnings.push("only the nodes that have answered are judged, because the login may not read the status");
   for (const line of [...detours(nodes), ...warnings, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
   requireOneCluster(nodes, wanted);
-  await requireOneProcess(
-    nodes,
-    access,
-    reports.flatMap(([, , sighting]) => sighting ?? []),
-  );
-  // A member has no row if only other nodes have answered for it, or if it has not started. The newest log names it.
-  const [newest] = nodes.flatMap(({ status }) => status ?? []).sort((a, b) => b.lastIndex - a.lastIndex);
+  const sightings = reports.flatMap(([, , sighting]) => sighting ?? []);
+  await requireOneProcess(nodes, access, sightings);
+  // A member that has not started has no row, so the newest log names it.
+  const [newest] = nodes
+    .flatMap(({ status }) => (status?.awaitedVoters ? status : []))
+    .sort((a, b) => b.lastIndex - a.lastIndex);
   const failing = rows.flatMap((row) => (row.ready && row.reason === null ? [] : (row.name ?? row.endpoint)));
-  const unheard = (newest?.members ?? []).flatMap(({ client, name }) =>
-    client === null || rows.some((row) => row.name === name) ? [] : name,
-  );
+  // Nor has a member a row if only other nodes have answered at its address.
+  const unheard = nodes
+    .flatMap(({ status }) => status?.members ?? [])
+    .flatMap(({ client, name }) => (client === null || rows.some((row) => row.name === name) ? [] : name));
   const bad = [...new Set([...failing, ...unheard, ...(newest?.awaitedVoters ?? [])])];
   if (bad.length === 0) {
     const hasDiverged = nodes.some(({ status }) => status?.backup?.failure?.code === "BACKUP_DIVERGED");

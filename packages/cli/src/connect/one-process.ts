@@ -2,7 +2,7 @@
 import { CliError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { NodeRow } from "./node-table.js";
-import { REACHED, clientOf, identityIn } from "./own-answer.js";
+import { REACHED, clientOf, reachedIn } from "./own-answer.js";
 import type { Identity } from "./own-answer.js";
 import { httpRequest, statusAlong } from "./probe.js";
 import type { Question } from "./probe.js";
@@ -73,6 +73,5 @@ async function areTwins(one: Sighting, other: Sighting, question: Question): Pro
 async function nodeAt(route: Route, question: Question): Promise<Sighting["node"]> {
   const status = await statusAlong(route, false, question);
   if (status.ok) return status.value;
-  const probe = status.denial && (await httpRequest(route, REACHED, question));
-  return probe?.ok ? identityIn(probe.value) : null;
+  return status.denial && reachedIn(await httpRequest(route, REACHED, question)).node;
 }

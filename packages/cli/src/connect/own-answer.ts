@@ -11,7 +11,9 @@ export const REACHED = "/reached?identify=true";
 
 export type Identity = Pick<NodeStatus, "clusterId" | "name" | "runId"> & Partial<NodeStatus>;
 
-export const identityIn = ({ body }: HttpAnswer) => fieldsOf(body)["node"] as Identity | undefined;
+export const reachedIn = (
+  answer: Probe<HttpAnswer>,
+): { condition?: string; reason?: string; node?: Identity } => (answer.ok ? fieldsOf(answer.value.body) : {});
 
 /** Returns the client address that a node's own list gives for it. */
 export const clientOf = ({ members, name }: Identity) => members?.find((one) => one.name === name)?.client;
@@ -32,7 +34,7 @@ export async function askReached(row: NodeRow, question: Question): Promise<[Pro
   ];
   for (const route of leadsOnlyTo(status, first) ? [first, ...others] : [...others, first]) {
     const answer = await httpRequest(route, REACHED, question);
-    if (answer.ok ? isOwn(identityIn(answer.value), route) : route === first) return [answer, route];
+    if (answer.ok ? isOwn(reachedIn(answer).node, route) : route === first) return [answer, route];
   }
   return [{ ok: false, reason: `no answer at ${first.address} is known to be its own` }, first];
 }

@@ -161,10 +161,8 @@ async function readiness(
 ): Promise<void> {
   const { name, ...cause } = await options.condition.probe(probe === "reached");
   const { clusterId, name: member } = options.formation.record;
-  const identity = query.get("identify") === "true" && {
-    condition: name,
-    node: { name: member, clusterId, runId: options.runId },
-  };
+  const node = { name: member, clusterId, runId: options.runId };
+  const identity = query.get("identify") === "true" && { condition: name, node };
   if (CONDITIONS[name][probe]) sendJson(response, 200, { status: probe, ...identity });
   else sendJson(response, 503, { status: `not ${probe}`, ...cause, condition: name, ...identity });
 }

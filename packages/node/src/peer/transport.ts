@@ -322,12 +322,8 @@ export class PeerTransport {
   #identity(): PeerIdentity {
     const status = this.#options.status();
     const end = status && { logEnd: { term: status.lastTerm, index: status.lastIndex } };
-    return {
-      ...this.#options.formation.identity(),
-      floors: this.#watermarks.all(),
-      runId: this.runId,
-      ...end,
-    };
+    const floors = this.#watermarks.all();
+    return { ...this.#options.formation.identity(), floors, runId: this.runId, ...end };
   }
 
   #committedIdOf(name: string): string | null {
