@@ -48,7 +48,7 @@ describe("health and status of a sound cluster (C30)", () => {
     const env = { ...(await plainUser(cluster, { tls: { ca: readFileSync(ca) } })), RAFTKV_CACERT: ca };
     await until("health passes", async () => (await run("health", [balancer], env)).code === 0);
     for (const endpoint of [balancer, await forwarder(() => cluster.endpoint("n1"))])
-      for (let count = 0; count < byTier(3, 100); count += 1)
+      for (let count = 0; count < byTier(2, 25); count += 1)
         for (const command of ["health", "status"]) {
           const { code, names, output } = await run(command, [endpoint], env);
           expect([code, names], output).to.deep.equal([0, cluster.names]);

@@ -161,6 +161,7 @@ for (const [addresses, advertise] of Object.entries(ADVERTISED))
                 ? [`--cluster-id=${(await cluster.leader()).clusterId}`]
                 : [];
             const health = healthCommand(cluster, ["--timeout=2s", ...ids]);
+            expect(await health([balancer]), "before the cause").to.include({ exitCode: 0 });
             for (let runs = 0; runs < RUNS;) {
               const machine = (await CAUSES[name]?.(cluster)) ?? "n3";
               await becomes(cluster, machine, name);

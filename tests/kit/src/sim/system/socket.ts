@@ -257,7 +257,8 @@ export class Socket extends EventEmitter {
     const handshakeError = this.owner.world.network.handshakeErrors.get(this.owner.machine);
     if (packet === "connected" && handshakeError !== undefined) this.destroy(handshakeError);
     else if (packet === "connected") this.emit("connect");
-    else if (packet === "refused") this.destroy(systemError("ECONNREFUSED", where));
+    else if (packet === "refused")
+      this.destroy(Object.assign(systemError("ECONNREFUSED", where), { syscall: "connect" }));
     else if (packet === "reset") this.destroy(systemError("ECONNRESET", where));
     else {
       this.emit("end");
