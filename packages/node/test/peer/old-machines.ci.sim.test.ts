@@ -70,7 +70,7 @@ describe("two old machines that form a second cluster, after all members have mo
       for (const name of ["n2", "n3"]) cluster.launch(name);
       await passes(cluster, "n2", "/ready");
       const health = healthCommand(cluster, []);
-      const balancer = addBalancer(cluster, (_, count) => ["n2", "n2", "new-n2"][count % 3]);
+      const balancer = addBalancer(cluster, (listening) => cluster.world.random.pick(listening));
       for (const machines of [
         ["n2", "n3", "new-n1", "new-n2", "new-n3"],
         ["n2", "new-n1"],
@@ -80,6 +80,11 @@ describe("two old machines that form a second cluster, after all members have mo
         expect(exitCode, output).to.equal(1);
         expect(output).to.include("two processes answer for n2").and.include(cluster.endpoint("new-n2"));
       }
-      expect((await health([balancer])).output).to.include("two processes answer for n2");
+      // A load balancer may hide one of the two in a single run.
+      await until(
+        "both answer through a balancer",
+        async () => (await health([balancer])).output.includes("two processes answer"),
+        SLOWLY,
+      );
     }));
 });
