@@ -122,7 +122,9 @@ export class PeerAdmission implements LinkAdmission {
   }
 
   /** Notes that a member has sent back the id of a refused run. Both have then lived at once, so that run is a copy. */
-  onEcho(runId: string): void {
+  onEcho(name: string, runId: string): void {
+    // A member that has moved proves only that it lives, because no run has a better claim than the other.
+    if (this.#options.links.get(name)?.lanes.control.presence.state === "elsewhere") return;
     this.#provenCopies = [...this.#provenCopies.slice(1 - PROVEN_COPIES_MAX), runId];
   }
 

@@ -360,7 +360,7 @@ export class PeerTransport {
       case "echoRequest":
         return this.#links.get(name)?.lanes.control.ping(Buffer.from(this.runId + ping.runId, "latin1"));
       case "echo":
-        return this.#admission.onEcho(ping.runId);
+        return this.#admission.onEcho(name, ping.runId);
     }
   }
 

@@ -49,6 +49,22 @@ describe("the old machine of a member that has moved without `member update` (R4
       expect(await cluster.failureOf(name)).to.include({ code: "OLDER_COPY" });
     }));
 
+  it("lets a further machine take over that has overlapped with the new one", () =>
+    simulate({}, async (cluster, leader) => {
+      const [name = ""] = cluster.others(leader.name);
+      await move(cluster, name);
+      const { initialCluster } = cluster.settings.get(`new-${name}`) ?? {};
+      const further = cluster.plan("further", { name });
+      further.disk = cluster.machine(`new-${name}`).disk.copy();
+      cluster.configure("further", {
+        initialCluster: String(initialCluster).replace(cluster.peer(`new-${name}`), cluster.peer("further")),
+      });
+      cluster.launch("further");
+      await pause(DIALLED_MS);
+      await cluster.stop(`new-${name}`);
+      await passes(cluster, "further", "/reached");
+    }));
+
   it("becomes the member again once the new machine has lost its power", () =>
     simulate({}, async (cluster, leader) => {
       const [name = ""] = cluster.others(leader.name);
