@@ -22,11 +22,6 @@ async function health(...endpoints: string[]): Promise<{ code: number; output: s
   return { code: exitCode, output: stdout + stderr };
 }
 
-function balancerOf(cluster: Cluster): Promise<string> {
-  const random = new Random(seed());
-  return forwarder(() => random.pick(cluster.endpoints));
-}
-
 for (const release of RELEASES.filter(({ version }) => ["0.9.0", "0.10.0", "0.11.0"].includes(version)))
   describe(`health, with ${release.version} (C30)${release.version === "0.11.0" ? "" : " @long"}`, () => {
     let executable: string;
@@ -35,28 +30,31 @@ for (const release of RELEASES.filter(({ version }) => ["0.9.0", "0.10.0", "0.11
       ({ executable } = await releasedBuild(release));
     });
 
-    it("judges its nodes through a load balancer", async () => {
-      const cluster = await startCluster({
-        processes: true,
-        builds: { n1: executable, n2: executable, n3: executable },
+    for (const advertised of ["their own addresses", "the balancer's address"])
+      it(`judges its nodes through a load balancer, if they advertise ${advertised}`, async () => {
+        const random = new Random(seed());
+        const balancer = await forwarder(() => random.pick(cluster.endpoints));
+        const cluster: Cluster = await startCluster({
+          processes: true,
+          builds: { n1: executable, n2: executable, n3: executable },
+          settings: advertised === "their own addresses" ? {} : { advertiseClient: balancer },
+        });
+        await until("health passes", async () => (await health(...cluster.endpoints)).code === 0);
+        const expectCode = async (expected: number): Promise<void> => {
+          for (let run = 0; run < RUNS; run += 1) {
+            const { code, output } = await health(balancer);
+            expect(code, output).to.equal(expected);
+          }
+        };
+        await expectCode(0);
+        const { name: leader } = await cluster.leader();
+        const [name = ""] = cluster.names.filter((one) => one !== leader);
+        await cluster.kill(name);
+        rmSync(cluster.dataDir(name), { recursive: true });
+        cluster.spawn(name);
+        await until("the empty node answers", () => cluster.look(name));
+        await expectCode(1);
       });
-      const balancer = await balancerOf(cluster);
-      await until("health passes", async () => (await health(...cluster.endpoints)).code === 0);
-      const expectCode = async (expected: number): Promise<void> => {
-        for (let run = 0; run < RUNS; run += 1) {
-          const { code, output } = await health(balancer);
-          expect(code, output).to.equal(expected);
-        }
-      };
-      await expectCode(0);
-      const { name: leader } = await cluster.leader();
-      const [name = ""] = cluster.names.filter((one) => one !== leader);
-      await cluster.kill(name);
-      rmSync(cluster.dataDir(name), { recursive: true });
-      cluster.spawn(name);
-      await until("the empty node answers", () => cluster.look(name));
-      await expectCode(1);
-    });
 
     it("finds two of its processes for one member @long", async () => {
       const options = { processes: true, nodes: 1, builds: { n1: executable } } as const;

@@ -63,8 +63,8 @@ async function healthOf(row: NodeRow, question: Question, mayWait = true): Promi
   const answers = (CONDITIONS as Record<string, Answers>)[condition ?? ""];
   const healthy = answers?.health ?? fault === null;
   let [ready, whyNot] = [answers?.ready ?? false, answers?.command ? null : String(why)];
-  // An older node may name no condition, and is then judged by `/ready`.
-  if (condition === undefined) {
+  // An older node may name no condition, and a newer one may pass in an unknown one. Both are judged by `/ready`.
+  if (condition === undefined || (answers === undefined && why === undefined)) {
     const probe = reached.ok ? await probeOk(route, "/ready", question) : reached;
     [ready, whyNot] = probe.ok ? [true, null] : [false, fault ?? probe.reason];
   }

@@ -44,8 +44,9 @@ function leadsOnlyTo(status: NodeStatus | null, { address, member }: Route): boo
   // A node before 0.4.0 cannot be asked by name, so its address has to be trusted.
   if (status === null || member !== undefined || /^0\.[1-3]\./.test(status.version)) return true;
   if (clientOf(status) === undefined) return status.clusterId !== null;
+  // An empty node does not know the others' addresses, so any of them may be this one.
   const there = status.members.filter(
-    ({ client }) => client && normalAddress(client) === normalAddress(address),
+    ({ client }) => !client || normalAddress(client) === normalAddress(address),
   );
   return status.members.length === 1 || (there.length === 1 && there[0]?.name === status.name);
 }
