@@ -140,7 +140,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           describe: "judge only the members, as between two restarts",
         })
         .epilogue(
-          'Exits with 0 if the next member may be stopped, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
+          'Exits with 0 if every member is in order, with 3 if no node answers, and otherwise fails and says why. "Why health fails" in docs/troubleshoot.md lists all reasons.',
         )
         .example("$0 health", "one row per node")
         .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),
