@@ -2,7 +2,6 @@ import { execFile } from "node:child_process";
 import { cpSync, rmSync } from "node:fs";
 import { PATIENTLY, Random, byTier, forwarder, seed, skipFor, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
-import type { Cluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Build, ROOT } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
@@ -33,8 +32,8 @@ for (const release of RELEASES.filter(({ version }) => ["0.9.0", "0.10.0", "0.11
     for (const advertised of ["their own addresses", "the balancer's address"])
       it(`judges its nodes through a load balancer, if they advertise ${advertised}`, async () => {
         const random = new Random(seed());
-        const balancer = await forwarder(() => random.pick(cluster.endpoints));
-        const cluster: Cluster = await startCluster({
+        const balancer: string = await forwarder((): string => random.pick(cluster.endpoints));
+        const cluster = await startCluster({
           processes: true,
           builds: { n1: executable, n2: executable, n3: executable },
           settings: advertised === "their own addresses" ? {} : { advertiseClient: balancer },
