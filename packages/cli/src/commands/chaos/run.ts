@@ -8,6 +8,7 @@ import type { Client } from "@raftkv/client";
 import { Random } from "@raftkv/node/internal/random";
 import type { Context } from "../../base/context.js";
 import { FAULTS } from "../../chaos/faults.js";
+import type { Fault } from "../../chaos/nemesis.js";
 import { LOOK_EVERY_MS, Pauses } from "../../chaos/pauses.js";
 import { CRASH } from "../../chaos/program-faults.js";
 import type { ProgramTarget } from "../../chaos/program-faults.js";
@@ -23,6 +24,7 @@ import { programEnvironment } from "./program-environment.js";
 import { ProgramWrites } from "./program-writes.js";
 import { GRACE_MS, Supervisor } from "./supervisor.js";
 import { Timeline } from "./timeline.js";
+import type { Span } from "./timeline.js";
 
 /** A calm is a period without faults, in which a 10 s lease can expire. Otherwise each new leader would renew it. */
 const CALM_MS = 15_000;
@@ -266,9 +268,12 @@ export class Run {
         await this.#rest(planned.startMs - plannedEndMs);
         if (signal.aborted) return;
         plannedEndMs = planned.startMs + planned.lastsMs;
-        const endedMs = await this.#play(planned, pauses);
+        const isAtProgram = isProgramFault(planned.nemesis.name);
+        const endedMs = await (isAtProgram
+          ? this.#playAtProgram(planned, pauses)
+          : this.#playAtCluster(planned, pauses));
         // The time that the recovery took shortens the next rest, and a fault at the program lengthens it.
-        plannedEndMs += timeline.nowMs() - endedMs - (isProgramFault(planned.nemesis.name) ? SETTLE_MS : 0);
+        plannedEndMs += timeline.nowMs() - endedMs - (isAtProgram ? SETTLE_MS : 0);
         if (this.#mustMeetAll && this.met.size === faults.length) return;
         // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
         const mayCalm = program.length > 0 && (!this.#hasProgramFaults || planned === round.at(-1));
@@ -292,52 +297,79 @@ export class Run {
     await this.#rest(CALM_MS);
   }
 
-  /** Strikes, undoes the fault, and waits for the cluster to recover. Returns the time at which the fault was undone. */
-  async #play({ lastsMs, nemesis, random }: PlannedFault<ProgramTarget>, pauses: Pauses): Promise<number> {
+  /** Strikes the nodes, undoes the fault, and waits for them to recover. Returns the time at which it was undone. */
+  async #playAtCluster(planned: PlannedFault<ProgramTarget>, pauses: Pauses): Promise<number> {
     const { timeline } = this;
-    const { signal } = this.#faultsOver;
+    const kind = planned.nemesis.name;
+    const { closed } = this.#links;
+    const startMs = timeline.nowMs();
+    const fault = await this.#strike(planned);
+    // If the faults were ended during `strike`, this one is shown only if it may explain a failure.
+    const isShown = !this.#faultsOver.signal.aborted || this.failure !== null;
+    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, startMs) : null;
+    if (span !== null) timeline.mark(span.label, startMs);
+    pauses.struck({ kind, label: fault.label, start: startMs, end: null, hadEffect: true }, false);
+    await this.#rest(startMs + planned.lastsMs - timeline.nowMs());
+    await fault.end();
+    const endedMs = await this.#endFault(span, pauses);
+    if (span === null) return endedMs;
+    span.resumed = timeline.nowMs();
+    // A connection made during the recovery counts too, because a fault lasts until the cluster has recovered.
+    if (this.#links.opened > closed || this.#plan.program.length === 0) this.met.add(kind);
+    return endedMs;
+  }
+
+  /** Strikes the program, and undoes the fault. Returns the time at which it was undone. */
+  async #playAtProgram(planned: PlannedFault<ProgramTarget>, pauses: Pauses): Promise<number> {
+    const { timeline } = this;
     const links = this.#links;
-    const kind = nemesis.name;
+    const { isGradual = false, name: kind } = planned.nemesis;
+    const called = { closed: links.closed, atMs: timeline.nowMs() };
+    const fault = await this.#strike(planned);
+    const struck = { closed: links.closed, atMs: timeline.nowMs() };
+    // A gradual fault begins when `strike` is called. The others wait in it for a write, and begin when it returns.
+    const start = isGradual ? called : struck;
+    // If the faults were ended during `strike`, this one is shown only if it had begun and may explain a failure.
+    const isShown = !this.#faultsOver.signal.aborted || (isGradual && this.failure !== null);
+    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs) : null;
+    if (span !== null) {
+      timeline.mark(span.label, struck.atMs);
+      pauses.struck({ kind, label: fault.label, start: struck.atMs, end: null, hadEffect: true }, false);
+    }
+    await this.#rest(planned.lastsMs);
+    // The program has had a connection since the start if it has opened more than had been closed by then.
+    const wasConnected = (): boolean => links.opened > start.closed;
+    // A crash looks for a connection itself, as part of its effect.
+    const couldHit = wasConnected() || kind === CRASH.name;
+    const hasHit = (await fault.end()) && couldHit;
+    if (span !== null) span.isMissed = !hasHit;
+    const endedMs = await this.#endFault(span, pauses);
+    if (span !== null && hasHit && wasConnected()) this.met.add(kind);
+    return endedMs;
+  }
+
+  #strike({ nemesis, random }: PlannedFault<ProgramTarget>): Promise<Fault> {
+    const { signal } = this.#faultsOver;
     const cluster: ProgramTarget = {
       nodes: this.cluster,
-      links,
+      links: this.#links,
       program: () => this.#supervisor?.child ?? null,
       crash: async () => this.#supervisor?.crash(),
       nextWrite: (limitMs, count = 1) => this.#writes.next(count, limitMs, signal),
     };
-    const before = { closed: links.closed, atMs: timeline.nowMs() };
-    const fault = await nemesis.strike({ cluster, random, signal, over: signal });
-    // Most faults at the program wait in `strike` for a write, so they begin when it returns. Others begin at its call.
-    const beginsAfterStrike = isProgramFault(kind) && nemesis.isGradual !== true;
-    const { closed: closedAtStart, atMs: startMs } = beginsAfterStrike
-      ? { closed: links.closed, atMs: timeline.nowMs() }
-      : before;
-    // The fault's duration counts from `struckMs`. That is after `startMs` only for a gradual fault at the program.
-    const struckMs = isProgramFault(kind) ? timeline.nowMs() : startMs;
-    // If the faults were ended during `strike`, this one is shown only if it had begun and may explain a failure.
-    const isShown = !signal.aborted || (!beginsAfterStrike && this.failure !== null);
-    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, startMs) : null;
-    if (span !== null) timeline.mark(span.label, struckMs);
-    if (isShown || !isProgramFault(kind))
-      pauses.struck({ kind, label: fault.label, start: struckMs, end: null, hadEffect: true }, false);
-    await this.#rest(struckMs + lastsMs - timeline.nowMs());
-    // The program has had a connection since the start if it has opened more than had been closed by then.
-    const wasConnected = (): boolean => links.opened > closedAtStart || this.#plan.program.length === 0;
-    const wasConnectedDuringFault = wasConnected();
-    const hadEffect = await fault.end();
-    const endedMs = timeline.nowMs();
+    return nemesis.strike({ cluster, random, signal, over: signal });
+  }
+
+  /** Records that a fault has just been undone, and waits for the cluster to recover. Returns the time of its call. */
+  async #endFault(span: Span | null, pauses: Pauses): Promise<number> {
+    const endedMs = this.timeline.nowMs();
     if (span === null) return this.#recovered(pauses).then(() => endedMs);
     span.end = endedMs;
-    // A fault at the program has missed it if it had no effect or met no connection. A crash checks both itself.
-    span.isMissed = isProgramFault(kind) && !(hadEffect && (wasConnectedDuringFault || kind === CRASH.name));
-    const ending = `${kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
-    timeline.mark(ending);
+    const ending = `${span.kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
+    this.timeline.mark(ending);
     // The end is reported after the recovery, because only then is the fault's start reported, with its cost.
     await this.#recovered(pauses);
-    if (!isProgramFault(kind)) span.resumed = timeline.nowMs();
     if (!this.#abandoned.signal.aborted) this.#reporter.mark(endedMs, ending);
-    // A connection made during the recovery counts too, because a fault lasts until the cluster has recovered.
-    if (!span.isMissed && wasConnected()) this.met.add(kind);
     return endedMs;
   }
 
