@@ -104,13 +104,13 @@ function commandOf(
 function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
   if (failure?.of === null) return `INCOMPLETE: ${visible(failure.reason)}`;
   const hasProgram = plan.program.length > 0;
-  const only = met.size === 0 ? "no fault" : `only ${[...met].join(", ")}`;
-  const early = hasProgram && met.size < plan.faults.length ? `; the program met ${only}` : "";
-  const judge = hasProgram ? `the ${plan.check === null ? "program" : "check"} exited with 0; ` : "";
+  const metFaults = met.size === 0 ? "no fault" : `only ${[...met].join(", ")}`;
+  const coverageNote = hasProgram && met.size < plan.faults.length ? `; the program met ${metFaults}` : "";
+  const exitNote = hasProgram ? `the ${plan.check === null ? "program" : "check"} exited with 0; ` : "";
   if (failure === null)
-    return `PASS: ${judge}every acknowledged write was applied exactly once, and no read was stale${early}`;
-  const after = suspects.length === 0 ? early : `; that came after ${suspects.join(", ")}`;
-  return `FAIL: the ${failure.of} failed: ${visible(failure.reason)}${after}`;
+    return `PASS: ${exitNote}every acknowledged write was applied exactly once, and no read was stale${coverageNote}`;
+  const faultsNote = suspects.length === 0 ? coverageNote : `; that came after ${suspects.join(", ")}`;
+  return `FAIL: the ${failure.of} failed: ${visible(failure.reason)}${faultsNote}`;
 }
 
 /** Returns whether `write` succeeded. A failure is only a warning, so that the verdict is still printed. */

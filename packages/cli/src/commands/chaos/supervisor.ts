@@ -82,7 +82,8 @@ export class Supervisor {
   /** Keeps the service running until the faults are over. @throws {Error} if it cannot run. */
   async runService(): Promise<void> {
     const { fail, faultsOver, links, plan, timeline } = this.#options;
-    for (let earlyExits = 0; !faultsOver.aborted; await this.#awaitRestart(RESTART_MS[earlyExits] ?? 0)) {
+    let earlyExits = 0;
+    while (!faultsOver.aborted) {
       const startMs = timeline.nowMs();
       const { opened } = links;
       this.#upAtMs = startMs + BOOT_MS;
@@ -97,6 +98,7 @@ export class Supervisor {
       else if (!wasProvoked) earlyExits += 1;
       if (earlyExits === RESTART_MS.length)
         return fail(`it never stayed up for ${UP_MS / 1_000} s, and last exited with ${code}`);
+      await this.#awaitRestart(RESTART_MS[earlyExits] ?? 0);
     }
   }
 
