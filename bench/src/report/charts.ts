@@ -1,5 +1,5 @@
+import { escapeHtml } from "@raftkv/cli/internal/chaos";
 import type { SideName } from "../sides/side.js";
-import { escapeHtml } from "./html-text.js";
 
 const WIDTH = 520;
 const HEIGHT = 300;

@@ -1,6 +1,6 @@
+import { escapeHtml } from "@raftkv/cli/internal/chaos";
 import { barsChart, linesChart } from "./charts.js";
 import type { Series } from "./charts.js";
-import { escapeHtml } from "./html-text.js";
 import { costTable, describeMachine, latencyTable, memoryTable, speedTable } from "./tables.js";
 import type { Table } from "./tables.js";
 import type { Results } from "./results.js";
