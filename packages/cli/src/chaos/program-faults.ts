@@ -28,6 +28,8 @@ const WRITES_BEFORE_CRASH = [1, 2, 3, 4, 5, 6, 7, 8];
 /** A restarted service gets this long to write again, because it may have to wait for its old lock. */
 const RESUME_MS = 12_000;
 const CRASHING_MS = 30_000;
+/** A service's writes within this time after it has connected are taken for its start. Every fourth crash hits those. */
+const START_MS = 3_000;
 
 export interface ProgramTarget {
   readonly nodes: Target;
@@ -36,8 +38,8 @@ export interface ProgramTarget {
   program(): Child | null;
   /** Kills the service, which is then started again. */
   crash(): Promise<void>;
-  /** Resolves when the program has written `count` times, or after `limitMs`. */
-  nextWrite(limitMs: number, count?: number): Promise<void>;
+  /** Resolves when the program has written `count` times, or after `limitMs`, with whether it has written at all. */
+  nextWrite(limitMs: number, count?: number): Promise<boolean>;
 }
 
 type ProgramScene = Scene<ProgramTarget>;
@@ -60,7 +62,7 @@ async function afterWrite(scene: ProgramScene): Promise<void> {
  * Delays all replies until the links are healed, and resolves between a write and its reply. At a random moment, a
  * program would mostly be sleeping or reading.
  */
-function beforeReply({ cluster }: ProgramScene): Promise<void> {
+function beforeReply({ cluster }: ProgramScene): Promise<boolean> {
   cluster.links.set("back", { delayMs: REPLY_DELAY_MS });
   return cluster.nextWrite(AIM_MS);
 }
@@ -91,10 +93,19 @@ async function lag(scene: ProgramScene): Promise<string> {
 /** Kills the service several times, each between a write and its reply. Returns whether it was ever connected then. */
 async function crashRepeatedly(scene: ProgramScene): Promise<boolean> {
   const { cluster, random, signal } = scene;
-  const endMs = performance.now() + CRASHING_MS;
+  let endMs = performance.now() + CRASHING_MS;
   let wasConnected = false;
-  for (const count of random.shuffled(WRITES_BEFORE_CRASH)) {
-    await cluster.nextWrite(RESUME_MS, count);
+  // A service that writes only as it starts gets its further crashes there.
+  let writesAfterStart = true;
+  for (const [at, count] of random.shuffled(WRITES_BEFORE_CRASH).entries()) {
+    const { opened } = cluster.links;
+    if (at > 0 && at % 4 < 3 && writesAfterStart) {
+      await waitUntil(() => cluster.links.opened > opened || signal.aborted, { limitMs: RESUME_MS });
+      await rest(scene, START_MS);
+      endMs += START_MS;
+    }
+    const hasWritten = await cluster.nextWrite(RESUME_MS, count);
+    writesAfterStart &&= hasWritten;
     await beforeReply(scene);
     if (signal.aborted) break;
     wasConnected ||= cluster.links.opened > cluster.links.closed;
@@ -183,7 +194,7 @@ export const PROGRAM_FAULTS: readonly Nemesis<ProgramTarget>[] = [
 /** Only a service can be crashed, because any other program would fail by it. */
 export const CRASH: Nemesis<ProgramTarget> = {
   name: "crash",
-  about: "SIGKILL to the service just after a write, several times; needs --check",
+  about: "SIGKILL to the service just after a write, several times; needs a check",
   // The planned duration is nominal, because `end` waits until the crashes are over.
   lastsMs: [1, 2],
   groups: ["processes", "links"],

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { Door } from "./door.js";
 import { CLEAR, Link } from "./link.js";
 import type { Direction, Quality } from "./link.js";
+import { isMadeBy } from "./socket-owner.js";
 
 /** Node.js announces each outgoing connection of this process here. */
 const DIALS = "net.client.socket";
@@ -19,6 +20,8 @@ export class ProgramLinks {
   closed = 0;
   /** The time of `performance.now()` at which the program last connected or sent something. */
   heardMs = 0;
+  /** Returns the processes whose connections are treated like this command's own. */
+  sparedPids = (): readonly number[] => [];
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** Each node's proxy port. It is open only while the node listens, so that a refusal still means "nothing was sent". */
   readonly #doors = new Map<string, Promise<Door>>();
@@ -63,7 +66,7 @@ export class ProgramLinks {
     const door = Door.open((inner) => {
       // A connection that was reset already is dropped, because it does not say whose it was.
       if (inner.remotePort === undefined) return void inner.destroy();
-      if (this.#isOwn(inner)) return node.ownLink.take(inner);
+      if (this.#isOwn(inner) || isMadeBy(this.sparedPids(), inner)) return node.ownLink.take(inner);
       this.opened += 1;
       inner.once("close", () => (this.closed += 1));
       if (this.#barred.includes(name)) inner.destroy();

@@ -174,6 +174,10 @@ export class Child {
     this.#job?.signal("SIGKILL");
   }
 
+  get pids(): number[] {
+    return (this.#job?.list() ?? []).map(({ pid }) => pid);
+  }
+
   get isPaused(): boolean {
     return this.#isPaused;
   }

@@ -3,7 +3,7 @@
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { shellWord, visible } from "@raftkv/node/visible-text";
+import { UNSEEN, shellWord, visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { untilSignalled } from "../base/ending-signals.js";
@@ -31,7 +31,7 @@ const ALL_FAULTS = [...CLUSTER_FAULTS, ...PROGRAM_FAULTS, CRASH];
 const DEFAULT_TIME = "1m";
 
 type ChaosArguments = Readonly<
-  Record<"time" | "seed" | "faults" | "check" | "report", string | undefined>
+  Record<"time" | "seed" | "faults" | "check" | "check-each" | "load" | "report", string | undefined>
 > & {
   readonly nodes: string;
   readonly repeat: boolean;
@@ -40,11 +40,17 @@ type ChaosArguments = Readonly<
 
 const namesOf = (faults: Plan["faults"]): string[] => faults.map(({ name }) => name);
 
-/** Returns the faults that `--faults all` stands for. Some need a program, and `crash` needs --check. */
-function possibleFaults({ check, program }: Pick<Plan, "check" | "program">): Plan["faults"] {
-  return program.length === 0
-    ? CLUSTER_FAULTS
-    : ALL_FAULTS.filter((fault) => fault !== CRASH || check !== null);
+/** Returns the faults that `--faults all` stands for. Some need a program, and `crash` needs a service. */
+function possibleFaults({ isService, program }: Pick<Plan, "isService" | "program">): Plan["faults"] {
+  return program.length === 0 ? CLUSTER_FAULTS : ALL_FAULTS.filter((fault) => fault !== CRASH || isService);
+}
+
+/** Quotes a word for the shell. `printf` gives the characters that a page or a terminal would not show as they are. */
+function quoted(word: string): string {
+  return shellWord(word).replaceAll(/[^\n]/gu, (character) => {
+    const escapes = [...Buffer.from(character)].map((byte) => `\\${byte.toString(8).padStart(3, "0")}`);
+    return UNSEEN.test(character) ? `'"$(printf '${escapes.join("")}')"'` : character;
+  });
 }
 
 function faultsOf(text: string | undefined, possible: Plan["faults"]): Plan["faults"] {
@@ -64,40 +70,64 @@ function planOf({ cwd }: Context, argv: ChaosArguments, afterDashes: readonly st
   if (program[0] === "") throw usageError("COMMAND is empty: raftkv chaos -- COMMAND…");
   const hasProgram = program.length > 0;
   if (argv.repeat && !hasProgram) throw usageError("--repeat needs a program: raftkv chaos -- COMMAND…");
-  const check = argv.check === undefined ? null : textArgument("--check", argv.check);
-  if (check?.trim() === "") throw usageError("--check is empty");
-  if (check !== null && !hasProgram)
-    throw usageError("--check needs a service: raftkv chaos --check CHECK -- COMMAND…");
-  if (check !== null && argv.repeat)
-    throw usageError("--check runs the service until it has met every fault: omit --repeat");
+  const shellCommand = (flag: "check" | "check-each" | "load"): string | null => {
+    const text = argv[flag] === undefined ? null : textArgument(`--${flag}`, argv[flag]);
+    if (text === null) return null;
+    if (text.trim() === "") throw usageError(`--${flag} is empty`);
+    if (!hasProgram)
+      throw usageError(
+        `--${flag} needs a service: raftkv chaos --${flag} ${flag === "load" ? "LOAD" : "CHECK"} -- COMMAND…`,
+      );
+    if (argv.repeat)
+      throw usageError(`--${flag} runs the service until it has met every fault: omit --repeat`);
+    return text;
+  };
+  const [check, checkEach, load] = [shellCommand("check"), shellCommand("check-each"), shellCommand("load")];
+  const isService = check !== null || checkEach !== null;
+  if (load !== null && !isService)
+    throw usageError("--load needs --check-each or --check, which judges the service");
   const report = argv.report === undefined ? null : resolve(cwd, textArgument("--report", argv.report));
-  const faults = faultsOf(argv.faults, possibleFaults({ check, program }));
+  const faults = faultsOf(argv.faults, possibleFaults({ isService, program }));
   const nodes = wholeNumber("--nodes", argv.nodes, 3);
   if (nodes > NODES_MAX) throw usageError(`--nodes is ${nodes}, but must be at most ${NODES_MAX}`);
   const seed = argv.seed === undefined ? randomInt(1_000_000) : wholeNumber("--seed", argv.seed);
   if (seed > SEED_MAX) throw usageError(`--seed is ${seed}, but must be at most ${SEED_MAX}`);
   const timeMs =
     hasProgram && argv.time === undefined ? null : parseDuration("--time", argv.time ?? DEFAULT_TIME);
-  return { seed, nodes, timeMs, program, faults, repeats: argv.repeat, check, report };
+  return {
+    seed,
+    nodes,
+    timeMs,
+    program,
+    faults,
+    repeats: argv.repeat,
+    isService,
+    check,
+    checkEach,
+    load,
+    report,
+  };
 }
 
 /** Returns the command line that repeats this run with the same schedule of faults. */
 function commandOf(
   { commandName, env }: Context,
-  { check, faults, nodes, program, repeats, seed, timeMs }: Plan,
+  { check, checkEach, faults, isService, load, nodes, program, repeats, seed, timeMs }: Plan,
 ): string {
   const mode = env["FSM_SYNC_MODE"] ? `FSM_SYNC_MODE=${shellWord(env["FSM_SYNC_MODE"])} ` : "";
   const kinds =
-    program.length > 0 && faults.length === possibleFaults({ check, program }).length
+    program.length > 0 && faults.length === possibleFaults({ isService, program }).length
       ? "all"
       : namesOf(faults).join();
   return [
     `${mode}${commandName ?? "raftkv"} chaos --seed ${seed} --nodes ${nodes}`,
     ...(kinds === namesOf(CLUSTER_FAULTS).join() ? [] : ["--faults", kinds]),
     ...(repeats ? ["--repeat"] : []),
-    ...(check === null ? [] : ["--check", shellWord(check)]),
+    ...Object.entries({ load, "check-each": checkEach, check }).flatMap(([flag, text]) =>
+      text === null ? [] : [`--${flag}`, quoted(text)],
+    ),
     ...(timeMs === null ? [] : ["--time", `${timeMs / 1_000}s`]),
-    ...(program.length === 0 ? [] : ["--", ...program.map(shellWord)]),
+    ...(program.length === 0 ? [] : ["--", ...program.map(quoted)]),
   ].join(" ");
 }
 
@@ -106,7 +136,7 @@ function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
   const hasProgram = plan.program.length > 0;
   const metFaults = met.size === 0 ? "no fault" : `only ${[...met].join(", ")}`;
   const coverageNote = hasProgram && met.size < plan.faults.length ? `; the program met ${metFaults}` : "";
-  const exitNote = hasProgram ? `the ${plan.check === null ? "program" : "check"} exited with 0; ` : "";
+  const exitNote = hasProgram ? `the ${plan.isService ? "check" : "program"} exited with 0; ` : "";
   if (failure === null)
     return `PASS: ${exitNote}every acknowledged write was applied exactly once, and no read was stale${coverageNote}`;
   const faultsNote = suspects.length === 0 ? coverageNote : `; that came after ${suspects.join(", ")}`;
@@ -126,7 +156,7 @@ function tryWriting(context: Context, write: () => void): boolean {
 
 /** Prints the verdict, writes the HTML report, and returns the exit code. */
 function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): number {
-  const { cluster, failure, load, met } = run;
+  const { checkOutput, cluster, failure, load, met } = run;
   const again = commandOf(context, plan);
   const logs = cluster.isKept ? cluster.dir : null;
   const failed = failure?.of ?? null;
@@ -134,7 +164,7 @@ function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): numb
   const headline = headlineOf(plan, run);
   const start =
     verdict === "fail" && logs !== null
-      ? `${context.commandName ?? "raftkv"} cluster start --dir ${shellWord(logs)}`
+      ? `${context.commandName ?? "raftkv"} cluster start --dir ${quoted(logs)}`
       : null;
   const hints = [
     ...(logs === null ? [] : [`logs:  ${logs}`]),
@@ -142,7 +172,7 @@ function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): numb
     `again: ${again}`,
   ];
   const lacksOutput = plan.program.length > 0 && !run.hasRecordedOutput;
-  const page = (): string => renderPage(run.timeline, { verdict, headline, hints, lacksOutput });
+  const page = (): string => renderPage(run.timeline, { verdict, headline, hints, lacksOutput, checkOutput });
   const files = [plan.report, start === null ? null : join(cluster.dir, "report.html")];
   // The page is written to each of these files, and `report` is the first one that could be written.
   const [report = null] = files.filter(
@@ -150,24 +180,37 @@ function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): numb
   );
   const { gets, puts } = load?.totals() ?? {};
   const totals = { puts: puts?.count ?? 0, gets: gets?.count ?? 0, longestPauseMs: load?.longestGapMs ?? 0 };
+  const programWrites = plan.program.length === 0 ? null : run.writes.count;
   const unmet = (faults: Plan["faults"]): string[] => namesOf(faults).filter((name) => !met.has(name));
   if (json) {
     const faults = { met: [...met], missed: unmet(plan.faults), after: failed === null ? [] : run.suspects };
     const reason = failure?.reason ?? null;
     const { seed } = plan;
-    sayJson(context, { verdict, failed, reason, ...faults, ...totals, seed, again, logs, report, start });
+    sayJson(context, {
+      verdict,
+      failed,
+      reason,
+      ...faults,
+      ...totals,
+      programWrites,
+      seed,
+      again,
+      logs,
+      report,
+      start,
+    });
   } else {
     const untried = unmet(possibleFaults(plan));
+    const whose = programWrites === null ? "" : " of chaos's own client";
+    if (load !== null && programWrites !== null)
+      say(context, `the program made ${counted(programWrites, "write")}`);
     if (load !== null)
       say(
         context,
-        `checked ${counted(totals.puts, "put")} and ${counted(totals.gets, "get")}; the longest pause was ${totals.longestPauseMs} ms`,
+        `checked ${counted(totals.puts, "put")} and ${counted(totals.gets, "get")}${whose}; the longest pause was ${totals.longestPauseMs} ms`,
       );
     if (plan.program.length > 0 && failure === null && untried.length > 0)
-      say(
-        context,
-        `not tried: ${untried.join(", ")}; use --faults all${plan.check === null ? " --repeat" : ""}`,
-      );
+      say(context, `not tried: ${untried.join(", ")}; use --faults all${plan.isService ? "" : " --repeat"}`);
     for (const line of [...(report === null ? [] : [`page:  ${report}`]), ...hints, headline])
       say(context, line);
   }
@@ -207,7 +250,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option(
           "time",
           textOption(
-            "how long to run; with a COMMAND, the limit for each of its runs, or for the check",
+            "how long to run; with a COMMAND, the limit for each of its runs, or for each run of a check",
             `${DEFAULT_TIME}; with a COMMAND, none`,
           ),
         )
@@ -218,6 +261,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           "check",
           textOption("treat COMMAND as a service, and let this shell command judge it afterwards"),
         )
+        .option(
+          "check-each",
+          textOption(
+            "treat COMMAND as a service, which must pass this shell command within a minute after each fault",
+          ),
+        )
+        .option("load", textOption("give the service work with this shell command, which is repeated"))
         .option("report", textOption("write a page of what happened to this HTML file"))
         .option("nodes", { ...textOption(`the number of nodes, 3 to ${NODES_MAX}`), default: "3" })
         .option("json", jsonOption)
@@ -230,7 +280,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           "$0 chaos --faults all --repeat -- npm run e2e",
           "does my program survive? It gets RAFTKV_ENDPOINTS",
         )
-        .example('$0 chaos --faults all --check "npm run verify" -- node server.js', "does my service?"),
+        .example(
+          '$0 chaos --faults all --load "curl -sf localhost:3000/buy" --check-each "npm run verify" -- node server.js',
+          "does my service?",
+        ),
     chosen.runs(async (context, argv) => {
       const plan = planOf(context, argv, chosen.afterDashes);
       return untilSignalled((signal) => chaos(context, argv.json, plan, signal));

@@ -1,3 +1,4 @@
+import { ALL_LINES, LINES } from "./latency.js";
 import { escapeHtml } from "./svg.js";
 
 const STYLE = `
@@ -16,11 +17,7 @@ svg{width:100%;height:auto;display:block}svg text{font:11px system-ui,sans-serif
 
 export type Key = readonly [colour: string, name: string];
 
-export const LATENCY_LEGEND = legend([
-  ["#2f7d53", "median"],
-  ["#c98a12", "99th percentile"],
-  ["#b3261e", "longest"],
-]);
+export const latencyLegend = (names = ALL_LINES): string => legend(names.map((name) => LINES[name].key));
 
 /** Returns a page without scripts or external resources. `style` adds to the common rules. */
 export function htmlPage(title: string, style: string, parts: readonly string[]): string {

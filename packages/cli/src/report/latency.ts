@@ -4,6 +4,13 @@ import type { ReportFault, TimeAxis } from "./svg.js";
 export const HEIGHT = 150;
 export const BUCKETS = 140;
 
+export const LINES = {
+  p50: { share: 0.5, key: ["#2f7d53", "median"] },
+  p99: { share: 0.99, key: ["#c98a12", "99th percentile"] },
+  longest: { share: 1, key: ["#b3261e", "longest"] },
+} as const;
+export const ALL_LINES = Object.keys(LINES) as readonly (keyof typeof LINES)[];
+
 export type Request = Pick<ReportFault, "start" | "end"> & { readonly outcome: string };
 
 interface Bucket {
@@ -13,11 +20,12 @@ interface Bucket {
   readonly errors: number;
 }
 
-/** Draws the median, p99 and maximum latency over time, on a logarithmic scale. */
+/** Draws the named quantiles of the latency over time, on a logarithmic scale. */
 export function drawLatency(
   history: readonly Request[],
   faults: readonly ReportFault[],
   axis: TimeAxis,
+  names = ALL_LINES,
 ): string {
   const buckets = bucketsOf(history, axis);
   const longest = buckets.map(({ latencies }) => latencies.at(-1) ?? 0);
@@ -30,14 +38,9 @@ export function drawLatency(
   const grid: string[] = [];
   for (let ms = low; ms <= top; ms *= 10)
     grid.push(scaleLine(y(ms), ms >= 1000 ? `${ms / 1000} s` : `${Number(ms.toFixed(1))} ms`));
-  const lines = [
-    ["p50", 0.5],
-    ["p99", 0.99],
-    ["longest", 1],
-  ] as const;
-  const drawn = lines.map(([name, share]) => {
+  const drawn = names.map((name) => {
     const points = buckets.map(({ latencies, middle }) =>
-      latencies.length === 0 ? null : ([axis.x(middle), y(quantile(latencies, share))] as const),
+      latencies.length === 0 ? null : ([axis.x(middle), y(quantile(latencies, LINES[name].share))] as const),
     );
     return `<path class="line ${name}" d="${pathOf(points)}"/>`;
   });

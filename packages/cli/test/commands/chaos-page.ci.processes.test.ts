@@ -7,7 +7,13 @@ import { Timeline } from "../../dist/commands/chaos/timeline.js";
 const MARKUP = `</pre></div></title></svg><img src="x"><script>document.title = "&amp;"</script>`;
 
 const pageOf = (timeline: Timeline, text = "FAIL"): string =>
-  renderPage(timeline, { verdict: "fail", headline: text, hints: [text], lacksOutput: false });
+  renderPage(timeline, {
+    verdict: "fail",
+    headline: text,
+    hints: [text],
+    lacksOutput: false,
+    checkOutput: [text],
+  });
 
 describe("the page of raftkv chaos", () => {
   it("shows markup in keys and output as text, and loads nothing", async function () {

@@ -1,10 +1,10 @@
 import {
-  LATENCY_LEGEND,
   drawLatency,
   escapeHtml,
   faultColours,
   faultLabels,
   htmlPage,
+  latencyLegend,
   legend,
   timeAxis,
 } from "@raftkv/cli/internal/chaos";
@@ -91,7 +91,7 @@ function chartsOf(report: RunReport, axis: TimeAxis): string[] {
     typeof report.loadEnd === "number"
       ? `<p>The load ended at ${Math.round(report.loadEnd / 1000)} s. After that, the run only checked what is stored.</p>`
       : "",
-    `<h2>Latency${LATENCY_LEGEND}</h2>`,
+    `<h2>Latency${latencyLegend()}</h2>`,
     drawLatency(report.history, report.faults, axis),
   ];
 }

@@ -5,12 +5,16 @@ export interface Plan {
   readonly seed: number;
   readonly nodes: number;
   readonly faults: readonly Nemesis<ProgramTarget>[];
-  /** With a program, this limits each of its runs, or else the check, and may be null. */
+  /** With a program, this limits each of its runs, or else each run of a check, and may be null. */
   readonly timeMs: number | null;
   readonly program: readonly string[];
   readonly repeats: boolean;
-  /** The shell command that judges a service. It is null if the program judges itself. */
+  /** Whether either check judges the program. Otherwise it judges itself. */
+  readonly isService: boolean;
+  /** These shell commands judge a service after its stop, judge it after each fault, and give it work. */
   readonly check: string | null;
+  readonly checkEach: string | null;
+  readonly load: string | null;
   /** The file for the page, if the user has asked for one. */
   readonly report: string | null;
 }

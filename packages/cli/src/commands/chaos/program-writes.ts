@@ -1,28 +1,33 @@
 import type { Client, WatchEvent } from "@raftkv/client";
 import { waitUntil } from "../../cluster-dir/wait.js";
+import { shownBytes } from "../../input/byte-text.js";
 import { PREFIX } from "./checked-load.js";
 import type { Timeline } from "./timeline.js";
 
 const CHANGES_SHOWN = 5;
 const VALUE_LENGTH_MAX = 60;
+const QUEUE_KEY = /queues\/[^/]+\/v1\//;
 
 const describe = ({ key, kv }: WatchEvent<string>): string =>
   kv === null
     ? `delete ${key}`
-    : `put ${key} = ${kv.text().slice(0, VALUE_LENGTH_MAX)}${kv.lease ? " (with a lease)" : ""}`;
+    : `put ${key} = ${shownBytes(kv.value, "raw").slice(0, VALUE_LENGTH_MAX)}${kv.lease ? " (with a lease)" : ""}`;
 
 /** Watches all changes but the load's. They go into the timeline, and the faults take aim by them. */
 export class ProgramWrites {
-  #count = 0;
+  count = 0;
+  readonly #lockKeys = new Set<string>();
 
   async follow(client: Client, timeline: Timeline, signal: AbortSignal): Promise<void> {
     try {
       for await (const events of client.watch({ prefix: "" }, { signal }).transactions()) {
         if (events.every(({ key }) => key.startsWith(PREFIX))) continue;
-        this.#count += 1;
-        const more = events.length > CHANGES_SHOWN ? ` and ${events.length - CHANGES_SHOWN} more` : "";
-        const changes = events.slice(0, CHANGES_SHOWN).map(describe).join("; ");
-        timeline.addLine("write", `revision ${events[0]?.revision}: ${changes}${more}`);
+        this.count += 1;
+        const own = events.filter((event) => !this.#isFolded(event));
+        const shown = (own.length > 0 ? own : events).slice(0, CHANGES_SHOWN);
+        const more = events.length > shown.length ? ` and ${events.length - shown.length} more` : "";
+        const text = `revision ${events[0]?.revision}: ${shown.map(describe).join("; ")}${more}`;
+        timeline.addLine(own.length > 0 ? "write" : "folded", text);
       }
     } catch {
       // The watch starts again, since a compaction may have overtaken it. The load reports a broken cluster.
@@ -31,9 +36,18 @@ export class ProgramWrites {
     return this.follow(client, timeline, signal);
   }
 
-  /** Resolves after `count` further writes, after `limitMs`, or when `signal` fires. */
-  async next(count: number, limitMs: number, signal: AbortSignal): Promise<void> {
-    const wanted = this.#count + count;
-    await waitUntil(() => this.#count >= wanted || signal.aborted, { limitMs, everyMs: 2 });
+  /** Resolves after `count` further writes, after `limitMs`, or when `signal` fires, with whether there was any. */
+  async next(count: number, limitMs: number, signal: AbortSignal): Promise<boolean> {
+    const before = this.count;
+    await waitUntil(() => this.count >= before + count || signal.aborted, { limitMs, everyMs: 2 });
+    return this.count > before;
+  }
+
+  /** Recognizes the keys that `kv history` folds. That of a lock or an election ends in the hex id of its lease. */
+  #isFolded({ key, kv }: WatchEvent<string>): boolean {
+    if (QUEUE_KEY.test(key)) return true;
+    if (kv === null) return this.#lockKeys.delete(key);
+    if (kv.lease && Number(`0x${/\/([\da-f]+)$/.exec(key)?.[1]}`) === kv.lease) this.#lockKeys.add(key);
+    return this.#lockKeys.has(key);
   }
 }

@@ -1,6 +1,6 @@
 // Carries out `raftkv chaos`. It starts a scratch cluster, a *load* (our own client, which checks its reads and writes)
 // and, if one is given, the user's *program*. It then injects faults, one at a time and in rounds of all chosen kinds.
-// With --check the program is a *service*, which runs until the faults are over and is then judged by a shell command.
+// With a check the program is a *service*, which runs until the faults are over and is judged by shell commands.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -17,10 +17,12 @@ import { planRound } from "../../chaos/schedule.js";
 import type { PlannedFault } from "../../chaos/schedule.js";
 import { RECOVERY_MS, ScratchCluster } from "../../chaos/scratch-cluster.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
+import { CHECK_EACH_MS, Callers } from "./callers.js";
 import { CheckedLoad } from "./checked-load.js";
 import { LOAD_NAME, findInterference } from "./interference.js";
 import type { Failure, Plan } from "./plan.js";
 import { programEnvironment } from "./program-environment.js";
+import { ProgramRequests } from "./program-requests.js";
 import { ProgramWrites } from "./program-writes.js";
 import { GRACE_MS, Supervisor } from "./supervisor.js";
 import { Timeline } from "./timeline.js";
@@ -29,6 +31,12 @@ import type { Span } from "./timeline.js";
 /** A calm is a period without faults, in which a 10 s lease can expire. Otherwise each new leader would renew it. */
 const CALM_MS = 15_000;
 const CALM_EVERY_MS = 40_000;
+/** The last calm outlasts by `WORK_MS` each lease of a crashed run that ends within `LEASE_WAIT_MS`. */
+const LEASE_WAIT_MS = 120_000;
+/** A service also gets this much of its load after the last fault, since some bugs show only in later requests. */
+const WORK_MS = 5_000;
+/** For the same reason, --check-each waits until the service has written again, and then this long. */
+const BEFORE_CHECK_MS = 2_000;
 /** The program is left alone this long at first and after each fault at it, so that two faults are two outages. */
 const SETTLE_MS = 3_000;
 const LEADER_POLL_MS = 300;
@@ -59,7 +67,9 @@ export class Run {
   failure: Failure | null = null;
   /** Null until the cluster has started. */
   load: CheckedLoad | null = null;
-  hasRecordedOutput = false;
+  /** The last lines of the check that has failed. */
+  checkOutput: readonly string[] = [];
+  readonly writes = new ProgramWrites();
   readonly #plan: Plan;
   readonly #context: Context;
   readonly #reporter: Reporter;
@@ -74,7 +84,12 @@ export class Run {
   readonly #abandoned = new AbortController();
   #client: Client | null = null;
   readonly #links = new ProgramLinks();
-  readonly #writes = new ProgramWrites();
+  readonly #requests = new ProgramRequests();
+  /** The leases that existed when a run of the service ended. */
+  readonly #oldLeases = new Set<number>();
+  /** The faults after which --check-each has not passed yet. It is null while that check does not judge. */
+  #unchecked: string[] | null = null;
+  #callers: Callers | null = null;
   #supervisor: Supervisor | null = null;
   #programEnded: Promise<void> | null = null;
 
@@ -84,16 +99,26 @@ export class Run {
     );
     this.#plan = plan;
     this.#context = { ...context, env };
-    this.#reporter = reporter;
+    const unrecorded = (write: () => void): void =>
+      this.#supervisor ? this.#supervisor.unrecorded(write) : write();
+    this.#reporter = {
+      fault: (fault) => unrecorded(() => reporter.fault(fault)),
+      mark: (atMs, text) => unrecorded(() => reporter.mark(atMs, text)),
+    };
     this.#hasProgramFaults = plan.faults.some(({ name }) => isProgramFault(name));
     this.#namesEtcdctl = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || this.#hasProgramFaults;
     this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#abandon(what, blame));
   }
 
+  get hasRecordedOutput(): boolean {
+    return this.#supervisor?.isRecordingOutput === true;
+  }
+
   /** The kinds of fault that may explain the failure. If a run of the program failed, only those during that run. */
   get suspects(): string[] {
+    if (this.failure?.of === "program" && this.#unchecked !== null) return this.#unchecked;
     const { faults, runs } = this.timeline.spans;
-    const run = this.failure?.of === "program" && this.#plan.check === null ? runs.at(-1) : undefined;
+    const run = this.failure?.of === "program" && !this.#plan.isService ? runs.at(-1) : undefined;
     const during = faults.filter(
       ({ end, resumed, start }) =>
         (resumed ?? end ?? Infinity) >= (run?.start ?? 0) && start <= (run?.end ?? Infinity),
@@ -107,22 +132,35 @@ export class Run {
     await Promise.race([tested, once(this.#abandoned.signal, "abort")]);
     // The program is stopped before the cluster. After a signal, which it has got too, it has time to exit by itself.
     const timer = setTimeout(() => this.#supervisor?.stop(), signal.aborted ? GRACE_MS : 0);
-    await this.#programEnded;
+    await Promise.all([this.#programEnded, this.#callers?.close()]);
     clearTimeout(timer);
     this.#supervisor?.close();
     this.cluster.isKept = this.failure !== null && !signal.aborted;
-    if (this.failure === null && this.met.size < (this.#mustMeetAll ? this.#plan.faults.length : 1))
-      this.failure = { of: null, reason: this.#whyUntested() };
+    const reason = this.#whyUntested();
+    if (reason !== null) this.failure ??= { of: null, reason };
     this.#abandoned.abort();
     await Promise.all([this.#client?.close(), this.cluster.close(), this.#links.close()]);
   }
 
-  /** Whether every chosen kind of fault must be tested, as with --repeat or --check. Otherwise one is enough. */
+  /** Whether every chosen kind of fault must be tested, as with --repeat or a check. Otherwise one is enough. */
   get #mustMeetAll(): boolean {
-    return this.#plan.repeats || this.#plan.check !== null;
+    return this.#plan.repeats || this.#plan.isService;
   }
 
-  #whyUntested(): string {
+  /** Returns why a run without a failure proves nothing, or null. */
+  #whyUntested(): string | null {
+    const { faults, isService, load } = this.#plan;
+    const loadFailure = this.#callers?.loadFailure ?? null;
+    const lastLine = this.#callers?.output.load.findLast((line) => line !== "");
+    if (loadFailure !== null)
+      return `the load failed from start to end: ${loadFailure}${lastLine ? `, and printed: ${lastLine}` : ""}`;
+    const advice = load === null ? "give it work with --load" : "--load does not make it use the cluster";
+    if (isService && !this.#requests.hasAny)
+      return `the program ${this.#links.opened === 0 ? `${NEVER_CONNECTED}, or nobody called it` : "made no request, so nothing was tested"}: ${advice}`;
+    return this.met.size < (this.#mustMeetAll ? faults.length : 1) ? this.#whyUnmet() : null;
+  }
+
+  #whyUnmet(): string {
     if (this.#links.opened === 0) return `the program ${NEVER_CONNECTED}`;
     if (this.timeline.spans.faults.length === 0 && !this.#mustMeetAll)
       return "the program ended before the first fault, so nothing was tested: add --repeat";
@@ -163,7 +201,7 @@ export class Run {
     this.#client = client;
     this.timeline.originMs = performance.now();
     const load = (this.load = new CheckedLoad(this.timeline));
-    void this.#followLeader();
+    void this.#followNodes();
     const loadOver = new AbortController();
     const checked = load.run(client, signal, loadOver.signal).then(async (failure) => {
       if (failure === null) return;
@@ -176,7 +214,8 @@ export class Run {
       );
     });
     if (hasProgram) {
-      void this.#writes.follow(client, this.timeline, signal);
+      this.#context.err.write("the faults begin once the program connects to RAFTKV_ENDPOINTS\n");
+      void this.writes.follow(client, this.timeline, signal);
       this.#programEnded = this.#supervise().catch((error: Error) => this.#abandon(error.message, null));
     }
     await this.#injectFaults(load);
@@ -185,39 +224,90 @@ export class Run {
     await checked;
   }
 
-  async #followLeader(): Promise<void> {
+  async #followNodes(): Promise<void> {
     const { signal } = this.#abandoned;
     while (!signal.aborted) {
       const leader = await this.cluster.leaderNow(LEADER_POLL_MS * 2);
       if (!signal.aborted) this.timeline.noteLeader(leader);
+      if (this.#plan.isService) await this.#requests.look(this.cluster.endpoints);
       await sleep(LEADER_POLL_MS, null, { ref: false });
     }
+  }
+
+  #failProgram(reason: string): void {
+    this.failure ??= {
+      of: "program",
+      reason: this.#links.opened === 0 ? `${reason}, and ${NEVER_CONNECTED}` : reason,
+    };
+    this.#faultsOver.abort();
   }
 
   async #supervise(): Promise<void> {
     const { cluster, timeline } = this;
     const links = this.#links;
-    const { check } = this.#plan;
+    const { check, isService } = this.#plan;
     const added = programEnvironment(this.#context, links.endpoints.join(), cluster.dir, this.#namesEtcdctl);
-    const fail = (reason: string): void => {
-      this.failure ??= {
-        of: "program",
-        reason: links.opened === 0 ? `${reason}, and ${NEVER_CONNECTED}` : reason,
-      };
-      this.#faultsOver.abort();
-    };
     const context = { ...this.#context, env: { ...this.#context.env, ...added } };
+    const callers = (this.#callers = new Callers(context, cluster.dir));
+    links.sparedPids = () => callers.pids;
     const faultsOver = this.#faultsOver.signal;
     const mark = (text: string): void => this.#mark(text);
+    const fail = (reason: string): void => this.#failProgram(reason);
+    const onServiceEnded = (): void =>
+      void this.#leases().then((all) => all.forEach(({ lease }) => this.#oldLeases.add(lease)));
     const supervisor = new Supervisor(
-      { context, plan: this.#plan, links, timeline, faultsOver, mark, fail },
+      { context, plan: this.#plan, links, timeline, faultsOver, mark, fail, onServiceEnded },
       cluster.dir,
     );
     this.#supervisor = supervisor;
-    this.hasRecordedOutput = supervisor.isRecordingOutput;
-    await (check === null ? supervisor.runProgram() : supervisor.runService());
+    await (isService ? supervisor.runService() : supervisor.runProgram());
     this.#faultsOver.abort();
-    if (check !== null && this.failure === null && links.opened > 0) await supervisor.runCheck(check);
+    if (check === null || this.failure !== null || links.opened === 0) return;
+    this.#unchecked = null;
+    await supervisor.runCheck(check);
+    if (this.failure !== null) this.checkOutput = supervisor.output;
+  }
+
+  /** Lists the leases. An error is left to the load, which reports a broken cluster. */
+  async #leases(): Promise<readonly { lease: number; remainingMs: number }[]> {
+    return (await this.#client?.leases({ timeoutMs: RECOVERY_MS }).catch(() => null)) ?? [];
+  }
+
+  #startLoad(): void {
+    if (this.#plan.load !== null && !this.#faultsOver.signal.aborted)
+      this.#callers?.startLoad(this.#plan.load);
+  }
+
+  /** Carries out --check-each after the fault `kind`, or before the first fault. */
+  async #checkEach(kind: string | null): Promise<void> {
+    const { checkEach, timeMs } = this.#plan;
+    const { signal } = this.#faultsOver;
+    const callers = this.#callers;
+    if (checkEach === null || callers === null || signal.aborted) return;
+    this.#unchecked = kind === null ? [] : [kind];
+    if (kind !== null) await this.writes.next(1, SETTLE_MS, signal).then(() => this.#rest(BEFORE_CHECK_MS));
+    await callers.stopLoad();
+    await this.#requests.look(this.cluster.endpoints);
+    if (signal.aborted) return;
+    this.#mark("the check began");
+    this.#requests.isChecking = true;
+    const failure = await callers.check(checkEach, timeMs ?? CHECK_EACH_MS, signal).catch((error: Error) => {
+      this.#abandon(error.message, null);
+      return null;
+    });
+    await this.#requests.look(this.cluster.endpoints);
+    this.#requests.isChecking = false;
+    this.checkOutput = callers.output.check;
+    this.#supervisor?.unrecorded(() =>
+      this.checkOutput.forEach((line) => this.#context.err.write(`${line}\n`)),
+    );
+    const when = kind === null ? " before the first fault" : "";
+    if (failure !== null)
+      this.#failProgram(`the check did not pass for ${CHECK_EACH_MS / 1_000} s${when}, and ${failure}`);
+    if (signal.aborted) return;
+    this.#mark("the check passed");
+    this.#startLoad();
+    if (this.#plan.load !== null) await this.writes.next(1, SETTLE_MS, signal);
   }
 
   #rest(ms: number): Promise<void> {
@@ -225,7 +315,7 @@ export class Run {
   }
 
   async #injectFaults(load: CheckedLoad): Promise<void> {
-    const { check, program } = this.#plan;
+    const { check, checkEach, isService, program } = this.#plan;
     const { signal } = this.#faultsOver;
     const pauses = new Pauses(load, ({ kind, label, start }, outcome) =>
       this.#reporter.fault({ atMs: Math.round(start), fault: kind, did: label, outcome }),
@@ -236,17 +326,19 @@ export class Run {
       pauses.close();
     });
     if (program.length > 0) {
-      this.#context.err.write("the faults begin once the program connects to RAFTKV_ENDPOINTS\n");
+      this.#startLoad();
       // A service does not end by itself, so the wait for it needs a limit.
-      const limitMs = check === null ? Infinity : PATIENCE_MS;
+      const limitMs = isService ? PATIENCE_MS : Infinity;
       await waitUntil(() => this.#links.opened > 0 || signal.aborted, { limitMs });
-      if (this.#hasProgramFaults) await this.#rest(SETTLE_MS);
+      if (this.#hasProgramFaults || checkEach !== null || this.#plan.load !== null)
+        await this.#rest(SETTLE_MS);
+      if (this.#links.opened > 0) await this.#checkEach(null);
     }
     if (program.length === 0 || this.#links.opened > 0) await this.#playRounds(pauses);
-    if (check !== null && !signal.aborted) {
-      // The service gets a calm in which to finish what the faults have interrupted.
-      if (this.#links.opened > 0) await this.#calm();
+    if (isService && !signal.aborted) {
+      if (check !== null && this.#links.opened > 0) await this.#lastCalm();
       await waitUntil(() => this.#supervisor?.isUp === true || signal.aborted, { limitMs: Infinity });
+      await this.#callers?.stopLoad();
       if (!signal.aborted) this.#supervisor?.stop();
     }
     this.#faultsOver.abort();
@@ -261,19 +353,19 @@ export class Run {
     const beganMs = timeline.nowMs();
     let lastCalmMs = beganMs;
     for (let rounds = 1; !signal.aborted; rounds += 1) {
-      const round = planRound(faults, random);
-      // The schedule gives the rest between two faults. A fault's real end may be later than planned.
-      let plannedEndMs = 0;
+      const round = this.#planRound(random);
+      // The time that the recovery took shortens the next rest, and a fault at the program lengthens it.
+      let restedMs = 0;
       for (const planned of round) {
-        await this.#rest(planned.startMs - plannedEndMs);
+        await this.#rest(planned.restMs - restedMs);
         if (signal.aborted) return;
-        plannedEndMs = planned.startMs + planned.lastsMs;
+        if (this.#unchecked !== null) this.#unchecked = [planned.nemesis.name];
         const isAtProgram = isProgramFault(planned.nemesis.name);
         const endedMs = await (isAtProgram
           ? this.#playAtProgram(planned, pauses)
           : this.#playAtCluster(planned, pauses));
-        // The time that the recovery took shortens the next rest, and a fault at the program lengthens it.
-        plannedEndMs += timeline.nowMs() - endedMs - (isAtProgram ? SETTLE_MS : 0);
+        await this.#checkEach(planned.nemesis.name);
+        restedMs = timeline.nowMs() - endedMs - (isAtProgram ? SETTLE_MS : 0);
         if (this.#mustMeetAll && this.met.size === faults.length) return;
         // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
         const mayCalm = program.length > 0 && (!this.#hasProgramFaults || planned === round.at(-1));
@@ -287,14 +379,36 @@ export class Run {
     }
   }
 
+  /** Plans a round, with the rest before each fault. `crash` comes first and once, since a restart may hide a bug. */
+  #planRound(random: Random): (PlannedFault<ProgramTarget> & { readonly restMs: number })[] {
+    const round = planRound(this.#plan.faults, random).map((planned, at, all) => {
+      const { lastsMs = 0, startMs = 0 } = all[at - 1] ?? {};
+      return { ...planned, restMs: planned.startMs - startMs - lastsMs };
+    });
+    const crashes = round.filter(({ nemesis }) => nemesis === CRASH && !this.met.has(CRASH.name));
+    return [...crashes, ...round.filter(({ nemesis }) => nemesis !== CRASH)];
+  }
+
   #endFaultsAt(endMs: number): void {
     const isOver = (): boolean => this.timeline.nowMs() >= endMs || this.#faultsOver.signal.aborted;
     void waitUntil(isOver, { limitMs: Infinity }).then(() => this.#faultsOver.abort());
   }
 
-  async #calm(): Promise<void> {
-    if (!this.#faultsOver.signal.aborted) this.#mark(`a calm of ${CALM_MS / 1_000} s began`);
-    await this.#rest(CALM_MS);
+  async #calm(ms = CALM_MS): Promise<void> {
+    if (!this.#faultsOver.signal.aborted) this.#mark(`a calm of ${ms / 1_000} s began`);
+    await this.#rest(ms);
+  }
+
+  /** Lets the service finish what the faults have interrupted. It may first have to wait for the lock of a crashed run. */
+  async #lastCalm(): Promise<void> {
+    const old = (await this.#leases()).filter(
+      ({ lease, remainingMs }) => this.#oldLeases.has(lease) && remainingMs <= LEASE_WAIT_MS,
+    );
+    const ms = old.reduce((most, { remainingMs }) => Math.max(most, remainingMs + WORK_MS), CALM_MS);
+    await Promise.all([
+      this.#calm(Math.ceil(ms / 1_000) * 1_000),
+      this.#rest(WORK_MS).then(() => this.#callers?.stopLoad()),
+    ]);
   }
 
   /** Strikes the nodes, undoes the fault, and waits for them to recover. Returns the time at which it was undone. */
@@ -355,7 +469,7 @@ export class Run {
       links: this.#links,
       program: () => this.#supervisor?.child ?? null,
       crash: async () => this.#supervisor?.crash(),
-      nextWrite: (limitMs, count = 1) => this.#writes.next(count, limitMs, signal),
+      nextWrite: (limitMs, count = 1) => this.writes.next(count, limitMs, signal),
     };
     return nemesis.strike({ cluster, random, signal, over: signal });
   }

@@ -1,21 +1,21 @@
 // Runs the user's command for `raftkv chaos`, one process at a time, and records its runs and output in the timeline.
-// A plain program is judged by its exit code. A service (--check) is restarted whenever it exits, and judged by the check.
-import { join } from "node:path";
+// A plain program is judged by its exit code. A service is restarted whenever it exits, and judged by a check.
 import type { Context } from "../../base/context.js";
 import type { ProgramLinks } from "../../chaos/program-links.js";
 import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
 import { Child } from "../../child/child.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
-import { OutputTap, statsOf } from "./output-tap.js";
+import { FileTap, PipeTap, isBehind, openTap, statsOf } from "./output-tap.js";
 import type { Plan } from "./plan.js";
+import { keepLast } from "./timeline.js";
 import type { Timeline } from "./timeline.js";
 
 export const GRACE_MS = 5_000;
 const CLOCK_MS = 100;
 /** Shells and `Child` give these exit codes for a program that is missing or not executable. */
-const CANNOT_RUN = [126, 127];
+export const CANNOT_RUN = [126, 127];
 /** A service has stayed up once it has run for this long after connecting. It may take `BOOT_MS` to connect. */
-const UP_MS = 5_000;
+export const UP_MS = 5_000;
 const BOOT_MS = 120_000;
 /** A service that keeps exiting is restarted after these pauses. Together they outlast the lease of its old lock. */
 const RESTART_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000];
@@ -29,13 +29,21 @@ export interface SupervisorOptions {
   readonly faultsOver: AbortSignal;
   readonly mark: (text: string) => void;
   readonly fail: (reason: string) => void;
+  /** Is called when a run of the service has crashed or exited. */
+  readonly onServiceEnded: () => void;
 }
 
 export class Supervisor {
   /** The running command, or null between two runs. */
   child: Child | null = null;
+  /** The last lines that the latest run has printed. */
+  output: string[] = [];
   readonly #options: SupervisorOptions;
-  readonly #taps: OutputTap[] = [];
+  readonly #directory: string;
+  /** The streams whose output is recorded. */
+  #recorded: readonly NodeJS.WritableStream[] = [];
+  /** The taps of the current run, and the pipes that daemons of earlier runs keep open. */
+  #taps: (FileTap | PipeTap)[] = [];
   #runs = 0;
   /** The time from which the service's latest run counts as up. */
   #upAtMs = Infinity;
@@ -44,26 +52,27 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions, directory: string) {
     this.#options = options;
-    const { context, plan, timeline } = options;
+    this.#directory = directory;
+    const { context, plan } = options;
     const [out, err] = [context.out, context.err].map((stream) => statsOf(stream));
-    // Output to a terminal or file is recorded only with --report or --check, since a pipe changes a program's behaviour.
+    // Output to a terminal or file is recorded only with --report or a check, since a tap may replace it by a pipe.
     const arePipes = [out, err].every((stats) => !stats || stats.isFIFO() || stats.isSocket());
-    if (!arePipes && plan.report === null && plan.check === null) return;
-    // Two streams with the same destination share one pipe, which keeps the order of their lines.
+    if (!arePipes && plan.report === null && !plan.isService) return;
+    // Two streams with the same destination share one tap, which keeps the order of their lines.
     const areOne = out && err && out.ino === err.ino && out.dev === err.dev;
-    try {
-      for (const stream of areOne ? [context.out] : [context.out, context.err])
-        this.#taps.push(
-          new OutputTap(join(directory, "pipe"), stream, (line) => timeline.addLine("output", line)),
-        );
-    } catch {
-      this.close();
-      // The program then writes to our own streams, and the page says that it lacks the output.
-    }
+    this.#recorded = areOne ? [context.out] : [context.out, context.err];
   }
 
   get isRecordingOutput(): boolean {
-    return this.#taps.length > 0;
+    return this.#recorded.length > 0;
+  }
+
+  /** Calls `write`, whose text is not the program's although it may go to the same file. */
+  unrecorded(write: () => void): void {
+    const files = this.#taps.filter((tap) => tap instanceof FileTap);
+    for (const tap of files) tap.catchUp();
+    write();
+    for (const tap of files) tap.skip();
   }
 
   /** Runs the program once, or with --repeat until it fails or the faults are over. @throws {Error} if it cannot run. */
@@ -92,6 +101,7 @@ export class Supervisor {
       }, CLOCK_MS).unref();
       const code = await this.#run(`run ${(this.#runs += 1)}`, plan.program, true);
       clearInterval(looking);
+      if (!faultsOver.aborted) this.#options.onServiceEnded();
       // An exit during a fault does not count as early, because a service may rely on being restarted.
       const wasProvoked = timeline.spans.faults.some(({ end }) => end === null || end > startMs);
       if (timeline.nowMs() >= this.#upAtMs) earlyExits = 0;
@@ -127,13 +137,14 @@ export class Supervisor {
   }
 
   close(): void {
-    for (const tap of this.#taps.splice(0)) tap.close();
+    for (const tap of this.#taps.splice(0)) if (tap instanceof PipeTap) tap.close();
   }
 
   /** Waits for `pauseMs`, and then until the program's links work, because few programs retry their first connection. */
   async #awaitRestart(pauseMs: number): Promise<void> {
     const { faultsOver, links } = this.#options;
     await waitUntil(() => faultsOver.aborted, { limitMs: pauseMs });
+    await waitUntil(() => !this.#recorded.some(isBehind) || faultsOver.aborted, { limitMs: Infinity });
     await waitUntil(() => !links.isCut || faultsOver.aborted, { limitMs: RECOVERY_MS });
   }
 
@@ -143,27 +154,49 @@ export class Supervisor {
     let leftMs = plan.timeMs ?? Infinity;
     const clock = setInterval(() => {
       if (!this.child?.isPaused && !links.isCut) leftMs -= CLOCK_MS;
-      if (leftMs > 0 || this.child?.isTerminating) return;
-      fail(`${plan.check === null ? "it" : name} hung, and was stopped at the end of --time`);
+      if (leftMs > 0 || this.child === null || this.child.isTerminating) return;
+      fail(`${plan.isService ? name : "it"} hung, and was stopped at the end of --time`);
       this.stop();
     }, CLOCK_MS);
     return this.#run(name, command, false).finally(() => clearInterval(clock));
   }
 
+  #openTaps(): (FileTap | PipeTap)[] {
+    const lines: string[] = (this.output = []);
+    const onLine = (line: string): void => {
+      this.#options.timeline.addLine("output", line);
+      keepLast(lines, line);
+    };
+    const taps = this.#recorded.flatMap((stream) => {
+      try {
+        return openTap(this.#directory, stream, onLine);
+      } catch {
+        // The program then writes to our own streams, and the page says that it lacks the output.
+        this.#recorded = [];
+        return [];
+      }
+    });
+    this.#taps.push(...taps);
+    return taps;
+  }
+
   async #run(name: string, command: readonly string[], isService: boolean): Promise<number> {
     const { context, mark, plan, timeline } = this.#options;
-    const output = [this.#taps[0]?.fd ?? 1, this.#taps.at(-1)?.fd ?? 2] as const;
-    // The processes that the command leaves behind end with it, and its daemons are paused and stopped with it.
-    const options = { graceMs: GRACE_MS, endsWithCommand: true, hasDaemons: true, isService, output };
     const span = timeline.begin("runs", "run", name);
     mark(`${name} began${isService && this.#runs > 1 ? ": the service was started again" : ""}`);
+    const taps = this.#openTaps();
+    const used = this.isRecordingOutput ? taps : [];
+    const output = [used[0]?.fd ?? 1, used.at(-1)?.fd ?? 2] as const;
+    // The processes that the command leaves behind end with it, and its daemons are paused and stopped with it.
+    const options = { graceMs: GRACE_MS, endsWithCommand: true, hasDaemons: true, isService, output };
     this.#endedBy = null;
     this.child = new Child(command, context, options);
     const code = await this.child.run().catch((error: Error) => {
       throw new Error(`${command[0]} cannot be run: ${error.message}`);
     });
     this.child = null;
-    for (const tap of this.#taps) tap.flush();
+    this.#taps = this.#taps.filter((tap) => tap instanceof PipeTap && tap.isOpen);
+    await Promise.all(taps.map(async (tap) => tap.finish()));
     span.end = timeline.nowMs();
     span.label = `${name}, which ${this.#endedBy ?? `exited with ${code}`}`;
     if (code !== 0 && this.#endedBy === null) span.kind = "failed";

@@ -4,7 +4,8 @@ import type { ReportFault } from "../../report/svg.js";
 /** A long run forgets its oldest events, so that neither its memory nor its page grows without bound. */
 const KEPT = { chapters: 1_000, chaptersWithLines: 150, samples: 100_000 };
 /** A chapter keeps this many of its first and of its last lines. The cause of a bug is mostly next to a mark. */
-const EDGE_LINES = { write: 5, output: 15 };
+const EDGE_LINES = { write: 5, folded: 2, output: 15 };
+const LAST_LINES = 40;
 export const LINE_LENGTH_MAX = 300;
 
 /** A span, such as a run or a leader's time in office. Its end is null while it lasts. */
@@ -14,6 +15,7 @@ export type Span = { -readonly [Field in keyof ReportFault]: ReportFault[Field] 
 };
 
 export interface Line {
+  /** A "folded" write is one that a lock or a queue makes for itself. */
   readonly kind: keyof typeof EDGE_LINES;
   readonly atMs: number;
   readonly text: string;
@@ -35,6 +37,11 @@ function addBounded<T>(list: T[], item: T, most: number): T {
   return item;
 }
 
+/** Adds a line to the last lines of a command's output. */
+export function keepLast(lines: string[], line: string): void {
+  if (lines.push(line.slice(0, LINE_LENGTH_MAX)) > LAST_LINES) lines.shift();
+}
+
 /** Records what happens in a run of `raftkv chaos`, on one clock. */
 export class Timeline {
   originMs = performance.now();
@@ -42,7 +49,7 @@ export class Timeline {
   readonly chapters: Chapter[] = [];
   readonly puts: Request[] = [];
   /** The times of the program's writes and lines of output. */
-  readonly ticks: Record<Line["kind"], number[]> = { write: [], output: [] };
+  readonly ticks: Record<Line["kind"], number[]> = { write: [], folded: [], output: [] };
 
   nowMs(): number {
     return performance.now() - this.originMs;
@@ -55,7 +62,11 @@ export class Timeline {
   mark(text: string, atMs = this.nowMs()): void {
     const last = this.spans.faults.at(-1);
     const fault = last?.end === null ? last.kind : null;
-    addBounded(this.chapters, { atMs, text, fault, lines: { write: [], output: [] } }, KEPT.chapters);
+    addBounded(
+      this.chapters,
+      { atMs, text, fault, lines: { write: [], folded: [], output: [] } },
+      KEPT.chapters,
+    );
     const old = this.chapters.at(-KEPT.chaptersWithLines);
     if (old !== undefined) old.lines = null;
   }

@@ -1,0 +1,27 @@
+import { readFileSync, readdirSync, readlinkSync } from "node:fs";
+import type { Socket } from "node:net";
+
+const hex = (port = 0): string => port.toString(16).toUpperCase().padStart(4, "0");
+
+/** Returns `otherwise` if a process or its descriptor has just gone, or the system has no /proc. */
+function tried<T>(read: () => T, otherwise: T): T {
+  try {
+    return read();
+  } catch {
+    return otherwise;
+  }
+}
+
+/** Returns whether one of these processes has made the accepted connection. Only Linux tells (proc_net(5)). */
+export function isMadeBy(pids: readonly number[], { localPort, remotePort }: Socket): boolean {
+  if (pids.length === 0) return false;
+  const table = tried(() => readFileSync("/proc/net/tcp", "latin1"), "");
+  // The inode is the seventh field after the two addresses.
+  const inode = new RegExp(`:${hex(remotePort)} \\w+:${hex(localPort)}(?: +\\S+){6} +([1-9]\\d*)`).exec(
+    table,
+  )?.[1];
+  const paths = pids.flatMap((pid) =>
+    tried(() => readdirSync(`/proc/${pid}/fd`), []).map((fd) => `/proc/${pid}/fd/${fd}`),
+  );
+  return paths.some((path) => tried(() => readlinkSync(path), "") === `socket:[${inode}]`);
+}
