@@ -302,8 +302,10 @@ export class Run {
       this.checkOutput.forEach((line) => this.#context.err.write(`${line}\n`)),
     );
     const when = kind === null ? " before the first fault" : "";
-    if (failure !== null)
+    if (failure !== null) {
       this.#failProgram(`the check did not pass for ${CHECK_EACH_MS / 1_000} s${when}, and ${failure}`);
+      this.#supervisor?.stop();
+    }
     if (signal.aborted) return;
     this.#mark("the check passed");
     this.#startLoad();
