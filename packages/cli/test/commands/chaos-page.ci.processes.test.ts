@@ -50,6 +50,16 @@ describe("the page of raftkv chaos", () => {
     expect(shown.join()).to.equal("1,2,3,4,5,90 more,96,97,98,99,100");
   });
 
+  it("begins with the check's output, and lets no lock crowd out the program's writes", () => {
+    const timeline = new Timeline();
+    timeline.mark("run 1 began");
+    for (let at = 1; at <= 100; at += 1) timeline.addLine(at === 50 ? "write" : "folded", `key-${at}`);
+    expect(pageOf(timeline, "no bill"))
+      .to.match(/no bill<\/div>\n<h2>What the check printed<\/h2><pre>no bill/)
+      .and.match(/key-50<\/div><details><summary>99 writes of locks and queues/)
+      .and.not.include("99th");
+  });
+
   it("stays below 3 MB however long the run is", () => {
     const timeline = new Timeline();
     for (let run = 0; run < 5_000; run += 1) {

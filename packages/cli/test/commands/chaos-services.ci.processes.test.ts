@@ -95,6 +95,8 @@ describe("raftkv chaos", () => {
     ["the freeze of a detached child", () => ["--faults=freeze", ...detachedClient()], "paused the program"],
     ["crash", () => ["--faults=crash", ...service()], "started again"],
     ["the check", () => ["--faults=kill-all", "--check=sleep 1000", "--", ...WATCH], "the check began"],
+    ["a load", () => ["--faults=pause", "--load=sleep 1000", "--check=true", "--", ...WATCH], "paused the"],
+    ["--check-each", () => ["--check-each=sleep 1000", "--", ...WATCH], "the check began"],
   ] as const;
   for (const [moment, args, sign] of moments)
     for (const signal of ["SIGINT", "SIGKILL"] as const)
