@@ -18,6 +18,8 @@ const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 /** A pipe that is still open this long after its run belongs to a daemon. */
 const DRAIN_MS = 1_000;
 const ENV = { PATH: `/usr/bin:/bin:${process.env["PATH"]}` };
+/** Each `cat` adds a pipe and a buffer. The socket behind the last one holds only some hundred short writes. */
+const PUMP = "cat | cat | cat";
 
 type OnLine = (line: string) => void;
 
@@ -141,7 +143,7 @@ export class PipeTap {
     this.fd = openSync(path, constants.O_RDWR);
     const reader = openSync(path, constants.O_RDONLY);
     rmSync(path);
-    this.#source = startCat(reader, "pipe") as Readable;
+    this.#source = start(PUMP, reader, "pipe") as Readable;
     closeSync(reader);
     this.#into = into;
     this.#lines = new Lines(onLine);
@@ -164,7 +166,7 @@ export class PipeTap {
   /** Lets another `cat` take over for a daemon that outlives this process, which would block on a full pipe. */
   close(): void {
     this.#source.read();
-    if (this.isOpen) startCat(this.#source, fdOf(this.#into) ?? "ignore");
+    if (this.isOpen) start("exec cat", this.#source, fdOf(this.#into) ?? "ignore");
     this.#source.destroy();
   }
 
@@ -178,8 +180,8 @@ export class PipeTap {
   }
 }
 
-function startCat(from: number | Readable, into: number | "pipe" | "ignore"): Readable | null {
-  const cat = spawn("cat", { stdio: [from, into, "ignore"], detached: true, env: ENV });
-  cat.on("error", () => undefined).unref();
-  return cat.stdout;
+function start(line: string, from: number | Readable, into: number | "pipe" | "ignore"): Readable | null {
+  const child = spawn("/bin/sh", ["-c", line], { stdio: [from, into, "ignore"], detached: true, env: ENV });
+  child.on("error", () => undefined).unref();
+  return child.stdout;
 }
