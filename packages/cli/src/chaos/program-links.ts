@@ -20,8 +20,9 @@ export class ProgramLinks {
   closed = 0;
   /** The time of `performance.now()` at which the program last connected or sent something. */
   heardMs = 0;
-  /** Returns the processes whose connections are treated like this command's own. */
+  /** Returns the processes whose connections are treated like this command's own. `spared` counts those. */
   sparedPids = (): readonly number[] => [];
+  spared = 0;
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** Each node's proxy port. It is open only while the node listens, so that a refusal still means "nothing was sent". */
   readonly #doors = new Map<string, Promise<Door>>();
@@ -66,7 +67,11 @@ export class ProgramLinks {
     const door = Door.open((inner) => {
       // A connection that was reset already is dropped, because it does not say whose it was.
       if (inner.remotePort === undefined) return void inner.destroy();
-      if (this.#isOwn(inner) || isMadeBy(this.sparedPids(), inner)) return node.ownLink.take(inner);
+      if (this.#isOwn(inner)) return node.ownLink.take(inner);
+      if (isMadeBy(this.sparedPids(), inner)) {
+        this.spared += 1;
+        return node.ownLink.take(inner);
+      }
       this.opened += 1;
       inner.once("close", () => (this.closed += 1));
       if (this.#barred.includes(name)) inner.destroy();

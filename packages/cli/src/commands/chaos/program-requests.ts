@@ -6,24 +6,26 @@ type Rows = readonly { name: string | null; reads?: number; writes?: number; wat
 /** Asks the nodes whether the program has made a request. Its traffic does not tell, since an idle client pings. */
 export class ProgramRequests {
   hasAny = false;
-  /** While this is set, a client with a new name is taken for the check. */
-  isChecking = false;
-  /** Says for each client name whether it is the program's. */
-  readonly #names = new Map<string | null, boolean>([[LOAD_NAME, false]]);
+  /** While this returns true, new requests may be those of a check, and do not count. */
+  mayBeForeign = (): boolean => false;
+  /** The latest count of each node. */
+  readonly #counts = new Map<string, number>();
 
   async look(endpoints: readonly string[]): Promise<void> {
-    if (this.hasAny) return;
-    const answers = await Promise.all(
-      endpoints.map((one) => httpRequest(one, "/v1/clients", { timeoutMs: 500 })),
+    if (!this.hasAny) await Promise.all(endpoints.map((endpoint) => this.#ask(endpoint)));
+  }
+
+  async #ask(endpoint: string): Promise<void> {
+    const answer = await httpRequest(endpoint, "/v1/clients", { timeoutMs: 2_000 });
+    if (!answer.ok || answer.value.status !== 200) return;
+    // The holders are needed for a watch of etcd's API, which a node does not count as a request.
+    const { clients, holders } = JSON.parse(answer.value.body) as Record<"clients" | "holders", Rows>;
+    const rows = [...clients, ...holders].filter(({ name }) => name !== LOAD_NAME);
+    const count = rows.reduce(
+      (sum, { reads = 0, watches = 0, writes = 0 }) => sum + reads + watches + writes,
+      0,
     );
-    for (const answer of answers) {
-      if (!answer.ok || answer.value.status !== 200) continue;
-      // The holders are needed for a watch of etcd's API, which a node does not count as a request.
-      const { clients, holders } = JSON.parse(answer.value.body) as Record<"clients" | "holders", Rows>;
-      for (const { name, reads = 0, watches = 0, writes = 0 } of [...clients, ...holders]) {
-        if (!this.#names.has(name)) this.#names.set(name, !this.isChecking);
-        this.hasAny ||= reads + writes + watches > 0 && this.#names.get(name) === true;
-      }
-    }
+    this.hasAny ||= count > (this.#counts.get(endpoint) ?? 0) && !this.mayBeForeign();
+    this.#counts.set(endpoint, count);
   }
 }

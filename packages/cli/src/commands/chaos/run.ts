@@ -31,9 +31,9 @@ import type { Span } from "./timeline.js";
 /** A calm is a period without faults, in which a 10 s lease can expire. Otherwise each new leader would renew it. */
 const CALM_MS = 15_000;
 const CALM_EVERY_MS = 40_000;
-/** The last calm outlasts by `WORK_MS` each lease of a crashed run that ends within `LEASE_WAIT_MS`. */
+/** The last calm waits for a crashed run's lease that ends within this time, and half as long again for the backlog. */
 const LEASE_WAIT_MS = 120_000;
-/** A service also gets this much of its load after the last fault, since some bugs show only in later requests. */
+/** A service gets this much of its load after the last fault, since some bugs show only in later requests. */
 const WORK_MS = 5_000;
 /** For the same reason, --check-each waits until the service has written again, and then this long. */
 const BEFORE_CHECK_MS = 2_000;
@@ -290,13 +290,14 @@ export class Run {
     await this.#requests.look(this.cluster.endpoints);
     if (signal.aborted) return;
     this.#mark("the check began");
-    this.#requests.isChecking = true;
+    const { spared } = this.#links;
+    this.#requests.mayBeForeign = () => this.#links.spared > spared;
     const failure = await callers.check(checkEach, timeMs ?? CHECK_EACH_MS, signal).catch((error: Error) => {
       this.#abandon(error.message, null);
       return null;
     });
     await this.#requests.look(this.cluster.endpoints);
-    this.#requests.isChecking = false;
+    this.#requests.mayBeForeign = () => false;
     this.checkOutput = callers.output.check;
     this.#supervisor?.unrecorded(() =>
       this.checkOutput.forEach((line) => this.#context.err.write(`${line}\n`)),
@@ -406,7 +407,7 @@ export class Run {
     const old = (await this.#leases()).filter(
       ({ lease, remainingMs }) => this.#oldLeases.has(lease) && remainingMs <= LEASE_WAIT_MS,
     );
-    const ms = old.reduce((most, { remainingMs }) => Math.max(most, remainingMs + WORK_MS), CALM_MS);
+    const ms = old.reduce((most, { remainingMs }) => Math.max(most, remainingMs * 1.5), CALM_MS);
     await Promise.all([
       this.#calm(Math.ceil(ms / 1_000) * 1_000),
       this.#rest(WORK_MS).then(() => this.#callers?.stopLoad()),
