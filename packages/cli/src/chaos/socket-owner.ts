@@ -12,16 +12,20 @@ function tried<T>(read: () => T, otherwise: T): T {
   }
 }
 
-/** Returns whether one of these processes has made the accepted connection. Only Linux tells (proc_net(5)). */
+/**
+ * Returns whether one of these processes may have made the accepted connection. Only Linux tells (proc_net(5)). One
+ * that is closed already has the inode 0 and no owner. It counts too, because a client dials more nodes than it keeps.
+ */
 export function isMadeBy(pids: readonly number[], { localPort, remotePort }: Socket): boolean {
   if (pids.length === 0) return false;
-  const table = tried(() => readFileSync("/proc/net/tcp", "latin1"), "");
-  // The inode is the seventh field after the two addresses.
-  const inode = new RegExp(`:${hex(remotePort)} \\w+:${hex(localPort)}(?: +\\S+){6} +([1-9]\\d*)`).exec(
-    table,
-  )?.[1];
   const paths = pids.flatMap((pid) =>
     tried(() => readdirSync(`/proc/${pid}/fd`), []).map((fd) => `/proc/${pid}/fd/${fd}`),
   );
-  return paths.some((path) => tried(() => readlinkSync(path), "") === `socket:[${inode}]`);
+  const targets = paths.map((path) => tried(() => readlinkSync(path), ""));
+  const table = tried(() => readFileSync("/proc/net/tcp", "latin1"), "");
+  // The inode is the seventh field after the two addresses.
+  const inode = new RegExp(`:${hex(remotePort)} \\w+:${hex(localPort)}(?: +\\S+){6} +(\\d+)`).exec(
+    table,
+  )?.[1];
+  return inode === "0" || targets.includes(`socket:[${inode}]`);
 }
