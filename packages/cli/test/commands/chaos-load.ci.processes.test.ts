@@ -99,7 +99,7 @@ describe("a service under raftkv chaos", () => {
       void client.lock("lock", { ttlSeconds: 30 }).then(() => console.log("locked"));
       for (;; await sleep(100)) await client.put("k", "v");`;
     const run = chaos(["--faults=crash", "--check=true", ...serviceOf(source)]);
-    await run.ends(0, /a calm of [34]\d s began\nlocked\n/);
+    await run.ends(0, /a calm of [34]\d s began\n[^]*^locked$[^]*was stopped with SIGTERM/m);
   });
 
   it("has a page that folds its lock, and whose command gives a shell the same words @long", async () => {

@@ -33,7 +33,7 @@ export function chaos(args: readonly string[], env: Record<string, string> = {},
   const nodes = () => readdirSync("/proc").filter((pid) => fileOf(pid, "cmdline").includes(TMPDIR));
   const ends = async (code: number | null, last: RegExp): Promise<void> => {
     expect(await command.ended(), command.output()).to.equal(code);
-    expect(command.output()).to.match(last);
+    expect(command.output(), command.output()).to.match(last);
     expect(nodes()).to.deep.equal([]);
   };
   return { ...command, ends, nodes, files: () => readdirSync(TMPDIR, { recursive: true }) };

@@ -127,8 +127,9 @@ export class Supervisor {
     const { child } = this;
     if (child === null) return;
     this.#endedBy = "was killed by the fault crash";
+    const span = this.#options.timeline.spans.runs.at(-1);
     child.kill();
-    await waitUntil(() => this.child !== child, { limitMs: RECOVERY_MS, everyMs: 5 });
+    await waitUntil(() => span?.end !== null, { limitMs: RECOVERY_MS, everyMs: 5 });
   }
 
   stop(): void {
