@@ -201,9 +201,13 @@ function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): numb
     });
   } else {
     const untried = unmet(possibleFaults(plan));
+    const needsLoad = programWrites === 0 && plan.isService && plan.load === null;
     const whose = programWrites === null ? "" : " of chaos's own client";
     if (load !== null && programWrites !== null)
-      say(context, `the program made ${counted(programWrites, "write")}`);
+      say(
+        context,
+        `the program made ${counted(programWrites, "write")}${needsLoad ? "; --load gives it work" : ""}`,
+      );
     if (load !== null)
       say(
         context,

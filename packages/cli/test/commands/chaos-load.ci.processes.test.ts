@@ -62,11 +62,20 @@ describe("a service under raftkv chaos", () => {
       ...serviceOf('await client.get("k")'),
     ]).ends(0, /freeze ended\n[^]*^PASS/m));
 
-  it("gets no verdict without a request, even if its check makes some @long", () =>
-    chaos(["--faults=kill-all", `--check-each=${KV} put k v`, ...serviceOf("")]).ends(
-      3,
-      /^INCOMPLETE: the program made no request.* --load$/m,
-    ));
+  it("gets no verdict if its load needs a while to fail @long", () =>
+    chaos([
+      "--faults=kill-all",
+      "--load=sleep 2; exit 7",
+      "--check-each=true",
+      ...serviceOf('for (;; await sleep(100)) await client.put("k", "v").catch(() => {})'),
+    ]).ends(3, /^INCOMPLETE: the load failed from start to end/m));
+
+  for (const flag of ["check-each", "check"])
+    it(`gets no verdict without a request, even if --${flag} makes some @long`, () =>
+      chaos(["--faults=kill-all", `--${flag}=${KV} put k v; sleep 1`, ...serviceOf("")]).ends(
+        3,
+        /^INCOMPLETE: the program made no request.* --load$/m,
+      ));
 
   const watch = `{ method: "POST", body: '{"create_request":{"key":"aw=="}}' }`;
   for (const [deed, source] of [
@@ -80,7 +89,7 @@ describe("a service under raftkv chaos", () => {
     it(`passes if it only ${deed} @long`, () =>
       chaos(["--faults=kill-all", "--check-each=true", ...serviceOf(source)]).ends(
         0,
-        /^the program made 0 writes$/m,
+        /^the program made 0 writes; --load gives it work$/m,
       ));
 
   it("is crashed first, mostly during its work, and gets a calm of 15 s with a default lock @long", async () => {

@@ -61,9 +61,7 @@ export class Callers {
     // A load that never ends by itself has worked if it has stayed up as long as a service must.
     const hasStayedUp = !hasEnded && Date.now() - (failed?.mtimeMs ?? startedMs) > UP_MS;
     this.#hasLoadWorked ||= hasStayedUp || existsSync(`${path}.passed`);
-    this.#loadFailure = failed
-      ? `it last exited with ${readFileSync(`${path}.failed`, "utf8").trim()}`
-      : null;
+    if (failed) this.#loadFailure = `it last exited with ${readFileSync(`${path}.failed`, "utf8").trim()}`;
     load.terminate();
     await this.#running.get(load);
   }

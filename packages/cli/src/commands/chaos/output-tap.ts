@@ -1,12 +1,20 @@
 // A tap reports the lines of one run's output. The program writes to the kind of thing that it would have without the
 // tap, because a full pipe makes writes fail that a file would take, and `> /dev/stderr` empties a file but no pipe.
 import { execFileSync, spawn } from "node:child_process";
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, readSync, rmSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import type { Stats } from "node:fs";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
-import { isatty } from "node:tty";
 import { stripVTControlCharacters } from "node:util";
 import { waitUntil } from "../../cluster-dir/wait.js";
 import { LINE_LENGTH_MAX } from "./timeline.js";
@@ -37,8 +45,8 @@ export function statsOf(stream: NodeJS.WritableStream): Stats | null {
 /** Opens a tap for output that goes to `into`. @throws {Error} if it needs a named pipe, and none can be made. */
 export function openTap(directory: string, into: NodeJS.WritableStream, onLine: OnLine): FileTap | PipeTap {
   const [fd = -1, stats] = [fdOf(into), statsOf(into)];
-  // A device that is no terminal is taken for /dev/null.
-  if (stats?.isCharacterDevice() && !isatty(fd)) return FileTap.scratch(directory, onLine);
+  if (stats?.isCharacterDevice() && stats.rdev === statSync("/dev/null").rdev)
+    return FileTap.scratch(directory, onLine);
   try {
     if (stats?.isFile()) return new FileTap(fd, openSync(`/proc/self/fd/${fd}`, "r"), onLine);
   } catch {

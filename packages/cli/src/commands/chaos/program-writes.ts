@@ -16,13 +16,14 @@ const describe = ({ key, kv }: WatchEvent<string>): string =>
 /** Watches all changes but the load's. They go into the timeline, and the faults take aim by them. */
 export class ProgramWrites {
   count = 0;
+  isCounting = true;
   readonly #lockKeys = new Set<string>();
 
   async follow(client: Client, timeline: Timeline, signal: AbortSignal): Promise<void> {
     try {
       for await (const events of client.watch({ prefix: "" }, { signal }).transactions()) {
         if (events.every(({ key }) => key.startsWith(PREFIX))) continue;
-        this.count += 1;
+        if (this.isCounting) this.count += 1;
         const own = events.filter((event) => !this.#isFolded(event));
         const shown = (own.length > 0 ? own : events).slice(0, CHANGES_SHOWN);
         const more = events.length > shown.length ? ` and ${events.length - shown.length} more` : "";

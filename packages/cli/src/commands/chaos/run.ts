@@ -264,6 +264,10 @@ export class Run {
     this.#faultsOver.abort();
     if (check === null || this.failure !== null || links.opened === 0) return;
     this.#unchecked = null;
+    // The service has ended, so all further requests and writes are the check's.
+    await this.#requests.look(cluster.endpoints);
+    this.#requests.mayBeForeign = () => true;
+    this.writes.isCounting = false;
     await supervisor.runCheck(check);
     if (this.failure !== null) this.checkOutput = supervisor.output;
   }
