@@ -71,6 +71,9 @@ function headlines({ failover, heavy, large, light, returning, sustained }: Page
         run.scene === HEADLINE_SCENE && isSide(run.side) ? (run.caughtUpSeconds ?? []) : [],
       ),
     ),
+    cost("pause if another fails a second into that return", " ms", (isSide) =>
+      returning?.runs.flatMap((run) => (run.scene === "hasty" && isSide(run.side) ? run.pauseMs : [])),
+    ),
     cost("an idle node's memory", " MiB", (isSide) =>
       light?.samples.flatMap(({ contestant, figures }) =>
         isSide(light.contestants[contestant]?.name) ? (figures.idleMemory ?? []) : [],

@@ -29,8 +29,15 @@ export const SCENES = {
     at: { kill: 5, start: 35, secondKill: 55, end: 70 },
     second: "follower",
   },
+  hasty: {
+    title: "the same, with the second kill 1 s after the start",
+    load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
+    historySeconds: 3_600,
+    at: { kill: 5, start: 35, secondKill: 36, end: 45 },
+    second: "follower",
+  },
   stored: {
-    title: "the same, with a million keys stored",
+    title: "the first load, with a million keys stored",
     load: { clients: 256, keys: 100_000, ratePerSecond: 3_000, valueBytes: 1_024 },
     historySeconds: 3_600,
     storedKeys: 1_000_000,
