@@ -80,9 +80,9 @@ export class Resignation {
     if (isStuck) return [`this node cannot apply entry ${this.#halt.index + 1}`, this.#best(FLAW.behind)];
     // A log can be far ahead of its store and win an election. Clients would wait until the store has caught up.
     const lag = this.#group.isCaughtUpLeader ? null : this.#group.lag;
-    if (lag !== null)
+    if (lag !== null || (this.#group.hasBacklog && !this.#group.isCaughtUpLeader))
       return [
-        `this node is ${lagText(lag)}`,
+        `this node is ${lag === null ? "still applying what it has missed" : lagText(lag)}`,
         this.#best(
           FLAW.fewerVoters,
           ({ hasHungLately = false, hasReported }) => hasReported && !hasHungLately,

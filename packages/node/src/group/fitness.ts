@@ -77,12 +77,12 @@ export class Fitness {
     return this.#own;
   }
 
-  tick(nowMs: number, group: Pick<Group, "appliedIndex" | "lag" | "status">): void {
+  tick(nowMs: number, group: Pick<Group, "appliedIndex" | "hasBacklog" | "lag" | "status">): void {
     if (this.#own.isStopping) return;
     if (this.#options.hasHungDisk()) this.#hungAtMs = nowMs;
     // A member says at once that it has become fitter, because a rolling restart stops the leader next. A fit one is
     // not judged between looks, because it need not have applied what was committed a moment ago.
-    if (this.#own.isFit && nowMs < this.#nextLookMs) {
+    if (this.#own.isFit && nowMs < this.#nextLookMs && !group.hasBacklog) {
       const { reachedVoters = 0 } = this.#own;
       if (reachedVoters < this.#voters.length && this.#reachedVoters() > reachedVoters)
         this.#report({ reachedVoters: this.#reachedVoters() });
@@ -99,6 +99,7 @@ export class Fitness {
     const hasCaughtUp =
       leader !== null &&
       group.lag === null &&
+      !group.hasBacklog &&
       appliedIndex >= this.#replayEnd &&
       appliedIndex >= Math.min(commitIndex, this.#commitIndexes.last);
     const isFit =

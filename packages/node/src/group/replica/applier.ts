@@ -1,7 +1,7 @@
 import type { CommandResult, StateMachine } from "@raftkv/fsm";
 import { LogCompactedError, LogRangeError, logIndex } from "raft-ts";
 import type { Frame, GroupId, IndexRange, LogIndex, LogWriter, Term } from "raft-ts";
-import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, delay, nextTurn, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
@@ -17,6 +17,12 @@ const LAZY_BATCH_ENTRIES = 128;
 const LAZY_BATCH_MS = 25;
 /** Small entries can have large results, so a batch also ends when its results reach this size (C7). */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * A majority needs only the log, so each missed entry that arrives holds the applier back for a time. A link with
+ * `bytesPerMs` holds it back altogether, and a slower one in proportion. `aheadMsMax` bridges the leader's pauses. After
+ * `msMax` of one backlog the applier waits no more, so that the unapplied log stays bounded (R42).
+ */
+const FETCHING = { bytesPerMs: 40_000, aheadMsMax: 100, msMax: 10_000 };
 
 export interface ApplierOptions {
   readonly group: GroupId;
@@ -46,6 +52,10 @@ export interface Applies {
   readonly commitIndex: LogIndex;
   /** Adds newly committed entries. The range must follow the previous one, or the index given to `resume`. */
   add(range: IndexRange): void;
+  /** Whether this member's log has lacked committed entries, and its store has not caught up since. */
+  readonly isCatchingUp: boolean;
+  /** Notes that the log still lacks committed entries after an append of this size, so that fetching comes first. */
+  giveWay(bytes: number): void;
   /** Applies the collected entries now, because a client is about to read. */
   hurry(): void;
   /**
@@ -71,6 +81,8 @@ export class Applier implements Applies {
   #lazyBatchTimer: Timer | null = null;
   /** This read of the disk runs while the entries before it are applied. */
   #readAhead: Promise<Frame[] | null> | null = null;
+  /** When the log fell behind, and until when batches wait. It is null while the store keeps up. */
+  #fetching: { readonly sinceMs: number; untilMs: number } | null = null;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -93,6 +105,17 @@ export class Applier implements Applies {
     else this.#lazyBatchTimer ??= setTimeout(() => this.#start(), LAZY_BATCH_MS);
   }
 
+  get isCatchingUp(): boolean {
+    return this.#fetching !== null;
+  }
+
+  giveWay(bytes: number): void {
+    const nowMs = performance.now();
+    const fetching = (this.#fetching ??= { sinceMs: nowMs, untilMs: nowMs });
+    const untilMs = Math.max(fetching.untilMs, nowMs) + bytes / FETCHING.bytesPerMs;
+    fetching.untilMs = Math.min(untilMs, nowMs + FETCHING.aheadMsMax, fetching.sinceMs + FETCHING.msMax);
+  }
+
   hurry(): void {
     if (this.#lazyBatchTimer !== null) this.#start();
   }
@@ -104,6 +127,7 @@ export class Applier implements Applies {
 
   resume(index: LogIndex): void {
     this.#suspensions -= 1;
+    this.#fetching = null;
     this.#appliedIndex = index;
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, index));
     this.#start();
@@ -158,6 +182,11 @@ export class Applier implements Applies {
     if (frames === null) return;
     // The state machine may stop early, at `ANSWER_BYTES_MAX`. It returns one result for each entry that it applied.
     for (let at = 0; at < frames.length && !this.#isStoppedOrSuspended;) {
+      const waitMs = this.#fetching === null ? 0 : this.#fetching.untilMs - performance.now();
+      if (waitMs > 0) {
+        await delay(Math.ceil(waitMs));
+        continue;
+      }
       const startMs = performance.now();
       const results = await this.#options.machine().apply(batchAt(frames, at), ANSWER_BYTES_MAX);
       this.#options.onTook(performance.now() - startMs);
@@ -176,6 +205,7 @@ export class Applier implements Applies {
       bytes += frame.size;
     }
     this.#appliedIndex = frames.at(-1)?.index ?? this.#appliedIndex;
+    if (this.#appliedIndex >= this.#commitIndex) this.#fetching = null;
     onApplied(this.#appliedIndex, frames.length, bytes);
   }
 

@@ -28,6 +28,10 @@ export class WitnessApplier implements Applies {
 
   hurry(): void {}
 
+  readonly isCatchingUp = false;
+
+  giveWay(): void {}
+
   async suspend(): Promise<void> {}
 
   resume(index: LogIndex): void {

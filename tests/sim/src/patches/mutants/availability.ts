@@ -3,6 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 
 const tests = ["packages/node/test/group/availability.ci.sim.test.ts"];
 const STEADY_LOAD = ["packages/node/test/group/upkeep/steady-load.ci.sim.test.ts"];
+const FETCHING_FIRST = ["packages/node/test/group/fetching-first.ci.sim.test.ts"];
 const COMPACTION = "node/src/group/replica/log-compaction.ts";
 const SNAPSHOTS = "node/src/group/snapshot/group-snapshots.ts";
 
@@ -70,5 +71,53 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     original: "!isRateFixed && (isCopy",
     replacement: "(isCopy",
     tests,
+  },
+  {
+    rule: "R42",
+    says: "a member that is behind applies while it fetches",
+    file: "node/src/group/group.ts",
+    original: "applier.giveWay(peerMessage.entries.length)",
+    replacement: "void applier",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
+    says: "the store waits on a short disk",
+    file: "node/src/group/group.ts",
+    original: " && space.hasSpare",
+    replacement: "",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
+    says: "the store waits for as long as the log is behind",
+    file: "node/src/group/replica/applier.ts",
+    original: "fetching.sinceMs + FETCHING.msMax",
+    replacement: "Infinity",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
+    says: "the store waits through the pauses of a slow link",
+    file: "node/src/group/replica/applier.ts",
+    original: "Math.min(untilMs, nowMs + FETCHING.aheadMsMax,",
+    replacement: "Math.min(untilMs + 1_000,",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
+    says: "the voter that has applied less goes on leading",
+    file: "node/src/resignation.ts",
+    original: "this.#group.hasBacklog &&",
+    replacement: "false &&",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
+    says: "a member with a backlog is chosen to lead",
+    file: "node/src/group/fitness.ts",
+    original: "      !group.hasBacklog &&\n",
+    replacement: "",
+    tests: FETCHING_FIRST,
   },
 ];
