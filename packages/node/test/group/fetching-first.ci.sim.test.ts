@@ -5,6 +5,7 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import type { Patch, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { linesLike } from "../support/simulated-backup.js";
+import { flipInRecord } from "../support/store-damage.js";
 
 const KIB = 1024;
 const VALUE = Buffer.alloc(4 * KIB, 1);
@@ -21,9 +22,9 @@ const TOOK = "this.#options.onTook(performance.now() - startMs);";
 const PATCHES = [
   patch("raft/src/core/options.ts", "messageBytesMax: 256 * 1024", "messageBytesMax: 16 * 1024"),
   patch("raft/src/core/options.ts", "inflightBytesMax: 8 * 1024 * 1024", "inflightBytesMax: 128 * 1024"),
-  patch("node/src/group/group.ts", "BACKLOG_BYTES_MIN = 4 * 1024 * 1024", "BACKLOG_BYTES_MIN = 256 * 1024"),
+  patch("node/src/group/group.ts", "BACKLOG_BYTES_MIN = 8 * 1024 * 1024", "BACKLOG_BYTES_MIN = 256 * 1024"),
   patch(APPLIER, "APPLY_BYTES_MAX = 512 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
-  patch(APPLIER, "40_000, aheadMsMax: 100, msMax: 10_000", "800, aheadMsMax: 200, msMax: 1_000"),
+  patch(APPLIER, "40_000, aheadMsMax: 100, msMax: 5_000", "800, aheadMsMax: 200, msMax: 1_000"),
   // A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed.
   patch(APPLIER, TOOK, `${TOOK} if (results.length >= 4) await delay(20);`),
 ];
@@ -50,9 +51,11 @@ function returning(
   {
     bytesPerMs,
     prepare,
+    missed = MISSED,
     ...options
   }: Parameters<typeof simulate>[0] & {
     readonly bytesPerMs: number;
+    readonly missed?: number;
     readonly prepare?: (cluster: SimulatedCluster, away: string) => void;
   },
   play: (scene: Scene) => Promise<void>,
@@ -61,9 +64,9 @@ function returning(
     const [away = "", other = ""] = cluster.others(leader);
     const client = await cluster.connect({ timeoutMs: 120_000 });
     cluster.kill(away);
-    for (let at = 0; at < MISSED; at += 1) await client.put(`missed/${at}`, VALUE);
+    for (let at = 0; at < missed; at += 1) await client.put(`missed/${at}`, VALUE);
     await cluster.settled();
-    const shareOf = (index: number): number => (index - from) / MISSED;
+    const shareOf = (index: number): number => (index - from) / missed;
     const reaches: Scene["reaches"] = (part, share) =>
       until(
         `${part} has ${share} of what was missed`,
@@ -77,7 +80,7 @@ function returning(
     prepare?.(cluster, away);
     cluster.launch(away);
     await play({ cluster, client, leader, away, other, reaches, shareOf });
-    expect(await client.count({ prefix: "missed/" })).to.equal(MISSED);
+    expect(await client.count({ prefix: "missed/" })).to.equal(missed);
     expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
   });
 }
@@ -128,6 +131,48 @@ describe("a member that is behind fetches the log first (R42)", () => {
         expect(shareOf((await reaches("lastIndex", 0.25)).appliedIndex)).to.be.above(0.1);
       },
     ));
+
+  it("but does not let its store wait for a small gap, as in a flood", () =>
+    returning({ bytesPerMs: LINK.middling, missed: 60 }, async ({ reaches, shareOf }) => {
+      expect(shareOf((await reaches("lastIndex", 0.9)).appliedIndex)).to.be.above(0.25);
+    }));
+
+  it("and compares the hashes that lie in its backlog", () =>
+    returning(
+      { bytesPerMs: LINK.fast, settings: { hashCheckIntervalMs: 100, hashCheckPercent: 100 } },
+      async ({ away, cluster, reaches }) => {
+        const { lastIndex } = await reaches("lastIndex", 1);
+        await until("it matches", async () => (await cluster.status(away)).hashComparedIndex >= lastIndex);
+        for (const { hashAlarm } of await cluster.statuses()) expect(hashAlarm).to.equal(null);
+      },
+    ));
+
+  it("and heals a store that is damaged beside a long unapplied log", () =>
+    returning({ bytesPerMs: LINK.fast }, async ({ away, cluster, reaches }) => {
+      await reaches("appliedIndex", 0.2);
+      await cluster.stop(away);
+      flipInRecord(cluster, away);
+      cluster.launch(away);
+      await until("it has healed", () => linesLike(cluster, /the store is whole again/) > 0);
+    }));
+
+  it("and takes a snapshot in place of its backlog @long", () => {
+    const kept = { logKeepBytes: "3MiB", logKeepActiveBytes: "3MiB", logKeepSnapshotBytes: "3MiB" };
+    const settings = { ...kept, checkpointBytes: "128KiB" };
+    return returning(
+      { bytesPerMs: LINK.fast, settings },
+      async ({ away, client, cluster, leader, reaches }) => {
+        await reaches("lastIndex", 0.9);
+        const mend = cluster.cut(leader, away, "bulk");
+        for (let at = 0; at < 20; at += 1) await client.put("large", Buffer.alloc(256 * KIB, at));
+        mend();
+        await until(
+          "it has one",
+          async () => (await cluster.metric(away, "raftkv_snapshots_received_total")) > 0,
+        );
+      },
+    );
+  });
 
   it("and replays a long unapplied log after a power loss", () =>
     returning({ bytesPerMs: LINK.fast }, async ({ away, cluster, reaches }) => {

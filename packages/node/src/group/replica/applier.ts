@@ -22,7 +22,7 @@ const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
  * `bytesPerMs` holds it back altogether, and a slower one in proportion. `aheadMsMax` bridges the leader's pauses. After
  * `msMax` of one backlog the applier waits no more, so that the unapplied log stays bounded (R42).
  */
-const FETCHING = { bytesPerMs: 40_000, aheadMsMax: 100, msMax: 10_000 };
+const FETCHING = { bytesPerMs: 40_000, aheadMsMax: 100, msMax: 5_000 };
 
 export interface ApplierOptions {
   readonly group: GroupId;
