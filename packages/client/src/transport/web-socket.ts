@@ -18,7 +18,8 @@ const CLOSE_GRACE_MS = 500;
  * imports the package's stub for browsers, which lacks the class.
  */
 function fromPackage(): typeof ws.WebSocket {
-  const { prepareStackTrace, stackTraceLimit }: Partial<Record<keyof ErrorConstructor, unknown>> = Error;
+  // oxlint-disable-next-line typescript/unbound-method -- the function is only put back
+  const { prepareStackTrace, stackTraceLimit } = Error;
   try {
     // A stack frame gives this file's path, because Jest cannot compile a module that asks for its own URL.
     Error.prepareStackTrace = (_error, [frame]) => frame?.getFileName();
