@@ -137,7 +137,7 @@ describe("a member that is behind fetches the log first (R42)", () => {
       expect(shareOf((await reaches("lastIndex", 0.9)).appliedIndex)).to.be.above(0.25);
     }));
 
-  it("and compares the hashes that lie in its backlog", () =>
+  it("and its hash matches after the backlog, with no alarm", () =>
     returning(
       { bytesPerMs: LINK.fast, settings: { hashCheckIntervalMs: 100, hashCheckPercent: 100 } },
       async ({ away, cluster, reaches }) => {
