@@ -201,14 +201,21 @@ describe("a member that is behind fetches the log first (R42)", () => {
       expect(linesLike(cluster, /handing over to n\d, because this node is still applying/)).to.equal(1);
     }));
 
-  it("and is not chosen by a leader that stops", () =>
-    returning({ bytesPerMs: LINK.fast }, async ({ away, cluster, leader, other, reaches }) => {
-      await reaches("lastIndex", 1);
-      await pause(50);
-      await cluster.stop(leader);
-      expect((await cluster.leader()).name).to.equal(other);
-      expect(await cluster.metric(away, "raftkv_elections_won_total")).to.equal(0);
-    }));
+  it("and is not chosen by a leader that stops, despite a higher priority", () =>
+    returning(
+      {
+        bytesPerMs: LINK.fast,
+        settings: { leaderPriority: 1 },
+        prepare: (cluster, away) => cluster.configure(away, { leaderPriority: 2 }),
+      },
+      async ({ away, cluster, leader, other, reaches }) => {
+        await reaches("appliedIndex", 0.02);
+        await pause(50);
+        await cluster.stop(leader);
+        expect((await cluster.leader()).name).to.equal(other);
+        expect(await cluster.metric(away, "raftkv_elections_won_total")).to.equal(0);
+      },
+    ));
 });
 
 describe("a second member that dies during a return (R42)", () => {
