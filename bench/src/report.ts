@@ -15,22 +15,22 @@ import { readmeSection } from "./report/readme.js";
 import { timelineChart } from "./report/timeline-chart.js";
 
 const SIDES = "--peers etcd,grpc --keys 20000 --warmup-fresh 8 --warmup 3";
-const OTHER_LOADS = "put-1,put-256,get-1,get-64,get-4k,get-16k,get-256k,range-100,range-16k,watch";
+const OTHER_LOADS = "put-1,put-256,get-1,get-64,get-4k,get-16k,get-256k,range-16k,watch";
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`, and `minutes` is its time on two cores. */
 const RUNS = {
-  sustained: { name: "sustained", script: "sustained.js", minutes: 10, args: "--seconds 60" },
+  sustained: { name: "sustained", script: "sustained.js", minutes: 18, args: "--seconds 60" },
   returning: {
     name: "returning",
     script: "returning/main.js",
     minutes: 20,
-    args: "--only small,stored,large,flood",
+    args: "--only small,hasty,stored,large,flood",
   },
   sizes: {
     name: "compare",
     script: "bench.js",
-    minutes: 6,
-    args: `${SIDES} --workloads put-64,put-4k,put-16k,put-256k --each-connections 4,16 --rounds 3 --seconds 2`,
+    minutes: 7,
+    args: `${SIDES} --workloads range-100,put-64,put-4k,put-16k,put-256k --each-connections 4,16 --rounds 3 --seconds 2`,
   },
   heavy: {
     name: "compare",

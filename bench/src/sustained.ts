@@ -11,8 +11,7 @@ import { Progress } from "./progress.js";
 import { saveResults } from "./report/files.js";
 import { flawsOfMeasurement } from "./report/flaws.js";
 import { plainTable } from "./report/plain.js";
-import type { Measurement } from "./report/results.js";
-import { LOAD_TITLES, sustainedTable } from "./report/sustained-table.js";
+import { CONNECTION_COUNTS, LOAD_TITLES, sustainedTable } from "./report/sustained-table.js";
 import type { Load, SustainedResults } from "./report/sustained-table.js";
 import { inTurns, installedSides, withLoaders, withSide } from "./running.js";
 import { SIDES } from "./sides/index.js";
@@ -44,28 +43,38 @@ async function main(options: Values<typeof OPTIONS>, signal: AbortSignal): Promi
   const { directory, outDirectory, peers, seconds } = options;
   const sides = await installedSides([SIDES.grpc, ...peers.map((name) => SIDES[name])]);
   const origin = describeThisRun();
-  const progress = new Progress(sides.length * CLUSTERS.flatMap(({ loads }) => loads).length);
+  const progress = new Progress(
+    sides.length * CONNECTION_COUNTS.length * CLUSTERS.flatMap(({ loads }) => loads).length,
+  );
   const start = { directory, nodes: 3, signal, historySeconds: HISTORY_SECONDS, profileDirectory: null };
-  const measurements: Measurement[] = [];
-  const measure = (side: Side, { data, loads }: (typeof CLUSTERS)[number]): Promise<void> =>
+  const measurements: SustainedResults["measurements"][number][] = [];
+  const measure = (
+    side: Side,
+    { data, loads }: (typeof CLUSTERS)[number],
+    connections: number,
+  ): Promise<void> =>
     withSide(side, start, (running) =>
       withLoaders(running.loader, { count: 1, signal }, async (loaders) => {
-        const base = { ...JOB_DEFAULTS, connections: 4, seconds, timeoutMs: 30_000, ...data };
+        const base = { ...JOB_DEFAULTS, connections, seconds, timeoutMs: 30_000, ...data };
         progress.begin(`${side.title}: putting every key`);
         await measureJob(running, loaders, { ...base, mode: "fill", warmupSeconds: 0 }, progress);
         for (const [workload, shape] of loads) {
-          progress.begin(`${side.title}: ${LOAD_TITLES[workload]}`);
+          progress.begin(`${side.title}: ${LOAD_TITLES[workload]}, ${connections} connections`);
           await untilCalm([...running.pids().values()]);
           const job = { ...base, ...shape };
           const measured = await measureJob(running, loaders, job, progress);
-          measurements.push(toMeasurement(measured, job, { round: 0, side: side.name, workload }));
+          measurements.push({
+            ...toMeasurement(measured, job, { round: 0, side: side.name, workload }),
+            connections,
+          });
           progress.done();
         }
       }),
     );
   try {
-    for (const [turn, cluster] of CLUSTERS.entries())
-      for (const side of inTurns(sides, turn)) await measure(side, cluster);
+    for (const cluster of CLUSTERS)
+      for (const [turn, connections] of CONNECTION_COUNTS.entries())
+        for (const side of inTurns(sides, turn)) await measure(side, cluster, connections);
   } finally {
     progress.stop();
   }

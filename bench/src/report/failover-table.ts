@@ -37,8 +37,6 @@ const TITLES: Readonly<Record<Harm, string>> = {
   end: "clean stop of the leader",
 };
 
-export const PAUSE_COLUMN = "longest pause of all writes";
-
 export function failoverTable({ sides, trials }: FailoverResults): Table {
   const rows = (["kill", "stop", "end"] as const).flatMap((harm) =>
     sides.flatMap(({ electionTimeoutMs, name, title }) => {
@@ -72,7 +70,7 @@ export function failoverTable({ sides, trials }: FailoverResults): Table {
       "election timeout",
       "trials",
       "to the first acknowledged write",
-      PAUSE_COLUMN,
+      "longest pause of all writes",
       "longest wait of any client",
     ],
     rows,

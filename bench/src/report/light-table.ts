@@ -5,7 +5,7 @@ import { median } from "./summary.js";
 import type { Table } from "./tables.js";
 
 /** The figures of the light loads, with the titles of their rows. CPU time is that of all three nodes together. */
-export const TITLES = {
+const TITLES = {
   kubernetesCpu: "Kubernetes: CPU, s",
   kubernetesCreate: "Kubernetes: create 1,000 ConfigMaps, s",
   kubernetesMemory: "Kubernetes: largest node, MiB",

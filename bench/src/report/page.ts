@@ -1,14 +1,14 @@
-// The generated sections of docs/performance.md. They leave out the rows and columns that the README shows.
+// The generated sections of docs/performance.md. They have every figure of the README's table.
 import { readFileSync } from "node:fs";
 import { UsageError } from "@raftkv/kit";
 import { distanceTable } from "./distance-table.js";
 import type { DistanceResults } from "./distance-table.js";
-import { PAUSE_COLUMN, failoverTable } from "./failover-table.js";
+import { failoverTable } from "./failover-table.js";
 import type { FailoverResults } from "./failover-table.js";
 import { millis } from "./format.js";
 import { largeTable } from "./large-table.js";
 import type { LargeResults } from "./large-table.js";
-import { TITLES, lightTable } from "./light-table.js";
+import { lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
@@ -16,7 +16,7 @@ import { returningTable } from "./returning-table.js";
 import type { ReturningResults } from "./returning-table.js";
 import { ratioTo, rowsOf } from "./summary.js";
 import type { Cell, Row } from "./summary.js";
-import { RATE_COLUMN, sustainedTable } from "./sustained-table.js";
+import { sustainedTable } from "./sustained-table.js";
 import type { SustainedResults } from "./sustained-table.js";
 import { ratioCell, speedOf } from "./tables.js";
 import type { Table } from "./tables.js";
@@ -49,8 +49,7 @@ export const CHART = "speed.svg";
 /** Each section's text, or null if it has no results. */
 export const SECTIONS: Readonly<Record<string, (results: PageResults) => string | null>> = {
   machine: ({ sizes }) => sizes && machineSection(sizes),
-  sustained: ({ sustained }) =>
-    sustained && markdownTable(without(RATE_COLUMN, sustainedTable(sustained))).trimEnd(),
+  sustained: ({ sustained }) => sustained && markdownTable(sustainedTable(sustained)).trimEnd(),
   returning: ({ returning }) => returning && markdownTable(returningTable(returning.runs)).trimEnd(),
   sizes: ({ sizes }) => sizes && heavySection(sizes),
   heavy: ({ heavy }) => heavy && heavySection(heavy),
@@ -67,12 +66,6 @@ export const SECTIONS: Readonly<Record<string, (results: PageResults) => string 
     distance && `${markdownTable(distanceTable(distance))}\n${roundsSentence(distance.rounds)}`,
   queue: ({ queue }) => queue && partSection(queue),
 };
-
-/** Removes the row or the column that has the title. */
-function without(title: string, { head, rows }: Table): Omit<Table, "title"> {
-  const kept = (cells: readonly string[]): string[] => cells.filter((_, at) => head[at] !== title);
-  return { head: kept(head), rows: rows.filter(([first]) => first !== title).map(kept) };
-}
 
 function machineSection({ at, machine, sides }: Results): string {
   const manifest = readFileSync(new URL("../../package.json", import.meta.url), "utf8");
@@ -94,7 +87,7 @@ function lightSection(results: LightResults): string {
   const fifth =
     warmRounds === 0 || rounds === 1 ? "" : ` The fifth run was measured in ${warmRounds} of them.`;
   const note = `${roundsSentence(rounds)}${fifth}${kubernetes === null ? "" : ` ${kubernetes}.`}`;
-  return `${markdownTable(without(TITLES.idleMemory, lightTable(results)))}\n${note}`;
+  return `${markdownTable(lightTable(results))}\n${note}`;
 }
 
 /** Returns one figure of etcd, of raftkv through its client, and of raftkv through etcd's API. */
@@ -105,7 +98,7 @@ function ofEachSide({ cells }: Row, figure: (cell: Cell) => string): string {
 
 export function heavySection(results: Results): string {
   const table = markdownTable({
-    head: ["operations a second", "etcd", "our client", "ratio", "etcd's API", "ratio", "p99, ms"],
+    head: ["operations a second", "etcd", "our client", "ratio", "etcd's API", "ratio", "p50, ms", "p99, ms"],
     rows: rowsOf(results).map((row) => [
       row.workload.title,
       speedOf(row.cells.get("etcd")),
@@ -113,6 +106,7 @@ export function heavySection(results: Results): string {
         speedOf(row.cells.get(side)),
         ratioCell(ratioTo(results, row.workload.name, "etcd", side)),
       ]),
+      ofEachSide(row, ({ p50 }) => millis(p50)),
       ofEachSide(row, ({ p99 }) => millis(p99)),
     ]),
   });
@@ -121,7 +115,7 @@ export function heavySection(results: Results): string {
 }
 
 function failoverSection(results: FailoverResults): string {
-  return `${markdownTable(without(PAUSE_COLUMN, failoverTable(results)))}\nMilliseconds: median (range).`;
+  return `${markdownTable(failoverTable(results))}\nMilliseconds: median (range).`;
 }
 
 function partSection({ rounds, tables }: PartResults): string {

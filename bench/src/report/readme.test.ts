@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { headlineRow } from "./readme.js";
+import { headlineRow, rateRow } from "./readme.js";
 import { ratesOver } from "./timeline-chart.js";
 
 function row(better: "higher" | "lower", ours: number[], theirs: number[]): string[] {
@@ -21,6 +21,14 @@ describe("the README's figures", () => {
 
   it("name no winner within the noise", () => {
     expect(row("higher", [105], [100]).at(-1)).to.equal("even");
+  });
+
+  it("give each store the number of connections that suits it better", () => {
+    const rates = { ours: { 4: [10, 30, 31], 16: [20, 21, 99] }, etcd: { 4: [5], 16: [15] } };
+    const headline = rateRow("load", (isSide, connections) =>
+      rates[isSide("etcd") ? "etcd" : "ours"][connections as 4 | 16].map((perSecond) => ({ perSecond })),
+    );
+    expect(headlineRow(headline)).to.eql(["load", "30/s", "15/s", "raftkv, 2×"]);
   });
 
   it("are refused if a store has none", () => {

@@ -2,11 +2,13 @@
 import { UsageError } from "@raftkv/kit";
 import type { SideName } from "../sides/side.js";
 import { EQUAL_TIMEOUT_MS } from "./failover-table.js";
+import type { Harm } from "./failover-table.js";
 import type { PageResults } from "./page.js";
 import { markdownTable } from "./plain.js";
-import type { Measurement } from "./results.js";
+import type { Measurement, Results } from "./results.js";
 import { HEADLINE_SCENE } from "./returning-table.js";
 import { median, percentile } from "./summary.js";
+import { CONNECTION_COUNTS } from "./sustained-table.js";
 import type { Load } from "./sustained-table.js";
 import { CHART_TITLE } from "./timeline-chart.js";
 
@@ -20,15 +22,30 @@ export interface Headline {
   readonly values: (isSide: IsSide) => readonly number[] | undefined;
 }
 
-function headlines({ failover, heavy, large, light, returning, sustained }: PageResults): Headline[] {
-  const under = (load: Load, isSide: IsSide): Measurement[] =>
-    sustained?.measurements.filter(({ side, workload }) => workload === load && isSide(side)) ?? [];
-  const rateOf = (title: string, load: Load): Headline => ({
-    title,
-    unit: "/s",
-    better: "higher",
-    values: (isSide) => under(load, isSide).map(({ perSecond }) => perSecond),
-  });
+/** Returns a row that gives each store its rates with the number of connections that suits it better. */
+export function rateRow(
+  title: string,
+  measured: (isSide: IsSide, connections: number) => readonly Pick<Measurement, "perSecond">[],
+): Headline {
+  const values: Headline["values"] = (isSide) =>
+    CONNECTION_COUNTS.map((connections) => {
+      const rates = measured(isSide, connections).map(({ perSecond }) => perSecond);
+      if (rates.length === 0)
+        throw new UsageError(`the results lack "${title}" with ${connections} connections`);
+      return rates;
+    }).sort((one, other) => median(other) - median(one))[0];
+  return { title, unit: "/s", better: "higher", values };
+}
+
+function headlines({ failover, heavy, large, light, returning, sizes, sustained }: PageResults): Headline[] {
+  const sustainedRate = (title: string, load: Load): Headline =>
+    rateRow(
+      title,
+      (isSide, count) =>
+        sustained?.measurements.filter(
+          ({ connections, side, workload }) => workload === load && connections === count && isSide(side),
+        ) ?? [],
+    );
   const cost = (title: string, unit: string, values: Headline["values"]): Headline => ({
     title,
     unit,
@@ -36,29 +53,29 @@ function headlines({ failover, heavy, large, light, returning, sustained }: Page
     values,
   });
   // Our own client is left out, so that one client loads both stores.
-  const byTurns = (name: string, isSide: IsSide): Measurement[] =>
-    heavy?.measurements.filter(
+  const byTurns = (results: Results | null, name: string, isSide: IsSide): Measurement[] =>
+    results?.measurements.filter(
       ({ side, workload }) => workload === name && side !== "raftkv" && isSide(side),
     ) ?? [];
-  return [
-    rateOf("puts of 256 bytes", "small"),
-    rateOf("puts of 16 KiB", "large"),
-    rateOf("linearizable gets", "gets"),
-    {
-      title: "ranges of 100 keys",
-      unit: "/s",
-      better: "higher",
-      values: (isSide) => byTurns("range-100", isSide).map(({ perSecond }) => perSecond),
-    },
-    // The stores are close here, so only rounds by turns can tell them apart.
-    cost("a lone put", " ms", (isSide) => byTurns("put-1", isSide).map((one) => percentile(one, 50) / 1_000)),
-    cost("pause after a killed leader", " ms", (isSide) =>
+  const pauseAfter = (title: string, wanted: Harm): Headline =>
+    cost(title, " ms", (isSide) =>
       failover?.trials.flatMap(({ electionTimeoutMs, harm, outage, side }) =>
-        harm === "kill" && electionTimeoutMs === EQUAL_TIMEOUT_MS && isSide(side)
+        harm === wanted && electionTimeoutMs === EQUAL_TIMEOUT_MS && isSide(side)
           ? outage.gapMicros / 1_000
           : [],
       ),
+    );
+  return [
+    sustainedRate("puts of 256 bytes", "small"),
+    sustainedRate("puts of 16 KiB", "large"),
+    sustainedRate("linearizable gets", "gets"),
+    rateRow("ranges of 100 keys", (isSide, count) => byTurns(sizes, `range-100@${count}`, isSide)),
+    // The stores are close here, so only rounds by turns can tell them apart.
+    cost("a lone put", " ms", (isSide) =>
+      byTurns(heavy, "put-1", isSide).map((one) => percentile(one, 50) / 1_000),
     ),
+    pauseAfter("pause after a killed leader", "kill"),
+    pauseAfter("pause after a frozen leader, as on a dead machine", "stop"),
     cost("replacing a member with a million keys", " s", (isSide) =>
       large?.samples.flatMap(({ figures, keys, title }) =>
         keys === 1_000_000 && isSide(title.startsWith("etcd") ? "etcd" : "raftkv")

@@ -15,12 +15,13 @@ export const STORES = [
   ["grpc", "raftkv"],
   ["etcd", "etcd"],
 ] as const;
-export const RATE_COLUMN = "requests a second";
+/** Each load is measured with each of these numbers of connections, because neither suits both stores at every load. */
+export const CONNECTION_COUNTS = [4, 16] as const;
 
 /** The contents of `sustained.json`. */
 export interface SustainedResults extends Origin {
   readonly seconds: number;
-  readonly measurements: readonly Measurement[];
+  readonly measurements: readonly (Measurement & { readonly connections: number })[];
 }
 
 export function sustainedTable({ measurements }: SustainedResults): Table {
@@ -31,6 +32,7 @@ export function sustainedTable({ measurements }: SustainedResults): Table {
         .map((one) => [
           title,
           store,
+          String(one.connections),
           rate(one.perSecond),
           millis(percentile(one, 99)),
           rate((one.servers.cpuSeconds * 1e6) / one.operations),
@@ -38,6 +40,14 @@ export function sustainedTable({ measurements }: SustainedResults): Table {
         ]),
     ),
   );
-  const head = ["load", "store", RATE_COLUMN, "p99, ms", "servers' CPU for a request, µs", "largest node"];
+  const head = [
+    "load",
+    "store",
+    "connections",
+    "requests a second",
+    "p99, ms",
+    "servers' CPU for a request, µs",
+    "largest node",
+  ];
   return { title: "Sustained loads", head, rows };
 }

@@ -101,7 +101,7 @@ describe("The performance page", () => {
     ];
     const sides = [...RESULTS.sides, { name: "grpc", title: "grpc", ...side } as const];
     expect(heavySection({ ...RESULTS, sides, measurements }).split("\n")[2]).to.equal(
-      "| put, 64 clients | 100 NOT SYNCED | 500 | 5.00 × | 50.0 NOT SYNCED | 0.50 × | 5.00 / 5.00 / 5.00 |",
+      "| put, 64 clients | 100 NOT SYNCED | 500 | 5.00 × | 50.0 NOT SYNCED | 0.50 × | 1.00 / 1.00 / 1.00 | 5.00 / 5.00 / 5.00 |",
     );
   });
 
