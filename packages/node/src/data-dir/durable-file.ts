@@ -16,7 +16,10 @@ export function replaceFileDurably(path: string, text: string): void {
   syncDirectory(dirname(path));
 }
 
-/** A created or renamed file is durable only after its directory has been synced (S1). */
+/**
+ * A created or renamed file is durable only after its directory has been synced (S1).
+ * The call blocks. The asynchronous form is in `raft-ts/internal/sync-directory`.
+ */
 export function syncDirectory(path: string): void {
   const directory = openSync(path, "r");
   try {

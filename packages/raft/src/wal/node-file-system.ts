@@ -9,7 +9,7 @@ import {
   read as readFd,
   writev,
 } from "node:fs";
-import { link, mkdir, open, readdir, unlink } from "node:fs/promises";
+import { link, mkdir, readdir, unlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
 import { lockDirectory } from "./directory-lock.js";
@@ -18,6 +18,7 @@ import { placeOf, type FilePlace } from "./file-place.js";
 import { kernelNamesOf, type KernelNames } from "./kernel-names.js";
 import { bytesOf } from "./file-system.js";
 import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from "./file-system.js";
+import { syncDirectory } from "./sync-directory.js";
 import { queueMicrotask } from "../timers.js";
 
 const openFile = promisify(openFd);
@@ -178,12 +179,3 @@ export const nodeFileSystem: FileSystem = {
     return lockDirectory(dir);
   },
 };
-
-async function syncDirectory(dir: string): Promise<void> {
-  const handle = await open(dir, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}

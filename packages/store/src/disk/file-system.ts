@@ -2,6 +2,7 @@ import { readSync } from "node:fs";
 import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
+import { syncDirectory } from "raft-ts/internal/sync-directory";
 import { fileSystemSpace } from "./file-system-space.js";
 import { isUnreadable, readFailure } from "./level-failure.js";
 import { briefPause } from "../bytes/brief-pause.js";
@@ -89,14 +90,7 @@ export const nodeFileSystem: FileSystem = {
     return files > 0 && ffree < FREE_INODES_MIN ? 0 : bavail * bsize;
   },
 
-  async syncDirectory(path) {
-    const directory = await open(path, "r");
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
-  },
+  syncDirectory,
 
   list(path) {
     return readdir(path).catch((error: NodeJS.ErrnoException) => {

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, open, opendir, readFile, rename, stat, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { syncDirectory } from "raft-ts/internal/sync-directory";
 import { BackupError } from "../errors.js";
 import { isWithin } from "./location.js";
 import type { Listed, Listing, Location } from "./location.js";
@@ -9,6 +10,8 @@ const PAGE = 500;
 const TEMPORARY = /^\.raftkv-[\da-f]{16}$/;
 /** No write takes this long, so an older temporary file belongs to a writer that was killed. */
 const STALE_MS = 3_600_000;
+/** Some network file systems cannot sync a directory. */
+const IF_SUPPORTED = { tolerated: ["EINVAL", "ENOTSUP"] } as const;
 
 /**
  * A backup location in a directory that all members share. The directory is never created, because it may be a lost
@@ -40,7 +43,7 @@ export class DirectoryLocation implements Location {
         await unlink(temporary).catch(() => undefined);
         throw error;
       }
-      await syncDirectory(folder);
+      await syncDirectory(folder, IF_SUPPORTED);
       // The object is already stored, so a failure to clean up is ignored.
       await this.#sweep(folder, writtenMs).catch(() => undefined);
     });
@@ -74,7 +77,7 @@ export class DirectoryLocation implements Location {
       for (const path of paths) await unlink(path).catch(this.#ifAbsent(undefined));
       // A manifest must not come back after a power loss, once its parts are gone (B7).
       for (const folder of new Set(paths.map((path) => dirname(path))))
-        await syncDirectory(folder).catch(this.#ifAbsent(undefined));
+        await syncDirectory(folder, IF_SUPPORTED).catch(this.#ifAbsent(undefined));
     });
   }
 
@@ -88,7 +91,7 @@ export class DirectoryLocation implements Location {
     for (const name of names) {
       const mkdirResult = await mkdir(join(folder, name)).catch(ignoring(["EEXIST"]));
       // The result is false if the folder existed already.
-      if (mkdirResult !== false || isFirstWrite) await syncDirectory(folder);
+      if (mkdirResult !== false || isFirstWrite) await syncDirectory(folder, IF_SUPPORTED);
       folder = join(folder, name);
     }
     return folder;
@@ -130,16 +133,6 @@ async function writeSynced(path: string, bytes: Buffer): Promise<number> {
     return (await file.stat()).mtimeMs;
   } finally {
     await file.close();
-  }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  try {
-    // Some network file systems cannot sync a directory.
-    await directory.sync().catch(ignoring(["EINVAL", "ENOTSUP"]));
-  } finally {
-    await directory.close();
   }
 }
 

@@ -71,6 +71,25 @@ describe("DirectoryLocation", () => {
     ]);
   });
 
+  for (const [errno, isTolerated] of [
+    ["EINVAL", true],
+    ["ENOTSUP", true],
+    ["EIO", false],
+  ] as const) {
+    it(`${isTolerated ? "goes on" : "fails"} if the sync of a folder gives ${errno} (B1)`, async () => {
+      replace("open", async (path, flags) => {
+        const file = await open(path, flags);
+        if (flags === "r") file.sync = () => Promise.reject(Object.assign(new Error(errno), { code: errno }));
+        return file;
+      });
+      for (const call of [() => location.put("a/log/1", BYTES), () => location.remove(["a/log/1"])]) {
+        mkdirSync(join(root, "a/log"), { recursive: true });
+        if (isTolerated) await call();
+        else expect(await codeOf(call())).to.equal("BACKUP_UNAVAILABLE");
+      }
+    });
+  }
+
   for (const [errno, code, remedy] of [
     ["ENOSPC", "BACKUP_FULL", "make room"],
     ["EDQUOT", "BACKUP_FULL", "make room"],
