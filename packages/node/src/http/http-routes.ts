@@ -85,7 +85,7 @@ async function answer(
   const allowed = METHODS[url.pathname] ?? ["GET", "HEAD"];
   if (!allowed.includes(request.method ?? "")) {
     response.setHeader("allow", allowed.join(", "));
-    return sendJson(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
+    return sendJson(response, 405, { error: `method not allowed; use ${allowed.join(" or ")}` });
   }
   if (sendIfRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
   switch (url.pathname) {
@@ -117,7 +117,7 @@ async function answer(
     default:
       if (protocols.page(request, response)) return;
       sendJson(response, 404, {
-        error: `there is no ${url.pathname}: /kv/KEY, /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
+        error: `path ${url.pathname} not found; use /kv/KEY, /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot or /v1/admin/checkpoint`,
       });
   }
 }
