@@ -167,9 +167,6 @@ importers:
 
   bench:
     dependencies:
-      '@raftkv/checker':
-        specifier: workspace:*
-        version: link:../packages/checker
       '@raftkv/cli':
         specifier: workspace:*
         version: link:../packages/cli

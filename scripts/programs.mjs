@@ -84,7 +84,6 @@ export const PROGRAMS = {
     wal: [2, "the log alone, beside the bare disk", bench("wal")],
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
-    checker: [1, "the history checkers", bench("checker")],
     report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (55 min)", bench("report")],
   },
 };
