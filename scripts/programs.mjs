@@ -81,7 +81,7 @@ export const PROGRAMS = {
     counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
     queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers", bench("queue/main")],
     console: [7, "browsing a million keys, and what open pages cost a node; --picture for the README", bench("console/main")],
-    wal: [2, "the log alone, beside the bare disk", bench("wal")],
+    wal: [1, "a synced batch in zero-filled, recycled and growing files", bench("wal")],
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (55 min)", bench("report")],

@@ -71,8 +71,7 @@ function currentCommit(): string {
 export async function measureDiskSyncs(parent: string, seconds: number): Promise<number> {
   const directory = await mkdtemp(join(parent, "disk-"));
   try {
-    const raw = await measureRaw(join(directory, "file"), { entryBytes: SYNC_BYTES, inFlight: 1, seconds });
-    return raw.entriesPerSecond;
+    return await measureRaw(join(directory, "file"), { entryBytes: SYNC_BYTES, inFlight: 1, seconds });
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

@@ -136,11 +136,7 @@ const log: Part = {
         (folder: string) => measureAppends(folder, { ...shape, enableMemtable: true }),
         (folder: string) => measureAppends(folder, { ...shape, enableMemtable: false }),
       ];
-      const found = await byTurns(
-        turns,
-        ways,
-        async (way) => (await withFolder(directory, way)).entriesPerSecond,
-      );
+      const found = await byTurns(turns, ways, (way) => withFolder(directory, way));
       const [raw = [], memtable = [], walOnly = []] = found;
       const ratios = [ratioOf(walOnly, memtable), ratioOf(memtable, raw), ratioOf(walOnly, raw)];
       rows.push([title, ...found.map((rates) => rate(median(rates))), ...ratios.map(ratioCell)]);

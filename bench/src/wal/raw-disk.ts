@@ -12,13 +12,10 @@ const openFile = promisify(open);
 const closeFile = promisify(close);
 const syncFile = promisify(fdatasync);
 
-/** The throughput of a loop that only writes to a zero-filled file and syncs it. */
-export interface RawFigures {
-  readonly entriesPerSecond: number;
-  readonly bytesPerSecond: number;
-}
-
-/** Each write holds `inFlight` bare entries, without headers, checksums or encoding. */
+/**
+ * Returns the entries per second of a loop that only writes to a zero-filled file and syncs it.
+ * Each write holds `inFlight` bare entries, without headers, checksums or encoding.
+ */
 export async function measureRaw(
   path: string,
   {
@@ -26,7 +23,7 @@ export async function measureRaw(
     inFlight,
     seconds,
   }: { readonly entryBytes: number; readonly inFlight: number; readonly seconds: number },
-): Promise<RawFigures> {
+): Promise<number> {
   const count = Math.max(1, Math.min(inFlight, Math.floor(WRITE_BYTES_MAX / entryBytes)));
   const batch = Buffer.alloc(count * entryBytes, "r");
   const file = await openFile(path, constants.O_WRONLY | constants.O_CREAT | SYNC_WRITES);
@@ -43,10 +40,7 @@ export async function measureRaw(
       offset = offset + 2 * batch.length > FILE_BYTES ? 0 : offset + batch.length;
     }
     const passed = (performance.now() - begin) / 1000;
-    return {
-      entriesPerSecond: (batches * count) / passed,
-      bytesPerSecond: (batches * batch.length) / passed,
-    };
+    return (batches * count) / passed;
   } finally {
     await closeFile(file);
   }
