@@ -83,7 +83,7 @@ export const PROGRAMS = {
     console: [7, "browsing a million keys, and what open pages cost a node; --picture for the README", bench("console/main")],
     wal: [1, "a synced batch in zero-filled, recycled and growing files", bench("wal")],
     store: [5, "the store alone", bench("store")],
-    core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
+    core: [1, "an entry costs the Raft core no more with a long log, and a follower no more among seven", "packages/raft/dist-test/bench/core.js"],
     report: [1, "writes docs/performance.md and the README's figures; --measure all first makes the runs (55 min)", bench("report")],
   },
 };
