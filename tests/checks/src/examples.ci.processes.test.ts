@@ -23,6 +23,10 @@ describe("the examples", () => {
     ["retry", /order\/17 is paid/],
     ["leader-election", /anna crashes\n(?:.*\n)*.*wakes up too late, and writes nothing\n/],
     ["work-queue", /30 jobs finished, 30 results, 0 jobs left\n$/],
+    [
+      "ordered-jobs",
+      /ann: Error: the shop is closed\n(?:.*\n)*(?:(?:ann|bob|zoë) is done: order pay ship\n){3}$/,
+    ],
     ["config-watcher", /the last one of \d+ is color=green\n$/],
     [
       "discovery",
