@@ -4,6 +4,7 @@ import { lock } from "@raftkv/jepsen-lite/run/workloads/lock";
 import { queue } from "@raftkv/jepsen-lite/run/workloads/queue";
 import { startDeadJobs } from "./dead-jobs.js";
 import { startHandlerRuns } from "./handler-runs.js";
+import { orderedJobs } from "./ordered-jobs.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
 import { past, pastJobs, pastUsers } from "./past/past.js";
@@ -67,6 +68,7 @@ export const WORKLOADS: readonly Workload[] = [
   quotas,
   space,
   releases,
+  orderedJobs,
 ];
 
 /** A workload with a login starts first, and runs only beside workloads whose clients all get that from the load. */
