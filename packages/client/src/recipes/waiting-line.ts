@@ -15,13 +15,16 @@ import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 
 /** A search for entries begins with a small page, and reads larger ones until it has found enough. */
-const PAGE_KEYS = { firstMax: 16, factor: 8, last: 16_384 };
+const PAGE_KEYS = { firstMax: 16, factor: 8, max: 16_384 };
 /** The search for direct predecessors looks back this many lease ids, and this many revisions for each of them. */
 const NEARBY = { leases: 2_048, revisions: 3 };
 /** A client remembers up to `LINES_MAX` lines whose prefix holds at least `DATA_KEYS_MIN` other keys. */
 const DATA_KEYS_MIN = 32;
 const LINES_MAX = 1_000;
-/** Maps such a line's prefix to a revision that none of its entries precedes, so that searches skip older data. */
+/**
+ * Maps such a line's prefix to a revision at which a search has seen no older entry. Later searches skip the keys that
+ * were last modified before it. That hides no entry, because a key becomes an entry only by being written.
+ */
 const entriesSince = new WeakMap<RecipeClient, Map<string, number>>();
 
 export interface LineEntry {
@@ -43,6 +46,15 @@ export interface Ahead {
   /** Whether the candidate's own entry still exists. */
   readonly hasOwn: boolean;
   readonly revision: number;
+}
+
+/** The entries that one pass over a range of keys has read. */
+interface Scan {
+  /** The entries, from the highest key down. They include the candidate's own, if it still exists. */
+  found: KeyValue<Uint8Array>[];
+  /** It is false if the pass has left keys out, because it had found enough blockers. */
+  hasReadAll: boolean;
+  revision: number;
 }
 
 /** Returns the conditions under which an entry is still in its line: it was not deleted, and still has its lease. */
@@ -85,72 +97,99 @@ export class WaitingLine {
   }
 
   /**
-   * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null. It returns no
-   * blockers only after it, or the `earlier` search, has read every older key.
+   * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null.
+   *
+   * Mutual exclusion rests on one rule: the result has no blockers only if this search, or the `earlier` one, has read
+   * every older entry. Which blockers it names matters only for speed. A candidate that waits for others than its
+   * direct predecessors wakes up too early, and searches again.
    * @param earlier the previous search for `own`, whose blockers have left. It narrows the range to read.
    */
   async ahead(own: LineEntry | null, earlier: Ahead | null, options: RangeOptions): Promise<Ahead> {
     const { holders } = this;
-    const ownKey = Buffer.from(own?.key ?? "");
-    // After its last blocker, a candidate reads only its own entry, because many readers may wake up at once.
-    const seeksOnlyOwn = earlier?.isLastBlocker === true;
-    // The key `name/g` is above all entries, because a lease's id begins with a minus or a hex digit.
-    const range = seeksOnlyOwn
-      ? { start: ownKey, end: keyAfter(ownKey) }
-      : { start: toBytes("key", this.prefix), end: earlier?.end ?? Buffer.from(`${this.prefix}g`) };
+    const isShared = holders > 1;
     // The values say how many holders each entry allows, which is irrelevant to an exclusive candidate.
-    const keysOnly = holders === 1;
-    const { found, hasReadAll, revision } = await this.#readDown(range, own, { ...options, keysOnly });
-    const highestKey = found[0]?.key ?? ownKey;
+    const query = { ...options, keysOnly: !isShared };
+    if (own !== null && earlier?.isLastBlocker === true) return this.#readOnlyOwn(own, query);
+
+    // 1. Read the older entries. The key `name/g` is above all, because a lease's id begins with a minus or a hex digit.
+    const start = toBytes("key", this.prefix);
+    const range = { start, end: earlier?.end ?? Buffer.from(`${this.prefix}g`) };
+    const { found, hasReadAll, revision } = await this.#scanDown(range, own, query);
+    const highestKey = found[0]?.key ?? Buffer.from(own?.key ?? "");
     const end = keyAfter(highestKey);
-    let older = othersAmong(found, ownKey);
-    // An older entry with a higher key shows that the order of the keys is not that of the line.
-    if (own !== null && Buffer.compare(highestKey, ownKey) > 0 && mustWaitBehind(older, holders))
-      older = await this.#withPredecessors(older, own, end, { ...options, keysOnly, revision });
+    let older = othersAmong(found, own);
+
+    // 2. For speed, look for better blockers if the order of the keys is not that of the line.
+    const isShuffled = own !== null && Buffer.compare(highestKey, Buffer.from(own.key)) > 0;
+    if (isShuffled && mustWaitBehind(older, holders))
+      older = await this.#withPredecessors(older, own, end, { ...query, revision });
+
+    // 3. For speed, remember a line that has no entry before this candidate.
+    const hasOwn = own !== null && includesEntry(found, own);
+    if (older.length === 0 && (own === null || hasOwn)) this.#rememberNoEntriesBefore(own?.token ?? revision);
+
+    // 4. Choose the blockers, youngest first.
     older.sort((left, right) => right.createRevision - left.createRevision);
-    const hasOwn = found.some((kv) => ownKey.equals(kv.key) && kv.createRevision === own?.token);
-    if (older.length === 0 && !seeksOnlyOwn && (own === null || hasOwn))
-      this.#rememberNoEntriesBefore(own?.token ?? revision);
-    const isLastBlocker = !keysOnly && hasReadAll && hasLastBlocker(older, holders);
+    const isLastBlocker = isShared && hasReadAll && hasLastBlocker(older, holders);
     return { blockers: blockersAmong(older, holders), isLastBlocker, end, hasOwn, revision };
   }
 
+  /** Reads only the candidate's own entry, because its last blocker has left. Many readers may wake up at once. */
+  async #readOnlyOwn(own: LineEntry, options: RangeOptions): Promise<Ahead> {
+    const start = Buffer.from(own.key);
+    const range = { start, end: keyAfter(start) };
+    const { found, revision } = await this.#scanDown(range, own, options);
+    return {
+      blockers: [],
+      isLastBlocker: false,
+      end: range.end,
+      hasOwn: includesEntry(found, own),
+      revision,
+    };
+  }
+
   /**
-   * Reads `own` and the older entries in pages of one revision, from the highest key down. It leaves keys out only once
-   * it has enough blockers. Lease ids grow with time, so those are usually the direct predecessors. If they are not,
-   * the candidate merely wakes up too early, and searches again.
+   * Reads `own` and the older entries in pages, from the highest key down. Lease ids grow with time, so the direct
+   * predecessors usually come first. Once there are enough blockers, it reads on only to find `own`.
    */
-  async #readDown(
+  async #scanDown(
     range: { start: Uint8Array; end: Uint8Array },
     own: LineEntry | null,
     options: RangeOptions,
-  ) {
-    const ownKey = Buffer.from(own?.key ?? "");
+  ): Promise<Scan> {
     const minModRevision = entriesSince.get(this.#client)?.get(this.prefix);
     const query = { ...options, minModRevision, maxCreateRevision: own?.token, order: "descending" } as const;
-    const read = { found: [] as KeyValue<Uint8Array>[], keyCount: 0, hasReadAll: true, revision: 0 };
+    // The revision 0 asks for the latest. All further pages are read at the revision of the first.
+    const scan: Scan = { found: [], hasReadAll: true, revision: 0 };
+    let keyCount = 0;
     let { end } = range;
+    // The first page has room for the own entry and for all that `blockersAmong` chooses, up to twice `holders`.
     let limit = Math.min(2 * this.holders + 1, PAGE_KEYS.firstMax);
     for (;;) {
       const page = await this.#client.getRange(
         { ...range, end },
-        { ...query, limit, revision: read.revision },
+        { ...query, limit, revision: scan.revision },
       );
-      read.revision = page.revision;
-      read.keyCount += page.entries.length;
-      read.found = read.found.concat(page.entries.filter((kv) => this.isEntry(kv)));
-      const last = page.entries.at(-1)?.key;
-      if (!page.more || last === undefined || Buffer.compare(last, range.start) <= 0) break;
-      end = last;
-      if (mustWaitBehind(othersAmong(read.found, ownKey), this.holders)) {
-        // Only the own entry remains to be found, so the search skips to it, or ends if it has passed it.
-        read.hasReadAll = false;
-        if (own === null || Buffer.compare(last, ownKey) < 0) break;
-        if (Buffer.compare(last, ownKey) > 0) end = keyAfter(ownKey);
-      } else limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.last);
+      scan.revision = page.revision;
+      scan.found = scan.found.concat(page.entries.filter((kv) => this.isEntry(kv)));
+      keyCount += page.entries.length;
+      const lowestKey = page.entries.at(-1)?.key;
+      const isLastPage = !page.more || lowestKey === undefined || Buffer.compare(lowestKey, range.start) <= 0;
+      if (isLastPage) break;
+
+      const hasEnoughBlockers = mustWaitBehind(othersAmong(scan.found, own), this.holders);
+      if (hasEnoughBlockers) {
+        scan.hasReadAll = false;
+        const endForOwn = endToFind(own, lowestKey);
+        if (endForOwn === null) break;
+        end = endForOwn;
+      } else {
+        end = lowestKey;
+        limit = Math.min(limit * PAGE_KEYS.factor, PAGE_KEYS.max);
+      }
     }
-    this.#sharesPrefixWithData ||= read.keyCount - read.found.length >= DATA_KEYS_MIN;
-    return read;
+    this.#sharesPrefixWithData ||= keyCount - scan.found.length >= DATA_KEYS_MIN;
+    return scan;
   }
 
   /** Adds the entries that joined just before the candidate, whose keys a burst from many clients has shuffled. */
@@ -159,9 +198,11 @@ export class WaitingLine {
     { lease, token }: LineEntry,
     end: Uint8Array,
     options: RangeOptions,
-  ) {
+  ): Promise<Contender[]> {
     const needed = leastHolders(older, this.holders);
-    if (older.filter(({ createRevision }) => createRevision >= token - needed).length >= needed) return older;
+    // Entries from the revisions just before the candidate's own can only be its direct predecessors.
+    const predecessors = older.filter(({ createRevision }) => createRevision >= token - needed);
+    if (predecessors.length >= needed) return older;
     const start = Buffer.from(this.keyOf({ id: Math.max(0, lease.id - NEARBY.leases) }));
     const created = {
       minCreateRevision: Math.max(0, token - NEARBY.revisions * needed),
@@ -169,6 +210,7 @@ export class WaitingLine {
     };
     const { entries } = await this.#client.getRange({ start, end }, { ...options, ...created });
     const all = [...older, ...entries.filter((kv) => this.isEntry(kv)).map(toContender)];
+    // An entry may have been read twice.
     return [...new Map(all.map((one) => [asBuffer(one.key).toString(), one])).values()];
   }
 
@@ -185,8 +227,28 @@ function toContender({ createRevision, key, value }: KeyValue<Uint8Array>): Cont
   return { key, createRevision, holders: holdersIn(value) };
 }
 
-function othersAmong(entries: readonly KeyValue<Uint8Array>[], ownKey: Buffer): Contender[] {
+function othersAmong(entries: readonly KeyValue<Uint8Array>[], own: LineEntry | null): Contender[] {
+  if (own === null) return entries.map(toContender);
+  const ownKey = Buffer.from(own.key);
   return entries.filter(({ key }) => !ownKey.equals(key)).map(toContender);
+}
+
+/** Returns whether `own` is among the entries. Its key with another create revision is another entry. */
+function includesEntry(entries: readonly KeyValue<Uint8Array>[], own: LineEntry): boolean {
+  const ownKey = Buffer.from(own.key);
+  return entries.some(({ createRevision, key }) => ownKey.equals(key) && createRevision === own.token);
+}
+
+/**
+ * Returns the end of the next page for a scan that has read down to `lowestKey`, and looks only for `own`. That page
+ * skips to the key of `own`. It returns null if there is no such entry, or if the scan has passed it.
+ */
+function endToFind(own: LineEntry | null, lowestKey: Uint8Array): Uint8Array | null {
+  if (own === null) return null;
+  const ownKey = Buffer.from(own.key);
+  const order = Buffer.compare(lowestKey, ownKey);
+  if (order < 0) return null;
+  return order > 0 ? keyAfter(ownKey) : lowestKey;
 }
 
 /** Picks out the request options, because `commit` and `getRange` may reject the caller's other fields. */

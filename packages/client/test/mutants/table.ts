@@ -98,7 +98,8 @@ export const MUTANTS: readonly Mutant[] = [
     says: "places stand in the order of their leases, not of their arrival",
     file: "recipes/waiting-line.ts",
     original: "earlier?.end ?? Buffer.from(`${this.prefix}g`)",
-    replacement: "earlier?.end ?? (own === null ? Buffer.from(`${this.prefix}g`) : keyAfter(ownKey))",
+    replacement:
+      "earlier?.end ?? (own === null ? Buffer.from(`${this.prefix}g`) : keyAfter(Buffer.from(own.key)))",
     tests: ["recipes/several-waiters"],
   },
   {
@@ -357,7 +358,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
     "C32",
     "a reader takes the nearest writer for the last, without having read the rest",
-    ["read.hasReadAll = false", "read.hasReadAll = true"],
+    ["scan.hasReadAll = false", "scan.hasReadAll = true"],
   ),
   mutantsIn("recipes/holders.ts", "recipes/holders")(
     "C32",
@@ -367,7 +368,10 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
     "C32",
     "a reader that reads only its own entry takes the line for empty",
-    [" && !seeksOnlyOwn", ""],
+    [
+      "const start = Buffer.from(own.key);",
+      "const start = Buffer.from(own.key); this.#rememberNoEntriesBefore(own.token);",
+    ],
   ),
   mutantsIn("base/lease-clock.ts", "suspend")("C33", "a lease does not age during a suspend", [
     "this.#suspendedMs += sleptMs",

@@ -48,7 +48,7 @@ export interface Hello {
   /** Whether it is the answer to this node's control lane at the member's recorded address. */
   readonly isFromRecordedAddress: boolean;
   /** Whether it comes from a command such as `recover`, which only asks. */
-  readonly isCommand: boolean;
+  readonly isCliProbe: boolean;
   /** Whether the member has echoed this run's id, and the run has not answered at the recorded address since. */
   readonly isProvenCopy: boolean;
   readonly isBelowItsWatermark: boolean;
@@ -82,7 +82,7 @@ export function judge(role: Role, member: Presence, hello: Hello): Verdict {
 }
 
 function judgeOtherRun(member: Presence, hello: Hello): Verdict {
-  if (hello.isCommand) return "answerOnly";
+  if (hello.isCliProbe) return "answerOnly";
   const canProve = member.state === "atRecordedAddress" && member.run.runId && hello.run.runId;
   if (canProve) return hello.isProvenCopy ? "refuseAsCopy" : "refuseAndProve";
   // This run cannot be told that it is a copy. If its data is outdated, the watermark in the answer stops it.

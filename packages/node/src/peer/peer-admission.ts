@@ -1,8 +1,20 @@
 // Admits or refuses peers at their handshakes, so that only one process counts as each member, even if another was
 // started from a copy of its disk (R41). A process is called a *run*, and what it says in a handshake is its *hello*.
 //
-// `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. The other methods
-// that begin with `on` note events that change later verdicts, or this node's own `Role`: whether it is a copy itself.
+// `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. Two verdicts begin
+// an exchange that goes on in other methods.
+//
+// A second run of a connected member is proven to be a copy:
+// 1. `onHandshake` refuses the second run, and pings the connected one with the second run's id ("refuseAndProve").
+// 2. The connected run sends that id back. Both have then lived at once, and `onEcho` notes the second as a copy.
+// 3. At its next hello, the second run is told that it is a copy ("refuseAsCopy"). Its `onRefused` changes its role.
+//
+// A hello that would stop this node is believed only after a check, because it may come from a copy:
+// 1. `onHandshake` keeps the hello, and dials the member's recorded address ("defer"). Raft hears nothing meanwhile.
+// 2. `onDialSettled` drops the hello if another run has answered there. Otherwise it believes the hello after all.
+//
+// This node has one of three roles. A "member" takes part in Raft. A "copy" was told that it is one, and dials nobody.
+// A "calledCopy" is a copy that a member has dialled. It asks all members whether it may be the member again.
 import { randomBytes } from "node:crypto";
 import { LANES } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
@@ -72,7 +84,8 @@ export class PeerAdmission implements LinkAdmission {
    * always counts, because a node of version 0.1.0 cannot be told from one.
    */
   counts(peer: PeerIdentity): boolean {
-    return isCliProbe(peer) || !isOtherRun(peer, this.#countedRuns.get(peer.name) ?? peer);
+    const admitted = this.#countedRuns.get(peer.name);
+    return isCliProbe(peer) || admitted === undefined || !isOtherRun(peer, admitted);
   }
 
   /** Returns whether a peer's Raft frames count. None do while a hello is deferred, as this node may be outdated. */
@@ -85,25 +98,33 @@ export class PeerAdmission implements LinkAdmission {
     return this.#options.links.get(name)?.lanes.control.isUntried !== true;
   }
 
-  /** Returns the reason to refuse a peer, or null. `address` is the one that was dialled, or null if the peer has called. */
-  onHandshake(peer: PeerIdentity, address: string | null, isFromRecordedAddress = false): PeerRefusal | null {
+  /**
+   * Returns the reason to refuse a peer, or null.
+   * @param dialledAddress where this node has dialled the peer, or null if the peer has called this node.
+   * @param isFromRecordedAddress whether the control lane has dialled the address in the cluster's configuration.
+   */
+  onHandshake(
+    peer: PeerIdentity,
+    dialledAddress: string | null,
+    isFromRecordedAddress = false,
+  ): PeerRefusal | null {
     const { formation, links, watermarks } = this.#options;
     const { name, runId = "" } = peer;
     const lanes = links.get(name)?.lanes;
     const lostData = watermarks.evidenceOf(peer);
+    // `WORDING.otherRun` reads "has answered at its recorded address". Released versions recognize those words.
     const notYet = refusal(`another ${name} counts until this one ${WORDING.otherRun}`);
-    switch (this.#judge(peer, lostData, isFromRecordedAddress)) {
+    switch (this.#judge(peer, { lostData, isFromRecordedAddress })) {
       case "admit":
       case "stop":
-        // Both verdicts take the hello as true. `#accept` stops this node if it says that this node is outdated or removed.
-        return this.#accept(peer, address, lostData);
+        return this.#applyHello(peer, dialledAddress, lostData);
       case "defer":
         this.#deferredHellos.set(name, { peer, lostData });
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
         // A caller gets this node's identity, but is not recorded. A link must not come up to a run that does not count.
-        return address === null ? checkPeer(formation, peer) : notYet;
+        return dialledAddress === null ? checkPeer(formation, peer) : notYet;
       case "refuseAndProve":
         // The member answers this ping with an echo. If a power loss has left its connection dead, the ping ends that.
         if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
@@ -118,7 +139,8 @@ export class PeerAdmission implements LinkAdmission {
 
   /** Learns addresses from a peer that has dialled this node in place of another member, if it would be admitted. */
   onMisdirectedHello(peer: PeerIdentity): void {
-    if (this.#judge(peer, null, false) === "admit") this.#options.formation.overhear(peer);
+    const verdict = this.#judge(peer, { lostData: null, isFromRecordedAddress: false });
+    if (verdict === "admit") this.#options.formation.overhear(peer);
   }
 
   /** Notes that a member has sent back the id of a refused run. Both have then lived at once, so that run is a copy. */
@@ -133,6 +155,7 @@ export class PeerAdmission implements LinkAdmission {
     // A member that refuses this run is not out of reach, so a deferred hello goes on waiting.
     if (control.prefersOtherRun) return;
     const { presence } = control;
+    // A copy that answers at the recorded address has been given the member's place, so it is a copy no longer.
     if (presence.state === "atRecordedAddress")
       this.#provenCopies = this.#provenCopies.filter((runId) => runId !== presence.run.runId);
     this.#judgeDeferredHello(name, presence);
@@ -169,7 +192,8 @@ export class PeerAdmission implements LinkAdmission {
     this.#role = nextRole(before, event);
     if (this.#role === before) return;
     onRoleChanged();
-    if (before !== "member" && this.#role !== "member") return;
+    const hasOnlyChangedKindOfCopy = before !== "member" && this.#role !== "member";
+    if (hasOnlyChangedKindOfCopy) return;
     logger.warn(this.whyCopy ?? `the members now count this ${options.name}, so it is no longer a copy`);
     onCopyChanged?.();
     try {
@@ -186,7 +210,11 @@ export class PeerAdmission implements LinkAdmission {
     return all.some(({ up }) => up) && !all.some((one) => one.isUntried || one.prefersOtherRun);
   }
 
-  #judge(peer: PeerIdentity, lostData: string | null, isFromRecordedAddress: boolean): Verdict {
+  /** `lostData` is the hello's proof that this node has lost data, or null. */
+  #judge(
+    peer: PeerIdentity,
+    { isFromRecordedAddress, lostData }: { lostData: string | null; isFromRecordedAddress: boolean },
+  ): Verdict {
     const { formation, links, watermarks } = this.#options;
     const link = links.get(peer.name);
     const isMember =
@@ -194,43 +222,55 @@ export class PeerAdmission implements LinkAdmission {
     return judge(this.#role, isMember ? link.lanes.control.presence : { state: "notAMember" }, {
       run: peer,
       isFromRecordedAddress,
-      isCommand: isCliProbe(peer),
+      isCliProbe: isCliProbe(peer),
       isProvenCopy: this.#provenCopies.includes(peer.runId ?? ""),
       isBelowItsWatermark: (peer.logEnd?.index ?? Infinity) < watermarks.indexOf(peer.serverId),
       wouldStopThisNode: lostData !== null || hasMissedRemoval(formation.record, peer),
     });
   }
 
-  /** Accepts a deferred hello, unless another run has answered at the member's recorded address. */
+  /** Believes a deferred hello, unless another run has answered at the member's recorded address. */
   #judgeDeferredHello(name: string, member: Presence): void {
     const { lostData = null, peer } = this.#deferredHellos.get(name) ?? {};
     this.#deferredHellos.delete(name);
     if (peer === undefined || (member.state === "atRecordedAddress" && isOtherRun(peer, member.run))) return;
     try {
-      this.#accept(peer, null, lostData);
+      this.#applyHello(peer, null, lostData);
     } catch (error) {
       this.#options.onFailed(error);
     }
   }
 
   /**
-   * Lets `formation` check and store a peer, and makes it the run that counts. `formation` stops this node if the hello
-   * shows that it was removed. If the hello proves `lostData`, this node stops before it can vote (R27).
+   * Takes a hello as true, and returns a refusal or null. There are three outcomes:
+   * - `formation` refuses a peer of another cluster or name. It stops this node if the hello shows that it was removed.
+   * - The peer becomes the run that counts for its member, and the connections of other runs are closed.
+   * - If the hello proves `lostData`, this node then stops before it can vote (R27).
    */
-  #accept(peer: PeerIdentity, address: string | null, lostData: string | null): PeerRefusal | null {
-    const { cut, formation, onFailed, options, watermarks } = this.#options;
-    const refused = formation.meet(peer, address);
+  #applyHello(
+    peer: PeerIdentity,
+    dialledAddress: string | null,
+    lostData: string | null,
+  ): PeerRefusal | null {
+    const { cut, formation, watermarks } = this.#options;
+    const refused = formation.meet(peer, dialledAddress);
     if (refused !== null) {
-      this.reportOtherCluster(peer.name, address ?? peer.advertisePeer, peer.clusterId);
+      this.reportOtherCluster(peer.name, dialledAddress ?? peer.advertisePeer, peer.clusterId);
       return refused;
     }
     formation.foreign.forget(peer.name);
-    if (address !== null || this.hasTriedAddressOf(peer)) watermarks.meet(peer);
+    // A caller's watermark counts only once its member's address was tried, because a clone's could stop the member.
+    if (dialledAddress !== null || this.hasTriedAddressOf(peer)) watermarks.meet(peer);
     if (!isCliProbe(peer) && peer.clusterId !== null) {
       this.#countedRuns.set(peer.name, peer);
       cut((other) => other.name === peer.name && !this.counts(other));
     }
-    if (lostData === null) return null;
+    return lostData === null ? null : this.#stopAsOlderCopy(lostData);
+  }
+
+  /** Records on disk that this node has lost data, stops it, and returns the refusal for the peer that has proven it. */
+  #stopAsOlderCopy(lostData: string): PeerRefusal {
+    const { formation, onFailed, options } = this.#options;
     try {
       formation.foundOlder(lostData);
     } finally {
@@ -254,8 +294,8 @@ export class PeerAdmission implements LinkAdmission {
 }
 
 /** Returns whether the peer is a command such as `recover`, which only asks. Only nodes send watermarks. */
-function isCliProbe({ floors = [] }: PeerIdentity): boolean {
-  return floors.length === 0;
+function isCliProbe({ floors: watermarks = [] }: PeerIdentity): boolean {
+  return watermarks.length === 0;
 }
 
 /**

@@ -12,7 +12,7 @@ const HELLOS: Hello[] = RUNS.flatMap((run) =>
   Array.from({ length: 32 }, (_, bits) => ({
     run,
     isFromRecordedAddress: (bits & 1) !== 0,
-    isCommand: (bits & 2) !== 0,
+    isCliProbe: (bits & 2) !== 0,
     isProvenCopy: (bits & 4) !== 0,
     isBelowItsWatermark: (bits & 8) !== 0,
     wouldStopThisNode: (bits & 16) !== 0,

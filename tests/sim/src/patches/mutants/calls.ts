@@ -34,7 +34,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   mutantsIn(LINE, "packages/client/test/recipes/lines.ci.sim.test.ts")(
     "C22",
     "a candidate overlooks older entries with higher keys",
-    ["isLastBlocker, end, hasOwn", "isLastBlocker, end: keyAfter(ownKey), hasOwn"],
+    ["isLastBlocker, end, hasOwn", "isLastBlocker, end: keyAfter(Buffer.from(own?.key ?? '')), hasOwn"],
   ),
   mutant("C22", "a data key counts as an entry", LINE, [
     "return namesLease(text.slice(this.prefix.length), lease);",
