@@ -12,7 +12,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["client/src/queue/clock.ts", "FRESH_MS", 1_000],
   ["client/src/queue/clock.ts", "TRIM_EVERY", 2],
   ["client/src/recipes/local-waiters.ts", "JOINING_AT_ONCE", 1, 2],
-  ["client/src/recipes/waiting-line.ts", "PAGE_KEYS.first", 1, 2],
+  ["client/src/recipes/waiting-line.ts", "PAGE_KEYS.firstMax", 1, 2],
   ["client/src/recipes/waiting-line.ts", "DATA_KEYS_MIN", 0, 1],
   ["fsm/src/apply/loading.ts", "COMPARE_PAGE_KEYS", 1, 4],
   ["fsm/src/apply/loading.ts", "LEASES_AT_ONCE", 1, 2],
