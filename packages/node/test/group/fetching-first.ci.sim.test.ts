@@ -24,7 +24,8 @@ const PATCHES = [
   patch("raft/src/core/options.ts", "inflightBytesMax: 8 * 1024 * 1024", "inflightBytesMax: 128 * 1024"),
   patch("node/src/group/group.ts", "BACKLOG_BYTES_MIN = 8 * 1024 * 1024", "BACKLOG_BYTES_MIN = 256 * 1024"),
   patch(APPLIER, "APPLY_BYTES_MAX = 512 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
-  patch(APPLIER, "40_000, aheadMsMax: 100, msMax: 5_000", "800, aheadMsMax: 200, msMax: 1_000"),
+  patch(APPLIER, "APPLY_BYTES_MAX = 64 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
+  patch(APPLIER, "150_000, aheadMsMax: 100, msMax: 5_000", "800, aheadMsMax: 200, msMax: 1_000"),
   // A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed.
   patch(APPLIER, TOOK, `${TOOK} if (results.length >= 4) await delay(20);`),
 ];

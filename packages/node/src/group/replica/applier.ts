@@ -18,11 +18,14 @@ const LAZY_BATCH_MS = 25;
 /** Small entries can have large results, so a batch also ends when its results reach this size (C7). */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * A majority needs only the log, so each missed entry that arrives holds the applier back for a time. A link with
- * `bytesPerMs` holds it back altogether, and a slower one in proportion. `aheadMsMax` bridges the leader's pauses. After
- * `msMax` of one backlog the applier waits no more, so that the unapplied log stays bounded (R42).
+ * A majority needs only the log, so missed entries hold the applier back when they arrive (R42). `entryMs` and
+ * `bytesPerMs` estimate what their fetching costs the leader and this member, so a slow link leaves time for applying.
+ * `aheadMsMax` bridges the leader's pauses. After `msMax` of one backlog the applier waits no more, so that the
+ * unapplied log stays bounded.
  */
-const FETCHING = { bytesPerMs: 40_000, aheadMsMax: 100, msMax: 5_000 };
+const FETCHING = { entryMs: 0.008, bytesPerMs: 150_000, aheadMsMax: 100, msMax: 5_000 };
+/** An append takes several turns of the event loop, so the batches between them are short during the fetching. */
+const FETCHING_APPLY_BYTES_MAX = 64 * 1024;
 
 export interface ApplierOptions {
   readonly group: GroupId;
@@ -55,7 +58,7 @@ export interface Applies {
   /** Whether this member's log has lacked committed entries, and its store has not caught up since. */
   readonly isCatchingUp: boolean;
   /** Notes that the log still lacks committed entries after an append of this size, so that fetching comes first. */
-  giveWay(bytes: number): void;
+  giveWay(entries: number, bytes: number): void;
   /** Applies the collected entries now, because a client is about to read. */
   hurry(): void;
   /**
@@ -109,10 +112,11 @@ export class Applier implements Applies {
     return this.#fetching !== null;
   }
 
-  giveWay(bytes: number): void {
+  giveWay(entries: number, bytes: number): void {
     const nowMs = performance.now();
     const fetching = (this.#fetching ??= { sinceMs: nowMs, untilMs: nowMs });
-    const untilMs = Math.max(fetching.untilMs, nowMs) + bytes / FETCHING.bytesPerMs;
+    const costMs = entries * FETCHING.entryMs + bytes / FETCHING.bytesPerMs;
+    const untilMs = Math.max(fetching.untilMs, nowMs) + costMs;
     fetching.untilMs = Math.min(untilMs, nowMs + FETCHING.aheadMsMax, fetching.sinceMs + FETCHING.msMax);
   }
 
@@ -182,13 +186,15 @@ export class Applier implements Applies {
     if (frames === null) return;
     // The state machine may stop early, at `ANSWER_BYTES_MAX`. It returns one result for each entry that it applied.
     for (let at = 0; at < frames.length && !this.#isStoppedOrSuspended;) {
-      const waitMs = this.#fetching === null ? 0 : this.#fetching.untilMs - performance.now();
+      const waitMs = this.#fetching === null ? -Infinity : this.#fetching.untilMs - performance.now();
       if (waitMs > 0) {
         await delay(Math.ceil(waitMs));
         continue;
       }
+      const isFetching = waitMs > -FETCHING.aheadMsMax;
+      const batch = batchAt(frames, at, isFetching ? FETCHING_APPLY_BYTES_MAX : APPLY_BYTES_MAX);
       const startMs = performance.now();
-      const results = await this.#options.machine().apply(batchAt(frames, at), ANSWER_BYTES_MAX);
+      const results = await this.#options.machine().apply(batch, ANSWER_BYTES_MAX);
       this.#options.onTook(performance.now() - startMs);
       this.#reportApplied(frames.slice(at, at + results.length), results);
       at += results.length;
@@ -243,12 +249,12 @@ export class Applier implements Applies {
   }
 }
 
-/** Returns the frames from position `from` on that fit in `APPLY_BYTES_MAX`, but at least one. */
-function batchAt(frames: readonly Frame[], from: number): Frame[] {
+/** Returns the frames from position `from` on that fit in `bytesMax`, but at least one. */
+function batchAt(frames: readonly Frame[], from: number, bytesMax: number): Frame[] {
   let to = from;
   for (let bytes = 0; to < frames.length; to += 1) {
     bytes += (frames[to] as Frame).size;
-    if (bytes > APPLY_BYTES_MAX && to > from) break;
+    if (bytes > bytesMax && to > from) break;
   }
   return frames.slice(from, to);
 }

@@ -76,7 +76,7 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
     rule: "R42",
     says: "a member that is behind applies while it fetches",
     file: "node/src/group/group.ts",
-    original: "applier.giveWay(bytes)",
+    original: "applier.giveWay(to - from, bytes)",
     replacement: "void applier",
     tests: FETCHING_FIRST,
   },
