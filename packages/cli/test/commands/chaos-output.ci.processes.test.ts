@@ -32,6 +32,13 @@ describe("the output of a program under raftkv chaos", () => {
     expect(lines.map(([, line]) => line)).to.deep.equal(["a file", "last"]);
   });
 
+  it("reaches its file through a pipe if it is a service, which so cannot empty the file", async () => {
+    // The exit code 127 ends the test at once.
+    const PROGRAM = "echo one; echo two >/dev/stderr; exit 127";
+    const read = await filesOf(`${CHAOS} --check true -- sh -c "$PROGRAM" >log 2>&1`, { PROGRAM });
+    expect(read("log")).to.match(/^seed .*run 1 began\none\ntwo\n/s);
+  });
+
   it("keeps its terminal, and with --report loses no line to /dev/stderr @long", async function () {
     if (!hasTerminals()) this.skip();
     const PROGRAM = "[ -t 1 ] && echo terminal; echo one >/dev/stderr; echo two >/dev/stderr";

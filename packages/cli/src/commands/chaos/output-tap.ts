@@ -43,12 +43,17 @@ export function statsOf(stream: NodeJS.WritableStream): Stats | null {
 }
 
 /** Opens a tap for output that goes to `into`. @throws {Error} if it needs a named pipe, and none can be made. */
-export function openTap(directory: string, into: NodeJS.WritableStream, onLine: OnLine): FileTap | PipeTap {
+export function openTap(
+  directory: string,
+  into: NodeJS.WritableStream,
+  onLine: OnLine,
+  { keepsFile }: { readonly keepsFile: boolean },
+): FileTap | PipeTap {
   const [fd = -1, stats] = [fdOf(into), statsOf(into)];
   if (stats?.isCharacterDevice() && stats.rdev === statSync("/dev/null").rdev)
     return FileTap.scratch(directory, onLine);
   try {
-    if (stats?.isFile()) return new FileTap(fd, openSync(`/proc/self/fd/${fd}`, "r"), onLine);
+    if (keepsFile && stats?.isFile()) return new FileTap(fd, openSync(`/proc/self/fd/${fd}`, "r"), onLine);
   } catch {
     // The file may not be read, or the system has no /proc.
   }

@@ -170,7 +170,8 @@ export class Supervisor {
     };
     const taps = this.#recorded.flatMap((stream) => {
       try {
-        return openTap(this.#directory, stream, onLine);
+        // A service and its check get a pipe in place of a file, as in 0.11.0, since `> /dev/stderr` empties a file.
+        return openTap(this.#directory, stream, onLine, { keepsFile: !this.#options.plan.isService });
       } catch {
         // The program then writes to our own streams, and the page says that it lacks the output.
         this.#recorded = [];
