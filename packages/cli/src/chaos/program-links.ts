@@ -12,7 +12,7 @@ const ACCEPT_MS = 1_000;
 
 /**
  * Proxies a program's connections to the nodes. The nodes advertise these proxies, so no leader hint leads past them.
- * The command's own load follows the same hints, but its connections are neither counted nor impaired.
+ * The command's own client follows the same hints, but its connections are neither counted nor impaired.
  */
 export class ProgramLinks {
   /** These count the program's connections so far. */
@@ -20,9 +20,10 @@ export class ProgramLinks {
   closed = 0;
   /** The time of `performance.now()` at which the program last connected or sent something. */
   heardMs = 0;
-  /** Returns the processes whose connections are treated like this command's own. `spared` counts those. */
-  sparedPids = (): readonly number[] => [];
-  spared = 0;
+  /** Returns the processes of --load and --check-each. Their connections are not the program's, and are not impaired. */
+  callerPids = (): readonly number[] => [];
+  /** This counts the connections of those processes so far. */
+  openedByCallers = 0;
   readonly #nodes = new Map<string, { readonly port: number; readonly link: Link; readonly ownLink: Link }>();
   /** Each node's proxy port. It is open only while the node listens, so that a refusal still means "nothing was sent". */
   readonly #doors = new Map<string, Promise<Door>>();
@@ -68,8 +69,8 @@ export class ProgramLinks {
       // A connection that was reset already is dropped, because it does not say whose it was.
       if (inner.remotePort === undefined) return void inner.destroy();
       if (this.#isOwn(inner)) return node.ownLink.take(inner);
-      if (isMadeBy(this.sparedPids(), inner)) {
-        this.spared += 1;
+      if (isMadeBy(this.callerPids(), inner)) {
+        this.openedByCallers += 1;
         return node.ownLink.take(inner);
       }
       this.opened += 1;

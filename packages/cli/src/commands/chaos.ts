@@ -18,6 +18,7 @@ import { counted, wholeNumber } from "../input/numbers.js";
 import { flagOption, jsonOption, textOption } from "../input/shared-options.js";
 import { say, sayJson } from "../output/output.js";
 import { renderPage } from "./chaos/page.js";
+import { isProgramFault } from "./chaos/plan.js";
 import type { Plan } from "./chaos/plan.js";
 import type { Run } from "./chaos/run.js";
 
@@ -37,6 +38,20 @@ type ChaosArguments = Readonly<
   readonly repeat: boolean;
   readonly json: boolean;
 };
+
+type Verdict = "pass" | "fail" | "incomplete";
+
+/** The text, the JSON and the page all tell this about a run that has ended. */
+interface Summary {
+  readonly verdict: Verdict;
+  readonly headline: string;
+  /** The directory of the nodes, or null if it was not kept. */
+  readonly logsDir: string | null;
+  /** This command starts the kept cluster again. It is null unless the run has failed. */
+  readonly startCommand: string | null;
+  /** This command repeats the run. */
+  readonly repeatCommand: string;
+}
 
 const namesOf = (faults: Plan["faults"]): string[] => faults.map(({ name }) => name);
 
@@ -131,8 +146,13 @@ function commandOf(
   ].join(" ");
 }
 
+function verdictOf({ failure }: Run): Verdict {
+  if (failure === null) return "pass";
+  return failure.of === null ? "incomplete" : "fail";
+}
+
 function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
-  if (failure?.of === null) return `INCOMPLETE: ${visible(failure.reason)}`;
+  if (failure !== null && failure.of === null) return `INCOMPLETE: ${visible(failure.reason)}`;
   const hasProgram = plan.program.length > 0;
   const metFaults = met.size === 0 ? "no fault" : `only ${[...met].join(", ")}`;
   const coverageNote = hasProgram && met.size < plan.faults.length ? `; the program met ${metFaults}` : "";
@@ -143,82 +163,104 @@ function headlineOf(plan: Plan, { failure, met, suspects }: Run): string {
   return `FAIL: the ${failure.of} failed: ${visible(failure.reason)}${faultsNote}`;
 }
 
-/** Returns whether `write` succeeded. A failure is only a warning, so that the verdict is still printed. */
-function tryWriting(context: Context, write: () => void): boolean {
-  try {
-    write();
-    return true;
-  } catch (error) {
-    context.err.write(`warning: ${visible((error as Error).message)}\n`);
-    return false;
-  }
+function summaryOf(context: Context, plan: Plan, run: Run): Summary {
+  const verdict = verdictOf(run);
+  const logsDir = run.cluster.isKept ? run.cluster.dir : null;
+  const startCommand =
+    verdict === "fail" && logsDir !== null
+      ? `${context.commandName ?? "raftkv"} cluster start --dir ${quoted(logsDir)}`
+      : null;
+  const repeatCommand = commandOf(context, plan);
+  return { verdict, headline: headlineOf(plan, run), logsDir, startCommand, repeatCommand };
 }
 
-/** Prints the verdict, writes the HTML report, and returns the exit code. */
-function sayVerdict(context: Context, json: boolean, plan: Plan, run: Run): number {
-  const { checkOutput, cluster, failure, load, met } = run;
-  const again = commandOf(context, plan);
-  const logs = cluster.isKept ? cluster.dir : null;
-  const failed = failure?.of ?? null;
-  const verdict = failure === null ? "pass" : failed === null ? "incomplete" : "fail";
-  const headline = headlineOf(plan, run);
-  const start =
-    verdict === "fail" && logs !== null
-      ? `${context.commandName ?? "raftkv"} cluster start --dir ${quoted(logs)}`
-      : null;
-  const hints = [
-    ...(logs === null ? [] : [`logs:  ${logs}`]),
-    ...(start === null ? [] : [`start: ${start}`]),
-    `again: ${again}`,
+function hintsOf({ logsDir, repeatCommand, startCommand }: Summary): string[] {
+  return [
+    ...(logsDir === null ? [] : [`logs:  ${logsDir}`]),
+    ...(startCommand === null ? [] : [`start: ${startCommand}`]),
+    `again: ${repeatCommand}`,
   ];
+}
+
+function totalsOf({ ownClient }: Run): Record<"puts" | "gets" | "longestPauseMs", number> {
+  const { gets, puts } = ownClient?.totals() ?? {};
+  return { puts: puts?.count ?? 0, gets: gets?.count ?? 0, longestPauseMs: ownClient?.longestGapMs ?? 0 };
+}
+
+const unmetOf = (faults: Plan["faults"], { met }: Run): string[] =>
+  namesOf(faults).filter((name) => !met.has(name));
+
+/** Writes the page to the file of --report, and beside the logs of a failed run. Returns the first file written. */
+function writePages(context: Context, plan: Plan, run: Run, summary: Summary): string | null {
+  const { headline, startCommand, verdict } = summary;
   const lacksOutput = plan.program.length > 0 && !run.hasRecordedOutput;
-  const page = (): string => renderPage(run.timeline, { verdict, headline, hints, lacksOutput, checkOutput });
-  const files = [plan.report, start === null ? null : join(cluster.dir, "report.html")];
-  // The page is written to each of these files, and `report` is the first one that could be written.
-  const [report = null] = files.filter(
-    (file) => file !== null && tryWriting(context, () => writeFileSync(file, page())),
-  );
-  const { gets, puts } = load?.totals() ?? {};
-  const totals = { puts: puts?.count ?? 0, gets: gets?.count ?? 0, longestPauseMs: load?.longestGapMs ?? 0 };
-  const programWrites = plan.program.length === 0 ? null : run.writes.count;
-  const unmet = (faults: Plan["faults"]): string[] => namesOf(faults).filter((name) => !met.has(name));
-  if (json) {
-    const faults = { met: [...met], missed: unmet(plan.faults), after: failed === null ? [] : run.suspects };
-    const reason = failure?.reason ?? null;
-    const { seed } = plan;
-    sayJson(context, {
-      verdict,
-      failed,
-      reason,
-      ...faults,
-      ...totals,
-      programWrites,
-      seed,
-      again,
-      logs,
-      report,
-      start,
-    });
-  } else {
-    const untried = unmet(possibleFaults(plan));
-    const needsLoad = programWrites === 0 && plan.isService && plan.load === null;
-    const whose = programWrites === null ? "" : " of chaos's own client";
-    if (load !== null && programWrites !== null)
-      say(
-        context,
-        `the program made ${counted(programWrites, "write")}${needsLoad ? "; --load gives it work" : ""}`,
-      );
-    if (load !== null)
-      say(
-        context,
-        `checked ${counted(totals.puts, "put")} and ${counted(totals.gets, "get")}${whose}; the longest pause was ${totals.longestPauseMs} ms`,
-      );
-    if (plan.program.length > 0 && failure === null && untried.length > 0)
-      say(context, `not tried: ${untried.join(", ")}; use --faults all${plan.isService ? "" : " --repeat"}`);
-    for (const line of [...(report === null ? [] : [`page:  ${report}`]), ...hints, headline])
-      say(context, line);
+  const facts = { verdict, headline, hints: hintsOf(summary), lacksOutput, checkOutput: run.checkOutput };
+  const files = plan.report === null ? [] : [plan.report];
+  if (startCommand !== null) files.push(join(run.cluster.dir, "report.html"));
+  let firstWritten: string | null = null;
+  for (const file of files) {
+    try {
+      writeFileSync(file, renderPage(run.timeline, facts));
+      firstWritten ??= file;
+    } catch (error) {
+      // This is only a warning, so that the verdict is still printed.
+      context.err.write(`warning: ${visible((error as Error).message)}\n`);
+    }
   }
-  return { pass: EXIT.done, fail: EXIT.negative, incomplete: EXIT.unavailable }[verdict];
+  return firstWritten;
+}
+
+function jsonOf(plan: Plan, run: Run, summary: Summary, pageFile: string | null): object {
+  return {
+    verdict: summary.verdict,
+    failed: run.failure?.of ?? null,
+    reason: run.failure?.reason ?? null,
+    met: [...run.met],
+    missed: unmetOf(plan.faults, run),
+    after: summary.verdict === "fail" ? run.suspects : [],
+    ...totalsOf(run),
+    programWrites: plan.program.length === 0 ? null : run.writes.count,
+    seed: plan.seed,
+    again: summary.repeatCommand,
+    logs: summary.logsDir,
+    report: pageFile,
+    start: summary.startCommand,
+  };
+}
+
+/** Prints the verdict as text, with the headline last. */
+function sayVerdict(context: Context, plan: Plan, run: Run, summary: Summary, pageFile: string | null): void {
+  const { failure, ownClient, writes } = run;
+  const hasProgram = plan.program.length > 0;
+  const hasClusterStarted = ownClient !== null;
+  if (hasClusterStarted && hasProgram) {
+    const needsLoad = writes.count === 0 && plan.isService && plan.load === null;
+    say(
+      context,
+      `the program made ${counted(writes.count, "write")}${needsLoad ? "; --load gives it work" : ""}`,
+    );
+  }
+  if (hasClusterStarted) {
+    const { gets, longestPauseMs, puts } = totalsOf(run);
+    const checked = `${counted(puts, "put")} and ${counted(gets, "get")}`;
+    const whose = hasProgram ? " of chaos's own client" : "";
+    say(context, `checked ${checked}${whose}; the longest pause was ${longestPauseMs} ms`);
+  }
+  const untried = unmetOf(possibleFaults(plan), run);
+  if (hasProgram && failure === null && untried.length > 0)
+    say(context, `not tried: ${untried.join(", ")}; use --faults all${plan.isService ? "" : " --repeat"}`);
+  if (pageFile !== null) say(context, `page:  ${pageFile}`);
+  for (const hint of hintsOf(summary)) say(context, hint);
+  say(context, summary.headline);
+}
+
+/** Writes the pages, prints the verdict, and returns the exit code. */
+function conclude(context: Context, json: boolean, plan: Plan, run: Run): number {
+  const summary = summaryOf(context, plan, run);
+  const pageFile = writePages(context, plan, run, summary);
+  if (json) sayJson(context, jsonOf(plan, run, summary, pageFile));
+  else sayVerdict(context, plan, run, summary, pageFile);
+  return { pass: EXIT.done, fail: EXIT.negative, incomplete: EXIT.unavailable }[summary.verdict];
 }
 
 async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortSignal): Promise<number> {
@@ -228,7 +270,7 @@ async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortS
   } catch (error) {
     throw usageError(`--report cannot be written: ${(error as Error).message}`);
   }
-  const { Run, isProgramFault } = await import("./chaos/run.js");
+  const { Run } = await import("./chaos/run.js");
   const run = new Run(context, plan, {
     fault(told) {
       if (json) sayJson(context, told);
@@ -241,7 +283,7 @@ async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortS
   });
   context.err.write(`seed ${plan.seed}: starting ${plan.nodes} nodes in ${run.cluster.dir}\n`);
   await run.run(signal);
-  return sayVerdict(context, json, plan, run);
+  return conclude(context, json, plan, run);
 }
 
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {

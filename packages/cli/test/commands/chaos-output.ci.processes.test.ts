@@ -6,7 +6,8 @@ import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
-import { FileTap, PipeTap, isBehind } from "../../dist/commands/chaos/output-tap.js";
+import { FileTap } from "../../dist/commands/chaos/file-tap.js";
+import { PipeTap, isBehind } from "../../dist/commands/chaos/pipe-tap.js";
 import { onlyOnLinux } from "../support/chaos.js";
 import { hasTerminals } from "../support/log-readers.js";
 import { RAFTKV } from "../support/process.js";
@@ -32,7 +33,7 @@ describe("the output of a program under raftkv chaos", () => {
     expect(lines.map(([, line]) => line)).to.deep.equal(["a file", "last"]);
   });
 
-  it("reaches its file through a pipe if it is a service, which so cannot empty the file", async () => {
+  it("reaches its file through a pipe if it is a service, so that /dev/stderr does not empty the file", async () => {
     // The exit code 127 ends the test at once.
     const PROGRAM = "echo one; echo two >/dev/stderr; exit 127";
     const read = await filesOf(`${CHAOS} --check true -- sh -c "$PROGRAM" >log 2>&1`, { PROGRAM });

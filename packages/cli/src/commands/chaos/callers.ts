@@ -5,15 +5,22 @@ import { join } from "node:path";
 import type { Context } from "../../base/context.js";
 import { Child } from "../../child/child.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
-import { FileTap } from "./output-tap.js";
+import { FileTap } from "./file-tap.js";
 import { CANNOT_RUN, GRACE_MS, UP_MS } from "./supervisor.js";
 import { keepLast } from "./timeline.js";
 
-export const CHECK_EACH_MS = 60_000;
+/** The command of --check-each is tried again and again, and must pass within this time. */
+export const CHECK_LIMIT_MS = 60_000;
 const CHECK_PAUSE_MS = 1_000;
 /** The load's current run may end by itself within this time, so that it can note the answer to its request. */
 const LAST_RUN_MS = 1_000;
-/** A shell repeats the load, since a `Child` for each `curl` would start a guard each time. It reports through files. */
+/**
+ * A shell repeats the load, since a `Child` for each `curl` would start a guard process each time. `$0` is the load's
+ * command, and `$1` is the start of the paths of three files:
+ * - `$1.on` is made by us, and the loop ends when we remove it.
+ * - `$1.passed` exists once any run has exited with 0.
+ * - `$1.failed` holds the exit code of the latest run that has failed.
+ */
 const LOOP = `while [ -e "$1.on" ]; do
   if /bin/sh -c "$0"; then : >"$1.passed"; else echo $? >"$1.failed"; fi; sleep 0.1
 done </dev/null`;
@@ -23,6 +30,7 @@ export class Callers {
   readonly output: Record<"load" | "check", string[]> = { load: [], check: [] };
   readonly #context: Context;
   readonly #directory: string;
+  /** The running shells, each with the promise of its exit code. */
   readonly #running = new Map<Child, Promise<number>>();
   #load: Child | null = null;
   #hasLoadWorked = false;
@@ -68,14 +76,15 @@ export class Callers {
 
   /**
    * Repeats a check until it passes or `over` fires, and then returns null. After a minute it returns how the check
-   * has failed. `limitMs` limits each try. @throws {Error} if the check cannot run.
+   * has failed. `tryMs` limits each try. @throws {Error} if the check cannot run.
    */
-  async check(command: string, limitMs: number, over: AbortSignal): Promise<string | null> {
-    const endMs = performance.now() + CHECK_EACH_MS;
+  async check(command: string, tryMs: number, over: AbortSignal): Promise<string | null> {
+    const endMs = performance.now() + CHECK_LIMIT_MS;
     while (!over.aborted) {
-      const child = this.#start([`exec </dev/null; ${command}`], (this.output.check = []));
+      this.output.check = [];
+      const child = this.#start([`exec </dev/null; ${command}`], this.output.check);
       const ended = this.#running.get(child);
-      const hasEnded = await waitUntil(() => !this.#running.has(child) || over.aborted, { limitMs });
+      const hasEnded = await waitUntil(() => !this.#running.has(child) || over.aborted, { limitMs: tryMs });
       child.terminate();
       const code = (await ended) ?? 0;
       if (over.aborted || (hasEnded && code === 0)) break;
@@ -92,6 +101,7 @@ export class Callers {
     await Promise.all(this.#running.values());
   }
 
+  /** Starts `sh -c` with these arguments, and keeps the last lines of its output in `lines`. */
   #start(script: readonly string[], lines: string[]): Child {
     const tap = FileTap.scratch(this.#directory, (line) => keepLast(lines, line));
     const options = {

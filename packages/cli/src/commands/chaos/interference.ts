@@ -1,16 +1,16 @@
-// Tests often delete or import all keys, which the load's checks take for a fault of the cluster.
+// Tests often delete or import all keys, which our own client's checks take for a fault of the cluster.
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
-import { PREFIX } from "./checked-load.js";
+import { PREFIX } from "./own-client.js";
 
-/** The client name of the load, by which the history tells its writes from the program's. */
-export const LOAD_NAME = "raftkv-chaos";
-/** This many recent writes are searched for the cause. The load notices a changed key within 40 of its own writes. */
+/** The name of our own client, by which the history tells its writes from the program's. */
+export const OWN_CLIENT_NAME = "raftkv-chaos";
+/** This many recent writes are searched for the cause. Our own client notices a changed key within 40 of its writes. */
 const RECENT_WRITES = 1_000;
 const LOCKED_OUT = ["UNAUTHENTICATED", "PERMISSION_DENIED", "QUOTA_EXCEEDED"];
 
-/** Returns what somebody else has done that explains the load's failure, or null. */
+/** Returns what somebody else has done that explains our own client's failure, or null. */
 export async function findInterference(
   client: Client,
   failure: Error,
@@ -20,7 +20,7 @@ export async function findInterference(
   const timeoutMs = RECOVERY_MS / 2;
   try {
     const { entries } = await client.history({ prefix: PREFIX }, { limit: RECENT_WRITES, timeoutMs });
-    const foreign = entries.find(({ author }) => author?.client !== LOAD_NAME);
+    const foreign = entries.find(({ author }) => author?.client !== OWN_CLIENT_NAME);
     if (foreign !== undefined)
       return `${foreign.deletes > 0 ? "deleted" : "wrote"} keys under ${PREFIX}, which the checks need`;
     if (hasProgram) await client.get(PREFIX, { revision: 1, timeoutMs });

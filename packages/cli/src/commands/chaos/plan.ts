@@ -1,3 +1,4 @@
+import { FAULTS } from "../../chaos/faults.js";
 import type { Nemesis } from "../../chaos/nemesis.js";
 import type { ProgramTarget } from "../../chaos/program-faults.js";
 
@@ -18,6 +19,15 @@ export interface Plan {
   /** The file for the page, if the user has asked for one. */
   readonly report: string | null;
 }
+
+/** Returns whether this kind of fault is aimed at the program, and not at the cluster. */
+export const isProgramFault = (kind: string): boolean => !FAULTS.some(({ name }) => name === kind);
+
+export const hasProgramFaults = ({ faults }: Plan): boolean =>
+  faults.some(({ name }) => isProgramFault(name));
+
+/** Returns whether every chosen kind of fault must be tested, as with --repeat or a check. Otherwise one is enough. */
+export const mustMeetAll = ({ isService, repeats }: Plan): boolean => repeats || isService;
 
 export interface Failure {
   /** Who is to blame, or null if that is unknown. */

@@ -1,7 +1,7 @@
 import type { Client, WatchEvent } from "@raftkv/client";
 import { waitUntil } from "../../cluster-dir/wait.js";
 import { shownBytes } from "../../input/byte-text.js";
-import { PREFIX } from "./checked-load.js";
+import { PREFIX } from "./own-client.js";
 import type { Timeline } from "./timeline.js";
 
 const CHANGES_SHOWN = 5;
@@ -13,7 +13,7 @@ const describe = ({ key, kv }: WatchEvent<string>): string =>
     ? `delete ${key}`
     : `put ${key} = ${shownBytes(kv.value, "raw").slice(0, VALUE_LENGTH_MAX)}${kv.lease ? " (with a lease)" : ""}`;
 
-/** Watches all changes but the load's. They go into the timeline, and the faults take aim by them. */
+/** Watches all changes but our own client's. They go into the timeline, and the faults take aim by them. */
 export class ProgramWrites {
   count = 0;
   isCounting = true;
@@ -31,7 +31,7 @@ export class ProgramWrites {
         timeline.addLine(own.length > 0 ? "write" : "folded", text);
       }
     } catch {
-      // The watch starts again, since a compaction may have overtaken it. The load reports a broken cluster.
+      // The watch starts again, since a compaction may have overtaken it. Our own client reports a broken cluster.
     }
     if (await waitUntil(() => signal.aborted, { limitMs: 100 })) return;
     return this.follow(client, timeline, signal);

@@ -1,62 +1,43 @@
-// Carries out `raftkv chaos`. It starts a scratch cluster, a *load* (our own client, which checks its reads and writes)
-// and, if one is given, the user's *program*. It then injects faults, one at a time and in rounds of all chosen kinds.
-// With a check the program is a *service*, which runs until the faults are over and is judged by shell commands.
+// Carries out `raftkv chaos`. The *program* is the user's command, if one is given. With --check or --check-each it is
+// a *service*, which runs until it is stopped. The *load* is the command of --load. A run has three phases:
+// 1. The scratch cluster starts, and our *own client* connects to it.
+// 2. Three flows run side by side:
+//    - `#runOwnClient` reads and writes, and so judges the cluster. It is stopped once the other two have ended.
+//    - `#runProgram` runs the program, and then --check. When the program has ended, it fires `#faultsOver`.
+//    - `#injectFaults` plays the faults, and then stops a service. It too fires `#faultsOver`, and obeys it.
+// 3. `run` stops the program and closes the cluster. `#endEarly` skips to this phase from either of the others.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { Random } from "@raftkv/node/internal/random";
 import type { Context } from "../../base/context.js";
-import { FAULTS } from "../../chaos/faults.js";
-import type { Fault } from "../../chaos/nemesis.js";
-import { LOOK_EVERY_MS, Pauses } from "../../chaos/pauses.js";
-import { CRASH } from "../../chaos/program-faults.js";
-import type { ProgramTarget } from "../../chaos/program-faults.js";
 import { ProgramLinks } from "../../chaos/program-links.js";
-import { planRound } from "../../chaos/schedule.js";
-import type { PlannedFault } from "../../chaos/schedule.js";
 import { RECOVERY_MS, ScratchCluster } from "../../chaos/scratch-cluster.js";
 import { waitUntil } from "../../cluster-dir/wait.js";
-import { CHECK_EACH_MS, Callers } from "./callers.js";
-import { CheckedLoad } from "./checked-load.js";
-import { LOAD_NAME, findInterference } from "./interference.js";
+import { Callers } from "./callers.js";
+import { Calms } from "./calms.js";
+import { CheckEach } from "./check-each.js";
+import { FaultPlayer } from "./fault-player.js";
+import { OWN_CLIENT_NAME, findInterference } from "./interference.js";
+import { OutputRecorder } from "./output-recorder.js";
+import { OwnClient } from "./own-client.js";
+import { hasProgramFaults } from "./plan.js";
 import type { Failure, Plan } from "./plan.js";
 import { programEnvironment } from "./program-environment.js";
 import { ProgramRequests } from "./program-requests.js";
 import { ProgramWrites } from "./program-writes.js";
+import { playRounds } from "./rounds.js";
+import { SETTLE_MS } from "./stage.js";
+import type { Reporter, Stage } from "./stage.js";
 import { GRACE_MS, Supervisor } from "./supervisor.js";
 import { Timeline } from "./timeline.js";
-import type { Span } from "./timeline.js";
+import { NEVER_CONNECTED, whyUntested } from "./why-untested.js";
 
-/** A calm is a period without faults, in which a 10 s lease can expire. Otherwise each new leader would renew it. */
-const CALM_MS = 15_000;
-const CALM_EVERY_MS = 40_000;
-/** The last calm waits for a crashed run's lease that ends within this time, and half as long again for the backlog. */
-const LEASE_WAIT_MS = 120_000;
-/** A service gets this much of its load after the last fault, since some bugs show only in later requests. */
-const WORK_MS = 5_000;
-/** For the same reason, --check-each waits until the service has written again, and then this long. */
-const BEFORE_CHECK_MS = 2_000;
-/** The program is left alone this long at first and after each fault at it, so that two faults are two outages. */
-const SETTLE_MS = 3_000;
 const LEADER_POLL_MS = 300;
-/** The command gives up on a fault that the program has not met after both this many rounds and this time. */
-const ROUNDS_MAX = 5;
-const PATIENCE_MS = 120_000;
-const NEVER_CONNECTED =
-  "never connected to the scratch cluster, so it may not take its addresses from RAFTKV_ENDPOINTS";
+/** A service gets this long to connect. The wait needs a limit, because a service does not end by itself. */
+const CONNECT_MS = 120_000;
 /** These variables are not inherited, because they could lead a node or the program to another cluster or its backup. */
 const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)|^ETCDCTL_/;
-
-/** Returns whether this kind of fault is aimed at the program, and not at the cluster. */
-export const isProgramFault = (kind: string): boolean => !FAULTS.some(({ name }) => name === kind);
-
-export interface Reporter {
-  /** Gets each fault once its cost to the load is known. */
-  fault(fault: { atMs: number; fault: string; did: string; outcome: string }): void;
-  /** Gets the other events, such as the end of a fault or the start of a run. */
-  mark(atMs: number, text: string): void;
-}
 
 /** One run of `raftkv chaos`. The first failure ends it, and the caller reads the result from its public fields. */
 export class Run {
@@ -64,33 +45,35 @@ export class Run {
   readonly timeline = new Timeline();
   /** The kinds of fault that count as tested: any program was connected, and those aimed at it had an effect. */
   readonly met = new Set<string>();
+  readonly writes = new ProgramWrites();
   failure: Failure | null = null;
-  /** Null until the cluster has started. */
-  load: CheckedLoad | null = null;
+  /** It is null until the cluster has started. */
+  ownClient: OwnClient | null = null;
   /** The last lines of the check that has failed. */
   checkOutput: readonly string[] = [];
-  readonly writes = new ProgramWrites();
+
   readonly #plan: Plan;
   readonly #context: Context;
   readonly #reporter: Reporter;
+  readonly #stage: Stage;
   /**
    * Whether the program gets ETCDCTL_ENDPOINTS. That variable breaks `etcdctl --endpoints`, which worked in 0.9.0.
    * So it is set only if the caller has set it too, or if a fault is aimed at the program, which 0.9.0 could not do.
    */
   readonly #namesEtcdctl: boolean;
-  readonly #hasProgramFaults: boolean;
+  /** This fires when the faults are done, the program has ended, or anything has failed. No fault begins after it. */
   readonly #faultsOver = new AbortController();
-  /** Fires when there is nothing more to learn from the cluster. */
-  readonly #abandoned = new AbortController();
-  #client: Client | null = null;
+  /** This fires in `#endEarly`, or else just before the cluster is closed. Nothing counts as a failure after it. */
+  readonly #closing = new AbortController();
   readonly #links = new ProgramLinks();
-  readonly #requests = new ProgramRequests();
-  /** The leases that existed when a run of the service ended. */
-  readonly #oldLeases = new Set<number>();
-  /** The faults after which --check-each has not passed yet. It is null while that check does not judge. */
-  #unchecked: string[] | null = null;
-  #callers: Callers | null = null;
+  /** Our own client's connection. It is null until the cluster has started. */
+  #connection: Client | null = null;
+
+  // These are null until the program starts. `#checkEach` stays null without --check-each.
+  #recorder: OutputRecorder | null = null;
   #supervisor: Supervisor | null = null;
+  #callers: Callers | null = null;
+  #checkEach: CheckEach | null = null;
   #programEnded: Promise<void> | null = null;
 
   constructor(context: Context, plan: Plan, reporter: Reporter) {
@@ -99,141 +82,214 @@ export class Run {
     );
     this.#plan = plan;
     this.#context = { ...context, env };
-    const unrecorded = (write: () => void): void =>
-      this.#supervisor ? this.#supervisor.unrecorded(write) : write();
     this.#reporter = {
-      fault: (fault) => unrecorded(() => reporter.fault(fault)),
-      mark: (atMs, text) => unrecorded(() => reporter.mark(atMs, text)),
+      fault: (fault) => this.#unrecorded(() => reporter.fault(fault)),
+      mark: (atMs, text) => this.#unrecorded(() => reporter.mark(atMs, text)),
     };
-    this.#hasProgramFaults = plan.faults.some(({ name }) => isProgramFault(name));
-    this.#namesEtcdctl = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || this.#hasProgramFaults;
-    this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#abandon(what, blame));
+    this.#namesEtcdctl = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || hasProgramFaults(plan);
+    this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) => this.#endEarly(what, blame));
+    this.#stage = {
+      plan,
+      cluster: this.cluster,
+      timeline: this.timeline,
+      links: this.#links,
+      requests: new ProgramRequests(this.#links),
+      writes: this.writes,
+      met: this.met,
+      faultsOver: this.#faultsOver.signal,
+      closing: this.#closing.signal,
+      mark: (text) => this.#mark(text),
+      rest: (ms) => this.#rest(ms),
+    };
   }
 
   get hasRecordedOutput(): boolean {
-    return this.#supervisor?.isRecordingOutput === true;
+    return this.#recorder?.isRecording === true;
   }
 
-  /** The kinds of fault that may explain the failure. If a run of the program failed, only those during that run. */
+  /** Returns the kinds of fault that may explain the failure. */
   get suspects(): string[] {
-    if (this.failure?.of === "program" && this.#unchecked !== null) return this.#unchecked;
+    const hasProgramFailed = this.failure?.of === "program";
+    if (hasProgramFailed && this.#checkEach?.isJudging) {
+      const { latestFault } = this.#checkEach;
+      return latestFault === null ? [] : [latestFault];
+    }
     const { faults, runs } = this.timeline.spans;
-    const run = this.failure?.of === "program" && !this.#plan.isService ? runs.at(-1) : undefined;
+    // A plain program has failed in its last run, so only the faults during that run count.
+    const failedRun = hasProgramFailed && !this.#plan.isService ? runs.at(-1) : undefined;
+    const fromMs = failedRun?.start ?? 0;
+    const toMs = failedRun?.end ?? Infinity;
     const during = faults.filter(
-      ({ end, resumed, start }) =>
-        (resumed ?? end ?? Infinity) >= (run?.start ?? 0) && start <= (run?.end ?? Infinity),
+      ({ end, resumed, start }) => (resumed ?? end ?? Infinity) >= fromMs && start <= toMs,
     );
-    return [...new Set(during.flatMap(({ isMissed, kind }) => (isMissed ? [] : kind)))];
+    return [...new Set(during.filter(({ isMissed }) => !isMissed).map(({ kind }) => kind))];
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    signal.addEventListener("abort", () => this.#abandon("the run was interrupted", null));
-    const tested = this.#test().catch((error: Error) => this.#abandon(error.message));
-    await Promise.race([tested, once(this.#abandoned.signal, "abort")]);
+  /** Goes through all three phases. `interrupted` fires on a signal such as Ctrl-C. */
+  async run(interrupted: AbortSignal): Promise<void> {
+    interrupted.addEventListener("abort", () => this.#endEarly("the run was interrupted", null));
+    const tested = this.#startAndTest().catch((error: Error) => this.#endEarly(error.message));
+    await Promise.race([tested, once(this.#closing.signal, "abort")]);
+
     // The program is stopped before the cluster. After a signal, which it has got too, it has time to exit by itself.
-    const timer = setTimeout(() => this.#supervisor?.stop(), signal.aborted ? GRACE_MS : 0);
+    const timer = setTimeout(() => this.#supervisor?.stop(), interrupted.aborted ? GRACE_MS : 0);
     await Promise.all([this.#programEnded, this.#callers?.close()]);
     clearTimeout(timer);
-    this.#supervisor?.close();
-    this.cluster.isKept = this.failure !== null && !signal.aborted;
-    const reason = this.#whyUntested();
+    this.#recorder?.close();
+    // This is decided first, because a run that has merely tested too little leaves no logs.
+    this.cluster.isKept = this.failure !== null && !interrupted.aborted;
+    const reason = whyUntested(this.#stage, this.#callers);
     if (reason !== null) this.failure ??= { of: null, reason };
-    this.#abandoned.abort();
-    await Promise.all([this.#client?.close(), this.cluster.close(), this.#links.close()]);
+    this.#closing.abort();
+    await Promise.all([this.#connection?.close(), this.cluster.close(), this.#links.close()]);
   }
 
-  /** Whether every chosen kind of fault must be tested, as with --repeat or a check. Otherwise one is enough. */
-  get #mustMeetAll(): boolean {
-    return this.#plan.repeats || this.#plan.isService;
-  }
-
-  /** Returns why a run without a failure proves nothing, or null. */
-  #whyUntested(): string | null {
-    const { faults, isService, load } = this.#plan;
-    const loadFailure = this.#callers?.loadFailure ?? null;
-    const lastLine = this.#callers?.output.load.findLast((line) => line !== "");
-    if (loadFailure !== null)
-      return `the load failed from start to end: ${loadFailure}${lastLine ? `, and printed: ${lastLine}` : ""}`;
-    const advice = load === null ? "give it work with --load" : "--load does not make it use the cluster";
-    if (isService && !this.#requests.hasAny)
-      return `the program ${this.#links.opened === 0 ? `${NEVER_CONNECTED}, or nobody called it` : "made no request, so nothing was tested"}: ${advice}`;
-    return this.met.size < (this.#mustMeetAll ? faults.length : 1) ? this.#whyUnmet() : null;
-  }
-
-  #whyUnmet(): string {
-    if (this.#links.opened === 0) return `the program ${NEVER_CONNECTED}`;
-    if (this.timeline.spans.faults.length === 0 && !this.#mustMeetAll)
-      return "the program ended before the first fault, so nothing was tested: add --repeat";
-    const missed = this.#plan.faults.flatMap(({ name }) => (this.met.has(name) ? [] : name));
-    const advice = this.#mustMeetAll ? "" : "; nothing was tested: add --repeat";
-    return `the program did not meet ${missed.join(", ")}: it had no connection then, or no effect was seen${advice}`;
-  }
-
-  #mark(text: string): void {
-    if (this.#abandoned.signal.aborted) return;
-    this.timeline.mark(text);
-    this.#reporter.mark(this.timeline.nowMs(), text);
-  }
-
-  /** Ends the run with a failure. `of` is who is to blame, or null if that is unknown. */
-  #abandon(reason: string, of: Failure["of"] = this.load === null ? null : "cluster"): void {
-    if (this.#abandoned.signal.aborted) return;
-    // This replaces an earlier failure of the program, because a broken cluster explains that.
-    this.failure = { of, reason };
-    this.#abandoned.abort();
-    this.#faultsOver.abort();
-  }
-
-  async #test(): Promise<void> {
-    const { cluster } = this;
-    const { signal } = this.#abandoned;
+  /** Carries out the first two phases. */
+  async #startAndTest(): Promise<void> {
+    const { closing, cluster, timeline } = this.#stage;
     const hasProgram = this.#plan.program.length > 0;
     await cluster.open(hasProgram ? this.#links : null);
     await cluster.awaitLeader();
-    const { endpoints } = cluster;
-    const client = await connect({
-      endpoints,
-      clientName: LOAD_NAME,
+    const connection = await connect({
+      endpoints: cluster.endpoints,
+      clientName: OWN_CLIENT_NAME,
       sessionTtlMs: 10 * RECOVERY_MS,
-      signal,
+      signal: closing,
     });
-    if (signal.aborted) return client.close();
-    this.#client = client;
-    this.timeline.originMs = performance.now();
-    const load = (this.load = new CheckedLoad(this.timeline));
-    void this.#followNodes();
-    const loadOver = new AbortController();
-    const checked = load.run(client, signal, loadOver.signal).then(async (failure) => {
-      if (failure === null) return;
-      this.#faultsOver.abort();
-      const interference = await findInterference(client, failure, hasProgram);
-      if (interference === null) return this.#abandon(failure.message);
-      return this.#abandon(
-        `${hasProgram ? "the" : "another"} program ${interference}: ${failure.message}`,
-        null,
-      );
-    });
+    if (closing.aborted) return connection.close();
+    this.#connection = connection;
+    timeline.originMs = performance.now();
+    const ownClient = new OwnClient(timeline);
+    this.ownClient = ownClient;
+    const calms = new Calms(this.#stage, connection);
+    void this.#pollNodes();
+
+    const othersEnded = new AbortController();
+    const ownClientEnded = this.#runOwnClient(ownClient, connection, othersEnded.signal);
     if (hasProgram) {
       this.#context.err.write("the faults begin once the program connects to RAFTKV_ENDPOINTS\n");
-      void this.writes.follow(client, this.timeline, signal);
-      this.#programEnded = this.#supervise().catch((error: Error) => this.#abandon(error.message, null));
+      void this.writes.follow(connection, timeline, closing);
+      this.#programEnded = this.#runProgram(calms).catch((error: Error) =>
+        this.#endEarly(error.message, null),
+      );
     }
-    await this.#injectFaults(load);
+    await this.#injectFaults(ownClient, calms);
     await this.#programEnded;
-    loadOver.abort();
-    await checked;
+    othersEnded.abort();
+    await ownClientEnded;
   }
 
-  async #followNodes(): Promise<void> {
-    const { signal } = this.#abandoned;
-    while (!signal.aborted) {
-      const leader = await this.cluster.leaderNow(LEADER_POLL_MS * 2);
-      if (!signal.aborted) this.timeline.noteLeader(leader);
-      if (this.#plan.isService) await this.#requests.look(this.cluster.endpoints);
+  /** Notes who leads, and whether a service has made a request, until the run closes. */
+  async #pollNodes(): Promise<void> {
+    const { closing, cluster, requests, timeline } = this.#stage;
+    while (!closing.aborted) {
+      const leader = await cluster.leaderNow(LEADER_POLL_MS * 2);
+      if (!closing.aborted) timeline.noteLeader(leader);
+      if (this.#plan.isService) await requests.look(cluster.endpoints);
       await sleep(LEADER_POLL_MS, null, { ref: false });
     }
   }
 
+  /** Runs our own client until `stop` fires. Its failure is blamed on the cluster, unless a program has interfered. */
+  async #runOwnClient(ownClient: OwnClient, connection: Client, stop: AbortSignal): Promise<void> {
+    const failure = await ownClient.run(connection, this.#closing.signal, stop);
+    if (failure === null) return;
+    this.#faultsOver.abort();
+    const hasProgram = this.#plan.program.length > 0;
+    const interference = await findInterference(connection, failure, hasProgram);
+    if (interference === null) this.#endEarly(failure.message);
+    else
+      this.#endEarly(`${hasProgram ? "the" : "another"} program ${interference}: ${failure.message}`, null);
+  }
+
+  /** Runs the program and then --check. It sets the program's fields before its first wait, for `#injectFaults`. */
+  async #runProgram(calms: Calms): Promise<void> {
+    const { cluster, links, plan, requests } = this.#stage;
+    const added = programEnvironment(this.#context, links.endpoints.join(), cluster.dir, this.#namesEtcdctl);
+    const context = { ...this.#context, env: { ...this.#context.env, ...added } };
+    const callers = new Callers(context, cluster.dir);
+    this.#callers = callers;
+    links.callerPids = () => callers.pids;
+    if (plan.checkEach !== null) this.#checkEach = this.#newCheckEach(plan.checkEach, callers);
+    const recorder = new OutputRecorder(context, this.#stage);
+    this.#recorder = recorder;
+    const supervisor = new Supervisor(this.#stage, {
+      context,
+      recorder,
+      fail: (reason) => this.#failProgram(reason),
+      onServiceEnded: () => void calms.noteOldLeases(),
+    });
+    this.#supervisor = supervisor;
+
+    await (plan.isService ? supervisor.runService() : supervisor.runProgram());
+    this.#faultsOver.abort();
+    if (plan.check === null || this.failure !== null || links.opened === 0) return;
+
+    // --check judges the whole run, so any fault may explain its failure.
+    if (this.#checkEach !== null) this.#checkEach.isJudging = false;
+    // The service has ended, so all further requests and writes are the check's.
+    await requests.look(cluster.endpoints);
+    requests.isCounting = false;
+    this.writes.isCounting = false;
+    await supervisor.runCheck(plan.check);
+    if (this.failure !== null) this.checkOutput = recorder.lastLines;
+  }
+
+  #newCheckEach(command: string, callers: Callers): CheckEach {
+    return new CheckEach(this.#stage, {
+      command,
+      callers,
+      startLoad: () => this.#startLoad(),
+      onOutput: (lines) => {
+        this.checkOutput = lines;
+        this.#unrecorded(() => lines.forEach((line) => this.#context.err.write(`${line}\n`)));
+      },
+      onFailed: (reason) => {
+        this.#failProgram(reason);
+        this.#supervisor?.stop();
+      },
+      onError: (error) => this.#endEarly(error.message, null),
+    });
+  }
+
+  /** Waits for the program to connect, plays the faults, and stops a service. */
+  async #injectFaults(ownClient: OwnClient, calms: Calms): Promise<void> {
+    const { faultsOver, links, plan } = this.#stage;
+    const hasProgram = plan.program.length > 0;
+    const checkEach = this.#checkEach;
+    const supervisor = this.#supervisor;
+    const player = new FaultPlayer(this.#stage, {
+      ownClient,
+      supervisor,
+      reporter: this.#reporter,
+      hasFailed: () => this.failure !== null,
+    });
+    if (hasProgram) {
+      this.#startLoad();
+      const limitMs = plan.isService ? CONNECT_MS : Infinity;
+      await waitUntil(() => links.opened > 0 || faultsOver.aborted, { limitMs });
+      if (hasProgramFaults(plan) || plan.checkEach !== null || plan.load !== null)
+        await this.#rest(SETTLE_MS);
+      if (links.opened > 0) await checkEach?.run();
+    }
+    if (!hasProgram || links.opened > 0)
+      await playRounds(this.#stage, { player, calms, checkEach, endFaults: () => this.#faultsOver.abort() });
+    if (plan.isService && !faultsOver.aborted) {
+      if (plan.check !== null && links.opened > 0) await calms.lastCalm(() => this.#callers?.stopLoad());
+      // The service is stopped only once it is up, so that one which keeps exiting still fails.
+      await waitUntil(() => supervisor?.isUp === true || faultsOver.aborted, { limitMs: Infinity });
+      await this.#callers?.stopLoad();
+      if (!faultsOver.aborted) supervisor?.stop();
+    }
+    this.#faultsOver.abort();
+  }
+
+  #startLoad(): void {
+    if (this.#plan.load !== null && !this.#faultsOver.signal.aborted)
+      this.#callers?.startLoad(this.#plan.load);
+  }
+
+  /** Blames the program, and ends the faults. The flows then end in order, and the cluster may yet take the blame. */
   #failProgram(reason: string): void {
     this.failure ??= {
       of: "program",
@@ -242,263 +298,31 @@ export class Run {
     this.#faultsOver.abort();
   }
 
-  async #supervise(): Promise<void> {
-    const { cluster, timeline } = this;
-    const links = this.#links;
-    const { check, isService } = this.#plan;
-    const added = programEnvironment(this.#context, links.endpoints.join(), cluster.dir, this.#namesEtcdctl);
-    const context = { ...this.#context, env: { ...this.#context.env, ...added } };
-    const callers = (this.#callers = new Callers(context, cluster.dir));
-    links.sparedPids = () => callers.pids;
-    const faultsOver = this.#faultsOver.signal;
-    const mark = (text: string): void => this.#mark(text);
-    const fail = (reason: string): void => this.#failProgram(reason);
-    const onServiceEnded = (): void =>
-      void this.#leases().then((all) => all.forEach(({ lease }) => this.#oldLeases.add(lease)));
-    const supervisor = new Supervisor(
-      { context, plan: this.#plan, links, timeline, faultsOver, mark, fail, onServiceEnded },
-      cluster.dir,
-    );
-    this.#supervisor = supervisor;
-    await (isService ? supervisor.runService() : supervisor.runProgram());
+  /**
+   * Ends the run at once, after a failure or an interruption. `of` is who is to blame, or null for nobody. By default
+   * that is the cluster, once it has started.
+   */
+  #endEarly(reason: string, of: Failure["of"] = this.ownClient === null ? null : "cluster"): void {
+    if (this.#closing.signal.aborted) return;
+    // This replaces an earlier failure of the program, because a broken cluster explains that.
+    this.failure = { of, reason };
+    this.#closing.abort();
     this.#faultsOver.abort();
-    if (check === null || this.failure !== null || links.opened === 0) return;
-    this.#unchecked = null;
-    // The service has ended, so all further requests and writes are the check's.
-    await this.#requests.look(cluster.endpoints);
-    this.#requests.mayBeForeign = () => true;
-    this.writes.isCounting = false;
-    await supervisor.runCheck(check);
-    if (this.failure !== null) this.checkOutput = supervisor.output;
   }
 
-  /** Lists the leases. An error is left to the load, which reports a broken cluster. */
-  async #leases(): Promise<readonly { lease: number; remainingMs: number }[]> {
-    return (await this.#client?.leases({ timeoutMs: RECOVERY_MS }).catch(() => null)) ?? [];
+  #mark(text: string): void {
+    if (this.#closing.signal.aborted) return;
+    this.timeline.mark(text);
+    this.#reporter.mark(this.timeline.nowMs(), text);
   }
 
-  #startLoad(): void {
-    if (this.#plan.load !== null && !this.#faultsOver.signal.aborted)
-      this.#callers?.startLoad(this.#plan.load);
-  }
-
-  /** Carries out --check-each after the fault `kind`, or before the first fault. */
-  async #checkEach(kind: string | null): Promise<void> {
-    const { checkEach, timeMs } = this.#plan;
-    const { signal } = this.#faultsOver;
-    const callers = this.#callers;
-    if (checkEach === null || callers === null || signal.aborted) return;
-    this.#unchecked = kind === null ? [] : [kind];
-    if (kind !== null) await this.writes.next(1, SETTLE_MS, signal).then(() => this.#rest(BEFORE_CHECK_MS));
-    await callers.stopLoad();
-    await this.#requests.look(this.cluster.endpoints);
-    if (signal.aborted) return;
-    this.#mark("the check began");
-    const { spared } = this.#links;
-    this.#requests.mayBeForeign = () => this.#links.spared > spared;
-    const failure = await callers.check(checkEach, timeMs ?? CHECK_EACH_MS, signal).catch((error: Error) => {
-      this.#abandon(error.message, null);
-      return null;
-    });
-    await this.#requests.look(this.cluster.endpoints);
-    this.#requests.mayBeForeign = () => false;
-    this.checkOutput = callers.output.check;
-    this.#supervisor?.unrecorded(() =>
-      this.checkOutput.forEach((line) => this.#context.err.write(`${line}\n`)),
-    );
-    const when = kind === null ? " before the first fault" : "";
-    if (failure !== null) {
-      this.#failProgram(`the check did not pass for ${CHECK_EACH_MS / 1_000} s${when}, and ${failure}`);
-      this.#supervisor?.stop();
-    }
-    if (signal.aborted) return;
-    this.#mark("the check passed");
-    this.#startLoad();
-    if (this.#plan.load !== null) await this.writes.next(1, SETTLE_MS, signal);
+  /** Calls `write`, and keeps what it prints out of the record of the program's output. */
+  #unrecorded(write: () => void): void {
+    if (this.#recorder === null) write();
+    else this.#recorder.unrecorded(write);
   }
 
   #rest(ms: number): Promise<void> {
     return sleep(Math.max(ms, 0), undefined, { signal: this.#faultsOver.signal }).catch(() => undefined);
-  }
-
-  async #injectFaults(load: CheckedLoad): Promise<void> {
-    const { check, checkEach, isService, program } = this.#plan;
-    const { signal } = this.#faultsOver;
-    const pauses = new Pauses(load, ({ kind, label, start }, outcome) =>
-      this.#reporter.fault({ atMs: Math.round(start), fault: kind, did: label, outcome }),
-    );
-    const looking = setInterval(() => pauses.look(true), LOOK_EVERY_MS).unref();
-    this.#abandoned.signal.addEventListener("abort", () => {
-      clearInterval(looking);
-      pauses.close();
-    });
-    if (program.length > 0) {
-      this.#startLoad();
-      // A service does not end by itself, so the wait for it needs a limit.
-      const limitMs = isService ? PATIENCE_MS : Infinity;
-      await waitUntil(() => this.#links.opened > 0 || signal.aborted, { limitMs });
-      if (this.#hasProgramFaults || checkEach !== null || this.#plan.load !== null)
-        await this.#rest(SETTLE_MS);
-      if (this.#links.opened > 0) await this.#checkEach(null);
-    }
-    if (program.length === 0 || this.#links.opened > 0) await this.#playRounds(pauses);
-    if (isService && !signal.aborted) {
-      if (check !== null && this.#links.opened > 0) await this.#lastCalm();
-      await waitUntil(() => this.#supervisor?.isUp === true || signal.aborted, { limitMs: Infinity });
-      await this.#callers?.stopLoad();
-      if (!signal.aborted) this.#supervisor?.stop();
-    }
-    this.#faultsOver.abort();
-  }
-
-  /** Injects faults until the program ends or has met them all, or else for one round and then until --time. */
-  async #playRounds(pauses: Pauses): Promise<void> {
-    const { faults, program, seed, timeMs } = this.#plan;
-    const { timeline } = this;
-    const { signal } = this.#faultsOver;
-    const random = new Random(seed);
-    const beganMs = timeline.nowMs();
-    let lastCalmMs = beganMs;
-    for (let rounds = 1; !signal.aborted; rounds += 1) {
-      const round = this.#planRound(random);
-      // The time that the recovery took shortens the next rest, and a fault at the program lengthens it.
-      let restedMs = 0;
-      for (const planned of round) {
-        await this.#rest(planned.restMs - restedMs);
-        if (signal.aborted) return;
-        if (this.#unchecked !== null) this.#unchecked = [planned.nemesis.name];
-        const isAtProgram = isProgramFault(planned.nemesis.name);
-        const endedMs = await (isAtProgram
-          ? this.#playAtProgram(planned, pauses)
-          : this.#playAtCluster(planned, pauses));
-        await this.#checkEach(planned.nemesis.name);
-        restedMs = timeline.nowMs() - endedMs - (isAtProgram ? SETTLE_MS : 0);
-        if (this.#mustMeetAll && this.met.size === faults.length) return;
-        // Leases expire during the long faults at the program too, so a round with those needs no calm within it.
-        const mayCalm = program.length > 0 && (!this.#hasProgramFaults || planned === round.at(-1));
-        if (!mayCalm || timeline.nowMs() - lastCalmMs < CALM_EVERY_MS) continue;
-        await this.#calm();
-        lastCalmMs = timeline.nowMs();
-      }
-      if (this.#hasProgramFaults) await this.#rest(SETTLE_MS);
-      if (this.#mustMeetAll && rounds >= ROUNDS_MAX && timeline.nowMs() - beganMs >= PATIENCE_MS) return;
-      if (program.length === 0 && rounds === 1) this.#endFaultsAt(timeMs ?? Infinity);
-    }
-  }
-
-  /** Plans a round, with the rest before each fault. `crash` comes first and once, since a restart may hide a bug. */
-  #planRound(random: Random): (PlannedFault<ProgramTarget> & { readonly restMs: number })[] {
-    const round = planRound(this.#plan.faults, random).map((planned, at, all) => {
-      const { lastsMs = 0, startMs = 0 } = all[at - 1] ?? {};
-      return { ...planned, restMs: planned.startMs - startMs - lastsMs };
-    });
-    const crashes = round.filter(({ nemesis }) => nemesis === CRASH && !this.met.has(CRASH.name));
-    return [...crashes, ...round.filter(({ nemesis }) => nemesis !== CRASH)];
-  }
-
-  #endFaultsAt(endMs: number): void {
-    const isOver = (): boolean => this.timeline.nowMs() >= endMs || this.#faultsOver.signal.aborted;
-    void waitUntil(isOver, { limitMs: Infinity }).then(() => this.#faultsOver.abort());
-  }
-
-  async #calm(ms = CALM_MS): Promise<void> {
-    if (!this.#faultsOver.signal.aborted) this.#mark(`a calm of ${ms / 1_000} s began`);
-    await this.#rest(ms);
-  }
-
-  /** Lets the service finish what the faults have interrupted. It may first have to wait for the lock of a crashed run. */
-  async #lastCalm(): Promise<void> {
-    const old = (await this.#leases()).filter(
-      ({ lease, remainingMs }) => this.#oldLeases.has(lease) && remainingMs <= LEASE_WAIT_MS,
-    );
-    const ms = old.reduce((most, { remainingMs }) => Math.max(most, remainingMs * 1.5), CALM_MS);
-    await Promise.all([
-      this.#calm(Math.ceil(ms / 1_000) * 1_000),
-      this.#rest(WORK_MS).then(() => this.#callers?.stopLoad()),
-    ]);
-  }
-
-  /** Strikes the nodes, undoes the fault, and waits for them to recover. Returns the time at which it was undone. */
-  async #playAtCluster(planned: PlannedFault<ProgramTarget>, pauses: Pauses): Promise<number> {
-    const { timeline } = this;
-    const kind = planned.nemesis.name;
-    const { closed } = this.#links;
-    const startMs = timeline.nowMs();
-    const fault = await this.#strike(planned);
-    // If the faults were ended during `strike`, this one is shown only if it may explain a failure.
-    const isShown = !this.#faultsOver.signal.aborted || this.failure !== null;
-    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, startMs) : null;
-    if (span !== null) timeline.mark(span.label, startMs);
-    pauses.struck({ kind, label: fault.label, start: startMs, end: null, hadEffect: true }, false);
-    await this.#rest(startMs + planned.lastsMs - timeline.nowMs());
-    await fault.end();
-    const endedMs = await this.#endFault(span, pauses);
-    if (span === null) return endedMs;
-    span.resumed = timeline.nowMs();
-    // A connection made during the recovery counts too, because a fault lasts until the cluster has recovered.
-    if (this.#links.opened > closed || this.#plan.program.length === 0) this.met.add(kind);
-    return endedMs;
-  }
-
-  /** Strikes the program, and undoes the fault. Returns the time at which it was undone. */
-  async #playAtProgram(planned: PlannedFault<ProgramTarget>, pauses: Pauses): Promise<number> {
-    const { timeline } = this;
-    const links = this.#links;
-    const { isGradual = false, name: kind } = planned.nemesis;
-    const called = { closed: links.closed, atMs: timeline.nowMs() };
-    const fault = await this.#strike(planned);
-    const struck = { closed: links.closed, atMs: timeline.nowMs() };
-    // A gradual fault begins when `strike` is called. The others wait in it for a write, and begin when it returns.
-    const start = isGradual ? called : struck;
-    // If the faults were ended during `strike`, this one is shown only if it had begun and may explain a failure.
-    const isShown = !this.#faultsOver.signal.aborted || (isGradual && this.failure !== null);
-    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs) : null;
-    if (span !== null) {
-      timeline.mark(span.label, struck.atMs);
-      pauses.struck({ kind, label: fault.label, start: struck.atMs, end: null, hadEffect: true }, false);
-    }
-    await this.#rest(planned.lastsMs);
-    // The program has had a connection since the start if it has opened more than had been closed by then.
-    const wasConnected = (): boolean => links.opened > start.closed;
-    // A crash looks for a connection itself, as part of its effect.
-    const couldHit = wasConnected() || kind === CRASH.name;
-    const hasHit = (await fault.end()) && couldHit;
-    if (span !== null) span.isMissed = !hasHit;
-    const endedMs = await this.#endFault(span, pauses);
-    if (span !== null && hasHit && wasConnected()) this.met.add(kind);
-    return endedMs;
-  }
-
-  #strike({ nemesis, random }: PlannedFault<ProgramTarget>): Promise<Fault> {
-    const { signal } = this.#faultsOver;
-    const cluster: ProgramTarget = {
-      nodes: this.cluster,
-      links: this.#links,
-      program: () => this.#supervisor?.child ?? null,
-      crash: async () => this.#supervisor?.crash(),
-      nextWrite: (limitMs, count = 1) => this.writes.next(count, limitMs, signal),
-    };
-    return nemesis.strike({ cluster, random, signal, over: signal });
-  }
-
-  /** Records that a fault has just been undone, and waits for the cluster to recover. Returns the time of its call. */
-  async #endFault(span: Span | null, pauses: Pauses): Promise<number> {
-    const endedMs = this.timeline.nowMs();
-    if (span === null) return this.#recovered(pauses).then(() => endedMs);
-    span.end = endedMs;
-    const ending = `${span.kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
-    this.timeline.mark(ending);
-    // The end is reported after the recovery, because only then is the fault's start reported, with its cost.
-    await this.#recovered(pauses);
-    if (!this.#abandoned.signal.aborted) this.#reporter.mark(endedMs, ending);
-    return endedMs;
-  }
-
-  async #recovered(pauses: Pauses): Promise<void> {
-    await this.cluster.awaitLeader();
-    const { signal } = this.#abandoned;
-    if (!(await waitUntil(() => pauses.haveWritesResumed || signal.aborted, { limitMs: RECOVERY_MS })))
-      throw new Error(`writes did not resume within ${RECOVERY_MS / 1_000} s`);
-    pauses.forget();
   }
 }

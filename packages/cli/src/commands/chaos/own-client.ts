@@ -7,12 +7,12 @@ import { Meter } from "../bench/meter.js";
 import { Registers } from "../bench/registers.js";
 import type { Timeline } from "./timeline.js";
 
-/** The load is light, so that it leaves the machine to the program. It puts every 40 ms, which times the pauses. */
+/** The client does little, so that it leaves the machine to the program. It puts every 40 ms, which times the pauses. */
 const LOAD = { callers: 10, rate: 250, putBytes: 0, timeMs: DURATION_MS_MAX, timeoutMs: RECOVERY_MS };
 export const PREFIX = "raftkv-chaos/";
 
-/** Runs the load and the checks of `raftkv bench`, and notes when each put was acknowledged. */
-export class CheckedLoad extends Meter implements Load {
+/** Our own client runs the requests and checks of `raftkv bench`, and notes when each put was acknowledged. */
+export class OwnClient extends Meter implements Load {
   readonly writes: Load["writes"] = [];
   waitingSinceMs = 0;
   /** The longest time between two acknowledged puts. */

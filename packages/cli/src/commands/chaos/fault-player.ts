@@ -1,0 +1,157 @@
+// Plays one fault of `raftkv chaos`: it strikes, waits, undoes the fault, and waits for the cluster to recover. The
+// fault gets a *span* in the timeline, and its kind is added to `met` if it has tested the program.
+// The faults may be ended while `strike` still waits for its moment. Such a fault is undone like any other, but it gets
+// a span only if it may explain a failure. A fault without a span is never met.
+import type { Fault } from "../../chaos/nemesis.js";
+import { LOOK_EVERY_MS, Pauses } from "../../chaos/pauses.js";
+import { CRASH } from "../../chaos/program-faults.js";
+import type { ProgramTarget } from "../../chaos/program-faults.js";
+import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
+import type { PlannedFault } from "../../chaos/schedule.js";
+import { waitUntil } from "../../cluster-dir/wait.js";
+import type { OwnClient } from "./own-client.js";
+import { isProgramFault } from "./plan.js";
+import type { Reporter, Stage } from "./stage.js";
+import type { Supervisor } from "./supervisor.js";
+import type { Span } from "./timeline.js";
+
+export interface FaultPlayerOptions {
+  /** Its writes show what a fault costs, and when the cluster has recovered. */
+  readonly ownClient: OwnClient;
+  /** It is null without a program. */
+  readonly supervisor: Supervisor | null;
+  readonly reporter: Reporter;
+  /** Returns whether the run has failed. */
+  readonly hasFailed: () => boolean;
+}
+
+/** A time, and the number of connections that the program had closed by then. */
+interface Moment {
+  readonly atMs: number;
+  readonly closed: number;
+}
+
+export class FaultPlayer {
+  readonly #stage: Stage;
+  readonly #options: FaultPlayerOptions;
+  /** It reports each fault as soon as a later write of our own client shows how long the writes have paused. */
+  readonly #pauses: Pauses;
+
+  constructor(stage: Stage, options: FaultPlayerOptions) {
+    this.#stage = stage;
+    this.#options = options;
+    this.#pauses = new Pauses(options.ownClient, ({ kind, label, start }, outcome) =>
+      options.reporter.fault({ atMs: Math.round(start), fault: kind, did: label, outcome }),
+    );
+    const looking = setInterval(() => this.#pauses.look(true), LOOK_EVERY_MS).unref();
+    stage.closing.addEventListener("abort", () => {
+      clearInterval(looking);
+      this.#pauses.close();
+    });
+  }
+
+  /** Plays a fault, and returns the time at which it was undone. @throws {Error} if the cluster does not recover. */
+  play(planned: PlannedFault<ProgramTarget>): Promise<number> {
+    return isProgramFault(planned.nemesis.name) ? this.#playAtProgram(planned) : this.#playAtCluster(planned);
+  }
+
+  /** A fault at the cluster is met if the program had a connection during it, or if there is no program. */
+  async #playAtCluster(planned: PlannedFault<ProgramTarget>): Promise<number> {
+    const { faultsOver, met, plan, rest, timeline } = this.#stage;
+    const kind = planned.nemesis.name;
+    const start = this.#now();
+    const fault = await this.#strike(planned);
+    const isShown = !faultsOver.aborted || this.#options.hasFailed();
+    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs) : null;
+    if (span !== null) timeline.mark(span.label, start.atMs);
+    this.#measurePause(kind, fault, start);
+    await rest(start.atMs + planned.lastsMs - timeline.nowMs());
+    await fault.end();
+    const undoneMs = await this.#recordEndAndRecover(span);
+    if (span === null) return undoneMs;
+    span.resumed = timeline.nowMs();
+    // A connection made during the recovery counts too, because a fault lasts until the cluster has recovered.
+    if (this.#wasConnectedSince(start) || plan.program.length === 0) met.add(kind);
+    return undoneMs;
+  }
+
+  /** A fault at the program is met if it had an effect, and the program had a connection during it. */
+  async #playAtProgram(planned: PlannedFault<ProgramTarget>): Promise<number> {
+    const { faultsOver, met, rest, timeline } = this.#stage;
+    const { isGradual = false, name: kind } = planned.nemesis;
+    const called = this.#now();
+    const fault = await this.#strike(planned);
+    const struck = this.#now();
+    // A gradual fault begins when `strike` is called. The others wait in it for a write, and begin when it returns.
+    // So only a gradual one can explain a failure that came during `strike`.
+    const start = isGradual ? called : struck;
+    const isShown = !faultsOver.aborted || (isGradual && this.#options.hasFailed());
+    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs) : null;
+    if (span !== null) {
+      timeline.mark(span.label, struck.atMs);
+      this.#measurePause(kind, fault, struck);
+    }
+    await rest(planned.lastsMs);
+    const wasConnected = this.#wasConnectedSince(start);
+    const hadEffect = await fault.end();
+    // `crash` does its work while `end` is awaited, so `wasConnected` comes too early for it.
+    const isMissed = !hadEffect || (!wasConnected && kind !== CRASH.name);
+    if (span !== null) span.isMissed = isMissed;
+    const undoneMs = await this.#recordEndAndRecover(span);
+    // The connection is asked for again for the sake of `crash`. For any other fault that was not missed, it is known.
+    if (span !== null && !isMissed && this.#wasConnectedSince(start)) met.add(kind);
+    return undoneMs;
+  }
+
+  #now(): Moment {
+    return { closed: this.#stage.links.closed, atMs: this.#stage.timeline.nowMs() };
+  }
+
+  /** Returns whether the program has opened any connection besides those that it had already closed at `moment`. */
+  #wasConnectedSince(moment: Moment): boolean {
+    return this.#stage.links.opened > moment.closed;
+  }
+
+  #strike({ nemesis, random }: PlannedFault<ProgramTarget>): Promise<Fault> {
+    const { cluster, faultsOver, links, writes } = this.#stage;
+    const { supervisor } = this.#options;
+    const target: ProgramTarget = {
+      nodes: cluster,
+      links,
+      program: () => supervisor?.child ?? null,
+      crash: async () => supervisor?.crash(),
+      nextWrite: (limitMs, count = 1) => writes.next(count, limitMs, faultsOver),
+    };
+    return nemesis.strike({ cluster: target, random, signal: faultsOver, over: faultsOver });
+  }
+
+  #measurePause(kind: string, { label }: Fault, from: Moment): void {
+    this.#pauses.struck({ kind, label, start: from.atMs, end: null, hadEffect: true }, false);
+  }
+
+  /** Records that a fault has just been undone, and waits for the cluster to recover. Returns the time of its call. */
+  async #recordEndAndRecover(span: Span | null): Promise<number> {
+    const { closing, timeline } = this.#stage;
+    const undoneMs = timeline.nowMs();
+    if (span === null) {
+      await this.#awaitRecovery();
+      return undoneMs;
+    }
+    span.end = undoneMs;
+    const ending = `${span.kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
+    timeline.mark(ending);
+    // The end is reported after the recovery, because only then is the fault's start reported, with its cost.
+    await this.#awaitRecovery();
+    if (!closing.aborted) this.#options.reporter.mark(undoneMs, ending);
+    return undoneMs;
+  }
+
+  async #awaitRecovery(): Promise<void> {
+    const { closing, cluster } = this.#stage;
+    await cluster.awaitLeader();
+    const isOver = (): boolean => this.#pauses.haveWritesResumed || closing.aborted;
+    const isInTime = await waitUntil(isOver, { limitMs: RECOVERY_MS });
+    if (!isInTime) throw new Error(`writes did not resume within ${RECOVERY_MS / 1_000} s`);
+    this.#pauses.forget();
+  }
+}
