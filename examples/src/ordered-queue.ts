@@ -17,7 +17,10 @@ export class OrderedQueue<Item> {
     this.#retries = retries;
   }
 
-  /** Adds an item when `tx` commits. @throws {RaftKvError} INVALID_ARGUMENT if the key is no valid id of a job. */
+  /**
+   * Adds an item when `tx` commits. The caller must await it, because it reads the item's number.
+   * @throws {RaftKvError} INVALID_ARGUMENT if the key is no valid id of a job.
+   */
   async add(tx: Stm, key: string, item: Item): Promise<void> {
     const json = JSON.stringify(item);
     // Every add enqueues the job, so that a key goes on after its job was removed. A taken id makes this do nothing.

@@ -100,8 +100,8 @@ export class WaitingLine {
    * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null.
    *
    * Mutual exclusion rests on one rule: the result has no blockers only if this search, or the `earlier` one, has read
-   * every older entry. Which blockers it names matters only for speed. A candidate that waits for others than its
-   * direct predecessors wakes up too early, and searches again.
+   * every older entry. Unless `isLastBlocker` is set, it matters only for speed which blockers are named. A candidate
+   * that waits for others than its direct predecessors wakes up too early, and searches again.
    * @param earlier the previous search for `own`, whose blockers have left. It narrows the range to read.
    */
   async ahead(own: LineEntry | null, earlier: Ahead | null, options: RangeOptions): Promise<Ahead> {
@@ -163,7 +163,7 @@ export class WaitingLine {
     const scan: Scan = { found: [], hasReadAll: true, revision: 0 };
     let keyCount = 0;
     let { end } = range;
-    // The first page has room for the own entry and for all that `blockersAmong` chooses, up to twice `holders`.
+    // Within `firstMax`, the first page has room for the own entry and for up to twice `holders` blockers.
     let limit = Math.min(2 * this.holders + 1, PAGE_KEYS.firstMax);
     for (;;) {
       const page = await this.#client.getRange(

@@ -19,16 +19,19 @@ const patch = (file: string, original: string, replacement: string): Patch => ({
 });
 const APPLIER = "node/src/group/replica/applier.ts";
 const TOOK = "this.#options.onTook(performance.now() - startMs);";
-const PATCHES = [
+const patchesWith = (costs: string): Patch[] => [
   patch("raft/src/core/options.ts", "messageBytesMax: 256 * 1024", "messageBytesMax: 16 * 1024"),
   patch("raft/src/core/options.ts", "inflightBytesMax: 8 * 1024 * 1024", "inflightBytesMax: 128 * 1024"),
   patch("node/src/group/group.ts", "BACKLOG_BYTES_MIN = 8 * 1024 * 1024", "BACKLOG_BYTES_MIN = 256 * 1024"),
   patch(APPLIER, "APPLY_BYTES_MAX = 512 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
   patch(APPLIER, "APPLY_BYTES_MAX = 64 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
-  patch(APPLIER, "150_000, aheadMsMax: 100, msMax: 5_000", "800, aheadMsMax: 200, msMax: 1_000"),
+  patch(APPLIER, "entryMs: 0.008, bytesPerMs: 150_000", costs),
+  patch(APPLIER, "aheadMsMax: 100, msMax: 5_000", "aheadMsMax: 200, msMax: 1_000"),
   // A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed.
   patch(APPLIER, TOOK, `${TOOK} if (results.length >= 4) await delay(20);`),
 ];
+/** Either kind of cost lets an entry hold the store back for 5 ms. */
+const COSTS = { bySize: "entryMs: 0, bytesPerMs: 800", byNumber: "entryMs: 5, bytesPerMs: Infinity" };
 /** These rates bring a window of entries every 16, 130 and 520 ms. */
 const LINK = { fast: 8_000, middling: 1_000, slow: 250 };
 
@@ -61,29 +64,32 @@ function returning(
   },
   play: (scene: Scene) => Promise<void>,
 ): Promise<void> {
-  return simulate({ patches: PATCHES, ...options }, async (cluster, { name: leader, lastIndex: from }) => {
-    const [away = "", other = ""] = cluster.others(leader);
-    const client = await cluster.connect({ timeoutMs: 120_000 });
-    cluster.kill(away);
-    for (let at = 0; at < missed; at += 1) await client.put(`missed/${at}`, VALUE);
-    await cluster.settled();
-    const shareOf = (index: number): number => (index - from) / missed;
-    const reaches: Scene["reaches"] = (part, share) =>
-      until(
-        `${part} has ${share} of what was missed`,
-        async () => {
-          const status = await cluster.status(away);
-          return shareOf(status[part]) >= share && status;
-        },
-        SOON,
-      );
-    cluster.world.network.bytesPerMs = bytesPerMs;
-    prepare?.(cluster, away);
-    cluster.launch(away);
-    await play({ cluster, client, leader, away, other, reaches, shareOf });
-    expect(await client.count({ prefix: "missed/" })).to.equal(missed);
-    expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
-  });
+  return simulate(
+    { patches: patchesWith(COSTS.bySize), ...options },
+    async (cluster, { name: leader, lastIndex: from }) => {
+      const [away = "", other = ""] = cluster.others(leader);
+      const client = await cluster.connect({ timeoutMs: 120_000 });
+      cluster.kill(away);
+      for (let at = 0; at < missed; at += 1) await client.put(`missed/${at}`, VALUE);
+      await cluster.settled();
+      const shareOf = (index: number): number => (index - from) / missed;
+      const reaches: Scene["reaches"] = (part, share) =>
+        until(
+          `${part} has ${share} of what was missed`,
+          async () => {
+            const status = await cluster.status(away);
+            return shareOf(status[part]) >= share && status;
+          },
+          SOON,
+        );
+      cluster.world.network.bytesPerMs = bytesPerMs;
+      prepare?.(cluster, away);
+      cluster.launch(away);
+      await play({ cluster, client, leader, away, other, reaches, shareOf });
+      expect(await client.count({ prefix: "missed/" })).to.equal(missed);
+      expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
+    },
+  );
 }
 
 describe("a member that is behind fetches the log first (R42)", () => {
@@ -94,6 +100,14 @@ describe("a member that is behind fetches the log first (R42)", () => {
       while ((await cluster.page(away, "/ready")).status !== 200) await pause(50);
       expect(shareOf((await cluster.status(away)).appliedIndex)).to.be.at.least(1);
     }));
+
+  it("also if it has missed many entries and few bytes", () =>
+    returning(
+      { bytesPerMs: LINK.fast, patches: patchesWith(COSTS.byNumber) },
+      async ({ reaches, shareOf }) => {
+        expect(shareOf((await reaches("lastIndex", 0.9)).appliedIndex)).to.be.below(0.04);
+      },
+    ));
 
   it("but applies in the pauses of a slow link", () =>
     returning({ bytesPerMs: LINK.slow }, async ({ reaches, shareOf }) => {

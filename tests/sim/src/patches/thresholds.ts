@@ -48,6 +48,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["store/src/store.ts", "WRITING_TURN_MS", 0],
   ["node/src/group/reads/readers.ts", "READERS_MS", 0, 50],
   ["node/src/group/replica/applier.ts", "APPLY_BYTES_MAX", 1, 512],
+  ["node/src/group/replica/applier.ts", "FETCHING_APPLY_BYTES_MAX", 1, 512],
   ["node/src/group/group.ts", "BACKLOG_BYTES_MIN", 256, 4_096],
   ["node/src/group/replica/applier.ts", "READ_ENTRIES_MAX", 1, 3],
   ["node/src/group/outgoing/outgoing.ts", "READ_BYTES_MAX", 1, 512],

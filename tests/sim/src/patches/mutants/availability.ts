@@ -82,6 +82,14 @@ export const AVAILABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "R42",
+    says: "small entries do not hold the store back",
+    file: "node/src/group/replica/applier.ts",
+    original: "entries * FETCHING.entryMs + ",
+    replacement: "",
+    tests: FETCHING_FIRST,
+  },
+  {
+    rule: "R42",
     says: "the store waits on a short disk",
     file: "node/src/group/group.ts",
     original: " && this.#host.space.hasSpare",
