@@ -101,7 +101,7 @@ describe("a member that is behind fetches the log first (R42)", () => {
       expect(shareOf((await cluster.status(away)).appliedIndex)).to.be.at.least(1);
     }));
 
-  it("also if it has missed many entries and few bytes", () =>
+  it("also if only the number of entries counts, and not their size", () =>
     returning(
       { bytesPerMs: LINK.fast, patches: patchesWith(COSTS.byNumber) },
       async ({ reaches, shareOf }) => {
@@ -224,7 +224,12 @@ describe("a member that is behind fetches the log first (R42)", () => {
         prepare: (cluster, away) => cluster.configure(away, { leaderPriority: 2 }),
       },
       async ({ away, cluster, leader, other, reaches }) => {
-        await reaches("appliedIndex", 0.02);
+        // The member first meets the leader without its entries, so that it takes itself for fit.
+        const mend = cluster.cut(leader, away, "bulk");
+        await until("it knows the leader", async () => (await cluster.status(away)).leader !== null, SOON);
+        await pause(200);
+        mend();
+        await reaches("lastIndex", 1);
         await pause(50);
         await cluster.stop(leader);
         expect((await cluster.leader()).name).to.equal(other);
