@@ -19,9 +19,11 @@ export class OrderedQueue<Item> {
 
   /**
    * Adds an item when `tx` commits. The caller must await it, because it reads the item's number.
-   * @throws {RaftKvError} INVALID_ARGUMENT if the key is no valid id of a job.
+   * @throws {RaftKvError} INVALID_ARGUMENT if the key is no valid id of a job, or INVALID_VALUE for the item.
    */
   async add(tx: Stm, key: string, item: Item): Promise<void> {
+    // The queue refuses data that JSON would silently empty, such as a Map. This job only borrows that check.
+    (this.jobs as Queue<unknown>).job(item);
     const json = JSON.stringify(item);
     // Every add enqueues the job, so that a key goes on after its job was removed. A taken id makes this do nothing.
     tx.enqueue(this.#jobOf(key));

@@ -60,6 +60,10 @@ export const orderedJobs: Workload = {
         .catch((error: RaftKvError) => error.code);
       if (code !== "INVALID_ARGUMENT") throw new Error(`the key ${JSON.stringify(key)} is not refused`);
     }
+    const emptied = await client
+      .stm((tx) => queue.add(tx, FAILING, new Set([1]) as never))
+      .catch((error: RaftKvError) => error.code);
+    if (emptied !== "INVALID_VALUE") throw new Error("an item that JSON would empty is not refused");
     // No other key gets a last item, because that would wake a key that was left behind.
     for (const key of [FAILING, REMOVED])
       await until("a last item is added", () =>
