@@ -1,5 +1,6 @@
 // The rule by which several contenders share a lock (C32). An entry's value says how many holders it allows.
 import { asBuffer } from "../base/key-value-forms.js";
+import type { KeyValue } from "../model/key-value.js";
 
 const NUMBERED = /^raftkv-holders=([1-9]\d*|Infinity)$/;
 
@@ -17,6 +18,10 @@ export function valueFor(holders: number): string {
 /** Reads how many holders an entry allows. Any other value, such as an election's or an older client's, means 1. */
 export function holdersIn(value: Uint8Array): number {
   return Number(NUMBERED.exec(asBuffer(value).toString())?.[1] ?? 1);
+}
+
+export function toContender({ createRevision, key, value }: KeyValue<Uint8Array>): Contender {
+  return { key, createRevision, holders: holdersIn(value) };
 }
 
 export function leastHolders(ahead: readonly Contender[], own: number): number {

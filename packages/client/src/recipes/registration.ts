@@ -23,7 +23,7 @@ import { checkHealth } from "./health-checks.js";
 import type { Health } from "./health-checks.js";
 import { LEAVE_MS, TTL_SECONDS, endLease, isLeaseGone, liveLease } from "./leased-keys.js";
 import type { RecipeClient } from "./recipe-client.js";
-import { keyAfter } from "./waiting-line.js";
+import { keyAfter } from "./line-scanner.js";
 import { pause, willPass } from "../base/passing.js";
 import { INNER } from "../watch/open-watch.js";
 

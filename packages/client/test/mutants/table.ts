@@ -329,10 +329,10 @@ export const MUTANTS: readonly Mutant[] = [
     "a line counts as empty until the holder's read, so one client holds a lock twice",
     ["own?.token ?? revision", "revision"],
   ),
-  mutantsIn("recipes/waiting-line.ts", "recipes/lines")(
+  mutantsIn("recipes/line-scanner.ts", "recipes/lines")(
     "C22",
     "a line counts as empty until after the holder's entry",
-    ["lines.set(this.prefix, revision)", "lines.set(this.prefix, revision + 1)"],
+    ["lines.set(this.#line.prefix, revision)", "lines.set(this.#line.prefix, revision + 1)"],
   ),
   mutantsIn("recipes/holders.ts", "recipes/holders")("C32", "one more than the number holds the lock", [
     "ahead.length >= leastHolders",
@@ -355,7 +355,7 @@ export const MUTANTS: readonly Mutant[] = [
     "a waiter watches only one of the entries that block it",
     ["keyAfter(keys.at(-1) as", "keyAfter(keys.at(0) as"],
   ),
-  mutantsIn("recipes/waiting-line.ts", "recipes/holders")(
+  mutantsIn("recipes/line-scanner.ts", "recipes/holders")(
     "C32",
     "a reader takes the nearest writer for the last, without having read the rest",
     ["scan.hasReadAll = false", "scan.hasReadAll = true"],
@@ -370,7 +370,7 @@ export const MUTANTS: readonly Mutant[] = [
     "a reader that reads only its own entry takes the line for empty",
     [
       "const start = Buffer.from(own.key);",
-      "const start = Buffer.from(own.key); this.#rememberNoEntriesBefore(own.token);",
+      "const start = Buffer.from(own.key); this.#scanner.rememberNoEntriesBefore(own.token);",
     ],
   ),
   mutantsIn("base/lease-clock.ts", "suspend")("C33", "a lease does not age during a suspend", [

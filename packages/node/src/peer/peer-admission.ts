@@ -1,5 +1,12 @@
 // Admits or refuses peers at their handshakes, so that only one process counts as each member, even if another was
-// started from a copy of its disk (R41). A process is called a *run*, and what it says in a handshake is its *hello*.
+// started from a copy of its disk (R41). It also acts on the refusals that this node gets from others. The terms are:
+// - A *run* is one process, and its *hello* is what it says in a handshake.
+// - A *copy* is a second live run of a member. An *older copy* is a member whose own disk was put back in time.
+// - A member's *watermark* is how far the others know its log to reach. A hello carries all watermarks, and one
+//   above this node's log proves that this node has lost data (R27).
+// - A *link* holds this node's outgoing connections to a member, its *lanes*. They dial the member's *recorded
+//   address*, which is that in the cluster's configuration, or else the new address that a moved member has announced.
+// - `formation` keeps this node's record of its cluster and members on disk.
 //
 // `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. Two verdicts begin
 // an exchange that goes on in other methods.
@@ -64,7 +71,8 @@ export class PeerAdmission implements LinkAdmission {
 
   constructor(options: PeerAdmissionOptions) {
     this.#options = options;
-    const { advertisePeer, dataDir, name } = options.options;
+    const { options: settings } = options;
+    const { advertisePeer, dataDir, name } = settings;
     const copyRunId = readCopy(dataDir, options.formation.record);
     this.runId = copyRunId ?? randomBytes(RUN_ID_DIGITS / 2).toString("hex");
     this.#role = copyRunId === null ? "member" : "copy";
@@ -80,15 +88,15 @@ export class PeerAdmission implements LinkAdmission {
   }
 
   /**
-   * Returns whether a peer's messages count, which they do unless another run was admitted as its member. A CLI probe
-   * always counts, because a node of version 0.1.0 cannot be told from one.
+   * Returns whether this node heeds a peer, which it does unless another run was admitted as the same member. It always
+   * heeds a peer that looks like a CLI probe, because nodes of version 0.1.0 look like that too.
    */
   counts(peer: PeerIdentity): boolean {
     const admitted = this.#countedRuns.get(peer.name);
     return isCliProbe(peer) || admitted === undefined || !isOtherRun(peer, admitted);
   }
 
-  /** Returns whether a peer's Raft frames count. None do while a hello is deferred, as this node may be outdated. */
+  /** Returns whether a peer's Raft frames are passed on. None are while a hello is deferred, as this node may be outdated. */
   hearsRaftFrom(peer: PeerIdentity): boolean {
     return this.#deferredHellos.size === 0 && this.hasTriedAddressOf(peer);
   }
@@ -117,21 +125,28 @@ export class PeerAdmission implements LinkAdmission {
     switch (this.#judge(peer, { lostData, isFromRecordedAddress })) {
       case "admit":
       case "stop":
+        // The hello is believed in both cases. If it shows this node to be outdated or removed, that stops the node.
         return this.#applyHello(peer, dialledAddress, lostData);
       case "defer":
+        // The hello would stop this node, and the member is out of reach, so the caller may be a copy.
         this.#deferredHellos.set(name, { peer, lostData });
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
-        // A caller gets this node's identity, but is not recorded. A link must not come up to a run that does not count.
+        // A second run is only a command, or is outdated, and will stop when it sees its watermark in the answer.
+        // If it has called, it gets that answer and is not recorded. If it was dialled, no link may come up to it.
         return dialledAddress === null ? checkPeer(formation, peer) : notYet;
       case "refuseAndProve":
-        // The member answers this ping with an echo. If a power loss has left its connection dead, the ping ends that.
+        // Another run of this member is connected. That one echoes the ping if it lives. If a power loss has left its
+        // connection dead, the ping ends the connection, and the next hello is admitted.
         if (runId.length === RUN_ID_DIGITS) lanes?.control.ping(Buffer.from(runId, "latin1"));
         return refusal(`another ${name} ${WORDING.otherRun}, or has moved and answers elsewhere`);
       case "refuseAsCopy":
+        // The echo has come, so this run is told that it is a copy.
         return refusal(`another ${name} ${WORDING.otherRun}, ${WORDING.runsFromCopy}: stop one of them`);
       case "refuseAndDial":
+        // No echo can decide, because a version has no run ids, or because this is a known copy and the member is gone.
+        // The run that answers at the recorded address will count.
         for (const lane of LANES) lanes?.[lane].hurry();
         return notYet;
     }
@@ -145,14 +160,14 @@ export class PeerAdmission implements LinkAdmission {
 
   /** Notes that a member has sent back the id of a refused run. Both have then lived at once, so that run is a copy. */
   onEcho(name: string, runId: string): void {
-    // A member that has moved proves only that it lives, because no run has a better claim than the other.
+    // An echo from another address than the recorded one does not show which of the two runs is the copy.
     if (this.#options.links.get(name)?.lanes.control.presence.state === "elsewhere") return;
     this.#provenCopies = [...this.#provenCopies.slice(1 - PROVEN_COPIES_MAX), runId];
   }
 
   /** Decides what has waited for a member's control lane to come up, or to fail at the recorded address. */
   onDialSettled({ lanes: { control }, name }: Link): void {
-    // A member that refuses this run is not out of reach, so a deferred hello goes on waiting.
+    // The dial has failed only because the member prefers another run of this node. That decides nothing yet.
     if (control.prefersOtherRun) return;
     const { presence } = control;
     // A copy that answers at the recorded address has been given the member's place, so it is a copy no longer.
