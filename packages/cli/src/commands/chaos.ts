@@ -271,6 +271,8 @@ async function chaos(context: Context, json: boolean, plan: Plan, signal: AbortS
     throw usageError(`--report cannot be written: ${(error as Error).message}`);
   }
   const { Run } = await import("./chaos/run.js");
+  // A run notices only later signals, so one that came while its code was loading ends the command here.
+  signal.throwIfAborted();
   const run = new Run(context, plan, {
     fault(told) {
       if (json) sayJson(context, told);

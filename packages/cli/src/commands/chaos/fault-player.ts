@@ -1,7 +1,13 @@
 // Plays one fault of `raftkv chaos`: it strikes, waits, undoes the fault, and waits for the cluster to recover. The
 // fault gets a *span* in the timeline, and its kind is added to `met` if it has tested the program.
-// The faults may be ended while `strike` still waits for its moment. Such a fault is undone like any other, but it gets
-// a span only if it may explain a failure. A fault without a span is never met.
+//
+// A fault is aimed at the cluster or at the program, and the two kinds differ on purpose:
+// - One at the cluster strikes at once. It lasts from then on, and its span also covers the cluster's recovery. It always
+//   has an effect, so it is met if the program was connected.
+// - One at the program first waits for a good moment, such as a write. It lasts from that moment, and can miss.
+//
+// The faults may be ended while `strike` still runs. Such a fault is *cut short*: it is undone like any other, but it
+// gets no span and is not met. The exception is a fault that had begun and may explain the failure that ended the faults.
 import type { Fault } from "../../chaos/nemesis.js";
 import { LOOK_EVERY_MS, Pauses } from "../../chaos/pauses.js";
 import { CRASH } from "../../chaos/program-faults.js";
@@ -61,9 +67,10 @@ export class FaultPlayer {
     const kind = planned.nemesis.name;
     const start = this.#now();
     const fault = await this.#strike(planned);
-    const isShown = !faultsOver.aborted || this.#options.hasFailed();
-    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs) : null;
+    const isCutShort = faultsOver.aborted && !this.#options.hasFailed();
+    const span = isCutShort ? null : timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
     if (span !== null) timeline.mark(span.label, start.atMs);
+    // Even a fault that is cut short has hit the cluster, so the recovery must wait for a later write.
     this.#measurePause(kind, fault, start);
     await rest(start.atMs + planned.lastsMs - timeline.nowMs());
     await fault.end();
@@ -85,22 +92,28 @@ export class FaultPlayer {
     // A gradual fault begins when `strike` is called. The others wait in it for a write, and begin when it returns.
     // So only a gradual one can explain a failure that came during `strike`.
     const start = isGradual ? called : struck;
-    const isShown = !faultsOver.aborted || (isGradual && this.#options.hasFailed());
-    const span = isShown ? timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs) : null;
+    const isCutShort = faultsOver.aborted && !(isGradual && this.#options.hasFailed());
+    const span = isCutShort ? null : timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
     if (span !== null) {
       timeline.mark(span.label, struck.atMs);
       this.#measurePause(kind, fault, struck);
     }
     await rest(planned.lastsMs);
+    const hasHit = await this.#undoAtProgram(kind, fault, start);
+    if (span !== null) span.isMissed = !hasHit;
+    const undoneMs = await this.#recordEndAndRecover(span);
+    if (span !== null && hasHit) met.add(kind);
+    return undoneMs;
+  }
+
+  /** Undoes a fault at the program. Returns whether it had an effect while the program was connected. */
+  async #undoAtProgram(kind: string, fault: Fault, start: Moment): Promise<boolean> {
+    // The crashes happen while `end` is awaited, and each of them waits for a connection itself.
+    if (kind === CRASH.name) return fault.end();
+    // This is asked first, because a connection that is made after the fault proves nothing.
     const wasConnected = this.#wasConnectedSince(start);
     const hadEffect = await fault.end();
-    // `crash` does its work while `end` is awaited, so `wasConnected` comes too early for it.
-    const isMissed = !hadEffect || (!wasConnected && kind !== CRASH.name);
-    if (span !== null) span.isMissed = isMissed;
-    const undoneMs = await this.#recordEndAndRecover(span);
-    // The connection is asked for again for the sake of `crash`. For any other fault that was not missed, it is known.
-    if (span !== null && !isMissed && this.#wasConnectedSince(start)) met.add(kind);
-    return undoneMs;
+    return hadEffect && wasConnected;
   }
 
   #now(): Moment {
@@ -122,9 +135,11 @@ export class FaultPlayer {
       crash: async () => supervisor?.crash(),
       nextWrite: (limitMs, count = 1) => writes.next(count, limitMs, faultsOver),
     };
+    // Faults are shared with jepsen-lite, where the target is always a cluster, and each fault has a deadline of its own.
     return nemesis.strike({ cluster: target, random, signal: faultsOver, over: faultsOver });
   }
 
+  /** Begins to measure how long our own client's writes pause. `Pauses` needs neither the fault's end nor its effect. */
   #measurePause(kind: string, { label }: Fault, from: Moment): void {
     this.#pauses.struck({ kind, label, start: from.atMs, end: null, hadEffect: true }, false);
   }
