@@ -22,8 +22,9 @@ export class OrderedQueue<Item> {
    * @throws {RaftKvError} INVALID_ARGUMENT if the key is no valid id of a job, or INVALID_VALUE for the item.
    */
   async add(tx: Stm, key: string, item: Item): Promise<void> {
-    // The queue refuses data that JSON would silently empty, such as a Map. This job only borrows that check.
-    (this.jobs as Queue<unknown>).job(item);
+    // The queue refuses data that JSON would silently empty, such as a Map. This job is made only for that check.
+    // It is never enqueued, although tracing counts it as an add.
+    (this.jobs as Queue).job(item);
     const json = JSON.stringify(item);
     // Every add enqueues the job, so that a key goes on after its job was removed. A taken id makes this do nothing.
     tx.enqueue(this.#jobOf(key));

@@ -34,7 +34,7 @@ import { keyFromReply } from "../model/key-value.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, toCallback, toCount, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { requestOptionsOf } from "../recipes/waiting-line.js";
+import { requestOptionsOf } from "../recipes/recipe-client.js";
 import { KEYS_SHOWN, readHistory } from "./history.js";
 import {
   HISTORY_OPTIONS,

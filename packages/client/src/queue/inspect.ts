@@ -3,7 +3,7 @@
 import type { RaftKvError } from "@raftkv/protocol";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import { requestOptionsOf } from "../recipes/waiting-line.js";
+import { requestOptionsOf } from "../recipes/recipe-client.js";
 import { Claims, readVersions } from "./claims.js";
 import { refreshWithin } from "./clock.js";
 import { pages, prefixed } from "./context.js";

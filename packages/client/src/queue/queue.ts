@@ -5,7 +5,7 @@ import { REQUEST_OPTIONS, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { refuseOption } from "../options/refusal.js";
 import { selectsPart } from "../options/restricting-fields.js";
-import { requestOptionsOf } from "../recipes/waiting-line.js";
+import { requestOptionsOf } from "../recipes/recipe-client.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import { encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";

@@ -26,7 +26,8 @@ import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { patiently, pause, willPass } from "../base/passing.js";
 import { INNER } from "../watch/open-watch.js";
-import { WaitingLine, isInLine, requestOptionsOf } from "./waiting-line.js";
+import { requestOptionsOf } from "./recipe-client.js";
+import { WaitingLine, isInLine } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 
 export interface ElectionOptions extends MarginOption {

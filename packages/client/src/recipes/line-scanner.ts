@@ -1,5 +1,5 @@
 // Reads the entries of a lock's or an election's line in pages, for the search of waiting-line.ts. The keys under the
-// line's prefix may also be the user's data, so the scanner remembers where that data lets it begin.
+// line's prefix may also be the user's data, so the scanner remembers a revision before which there is only data.
 import { mustWaitBehind, toContender } from "./holders.js";
 import type { RecipeClient } from "./recipe-client.js";
 import type { RangeOptions } from "../kv/range-query.js";
@@ -70,7 +70,8 @@ export class LineScanner {
       return page.more && lowest !== undefined && Buffer.compare(lowest, range.start) > 0 ? lowest : null;
     };
 
-    // 1. Read pages until the blockers suffice. The first has room for the own entry and twice `holders` others.
+    // 1. Read pages until the blockers suffice. Within `firstMax`, the first has room for the own entry and for twice
+    // `holders` others. Those spare blockers save the candidate a search after each release.
     let limit = Math.min(2 * holders + 1, PAGE_KEYS.firstMax);
     let lowestKey = await readPage(range.end, limit);
     while (lowestKey !== null && !mustWaitBehind(othersAmong(scan.found, own), holders)) {
@@ -79,7 +80,7 @@ export class LineScanner {
     }
     if (lowestKey !== null) scan.hasReadAll = false;
 
-    // 2. If the pages have not passed the own entry, skip to it, and read one more page from there.
+    // 2. The caller must learn whether the own entry still exists. If the pages have not passed its key, skip to it.
     if (lowestKey !== null && own !== null) {
       const ownKey = Buffer.from(own.key);
       const order = Buffer.compare(lowestKey, ownKey);

@@ -18,3 +18,8 @@ export interface RecipeClient {
   attachLease(lease: number, options?: AttachOptions): Promise<Lease>;
   leaseStatus(lease: number, options?: RequestOptions): Promise<LeaseStatus>;
 }
+
+/** Picks out the request options, because `commit` and `getRange` may reject the caller's other fields. */
+export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): RequestOptions {
+  return { ...(signal === undefined ? {} : { signal }), ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+}

@@ -2,8 +2,13 @@
 // attached to that lease. Other keys under `name/` are the user's data. The line is ordered by create revision, and its
 // oldest entry holds the lock or is the leader.
 //
-// A lock may be shared (holders.ts, C32). Each entry says how many holders it allows. A candidate waits while the older
-// entries are as many as the least number that it or any of them allows. Its *blockers* are some that suffice for that.
+// There are two orders. A search reads by key, which is by lease id, but the line is ordered by create revision. The two
+// usually agree, since lease ids grow with time. Correctness never depends on that, and only speed does.
+//
+// A lock may be shared (holders.ts, C32). Each entry's `holders` is the most holders that it tolerates, itself included.
+// A candidate waits while `older.length >= min(its own holders, the holders of each older entry)`. So a writer (1) waits
+// for any older entry, and a reader (Infinity) only for an older writer. Its *blockers* are the older entries that it
+// watches: a few that alone would keep it waiting.
 import { LEASE_DIGITS, namesLease } from "@raftkv/protocol/internal";
 import { toBytes } from "../base/bytes.js";
 import { asBuffer } from "../base/key-value-forms.js";
@@ -15,11 +20,10 @@ import type { KeyValue } from "../model/key-value.js";
 import type { Lease } from "../model/lease.js";
 import { compare } from "../model/operations.js";
 import { toText } from "../options/options.js";
-import type { RequestOptions } from "../options/options.js";
 import type { RangeOptions } from "../kv/range-query.js";
 
-/** The search for direct predecessors looks back this many lease ids, and this many revisions for each of them. */
-const NEARBY = { leases: 2_048, revisions: 3 };
+/** The search for direct predecessors looks back over this many lease ids, and over some revisions for each predecessor. */
+const NEARBY = { leases: 2_048, revisionsPerEntry: 3 };
 
 export interface LineEntry {
   /** The entry's key, which is attached to the lease. */
@@ -33,7 +37,10 @@ export interface LineEntry {
 export interface Ahead {
   /** Older entries that suffice to keep the candidate waiting. It is empty if the candidate holds the lock. */
   readonly blockers: readonly Contender[];
-  /** Whether there is one blocker, and the candidate is known to hold the lock as soon as that one has left. */
+  /**
+   * Whether there is one blocker, and the candidate is known to hold the lock as soon as that one has left. It is set only
+   * for a shared lock, where it spares the many readers behind one writer from each reading all the others.
+   */
   readonly isLastBlocker: boolean;
   /** A key above the candidate's entry and all older ones, at which the next search can begin. */
   readonly end: Uint8Array;
@@ -49,7 +56,7 @@ export function isInLine({ key, lease, token }: LineEntry) {
 
 export class WaitingLine {
   readonly prefix: string;
-  /** The number of holders that this client's entry allows. */
+  /** The most holders that this client's entry tolerates. */
   readonly holders: number;
   readonly #client: RecipeClient;
   readonly #scanner: LineScanner;
@@ -85,11 +92,11 @@ export class WaitingLine {
    * Finds the entries that keep `own` waiting, or that would keep a newcomer waiting if `own` is null.
    *
    * Mutual exclusion rests on one rule: the result has no blockers only if no older entry was overlooked. A scan that
-   * finds too few blockers reads its whole range, and three shortcuts narrow that range. Each is safe because the set
-   * of older entries can only shrink:
-   * - `earlier.end`: the earlier search has seen no older entry above that key.
+   * finds too few blockers reads its whole range, and three shortcuts narrow that range:
+   * - `earlier.end`: the earlier search has seen no older entry above that key, and no older one can appear.
    * - `earlier.isLastBlocker`: it has read all older entries, and only that blocker kept the candidate waiting.
-   * - Step 3: a search has seen no entry before some revision, so later ones skip the keys from before it.
+   * - Step 3: a search has seen no entry before some revision, so later scans skip the keys that were last written
+   *   before it. A key becomes an entry only by being written, so no entry is among those.
    * @param earlier the previous search for `own`, whose blockers have left.
    */
   async ahead(own: LineEntry | null, earlier: Ahead | null, options: RangeOptions): Promise<Ahead> {
@@ -109,7 +116,7 @@ export class WaitingLine {
     let older = othersAmong(found, own);
 
     // 2. Prefer the direct predecessors as blockers, because a candidate that waits for others wakes up too early.
-    // If the leases 7, 8 and 9 have joined in the order 9, 7, 8, the scan for 8 finds 9 first, but 7 is the better one.
+    // If leases 7, 8 and 9 have joined in the order 9, 7, 8, the scan for 8 may stop at 9, although 7 is the better one.
     const isShuffled = own !== null && Buffer.compare(highestKey, Buffer.from(own.key)) > 0;
     if (isShuffled && mustWaitBehind(older, holders))
       older = await this.#withPredecessors(older, own, end, { ...query, revision });
@@ -147,12 +154,13 @@ export class WaitingLine {
     options: RangeOptions,
   ): Promise<Contender[]> {
     const needed = leastHolders(older, this.holders);
-    // Entries from the revisions just before the candidate's own can only be its direct predecessors.
+    // Each entry takes a revision of its own. So if the last `needed` revisions before the candidate's have all made
+    // entries that are known, nothing closer exists. Otherwise a wider window is read, since other writes come between.
     const predecessors = older.filter(({ createRevision }) => createRevision >= token - needed);
     if (predecessors.length >= needed) return older;
     const start = Buffer.from(this.keyOf({ id: Math.max(0, lease.id - NEARBY.leases) }));
     const created = {
-      minCreateRevision: Math.max(0, token - NEARBY.revisions * needed),
+      minCreateRevision: Math.max(0, token - NEARBY.revisionsPerEntry * needed),
       maxCreateRevision: token - 1,
     };
     const { entries } = await this.#client.getRange({ start, end }, { ...options, ...created });
@@ -166,9 +174,4 @@ export class WaitingLine {
 function includesEntry(entries: readonly KeyValue<Uint8Array>[], own: LineEntry): boolean {
   const ownKey = Buffer.from(own.key);
   return entries.some(({ createRevision, key }) => ownKey.equals(key) && createRevision === own.token);
-}
-
-/** Picks out the request options, because `commit` and `getRange` may reject the caller's other fields. */
-export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): RequestOptions {
-  return { ...(signal === undefined ? {} : { signal }), ...(timeoutMs === undefined ? {} : { timeoutMs }) };
 }

@@ -4,8 +4,9 @@
 // - A *copy* is a second live run of a member. An *older copy* is a member whose own disk was put back in time.
 // - A member's *watermark* is how far the others know its log to reach. A hello carries all watermarks, and one
 //   above this node's log proves that this node has lost data (R27).
-// - A *link* holds this node's outgoing connections to a member, its *lanes*. They dial the member's *recorded
-//   address*, which is that in the cluster's configuration, or else the new address that a moved member has announced.
+// - A member's *recorded address* is the one in the cluster's configuration.
+// - A *link* holds this node's outgoing connections to a member, its *lanes*. They dial the recorded address, and may
+//   also dial a former one, or one that a moved member has announced.
 // - `formation` keeps this node's record of its cluster and members on disk.
 //
 // `onHandshake` gathers the facts about a hello, asks judge.ts for a verdict, and carries that out. Two verdicts begin
@@ -133,7 +134,7 @@ export class PeerAdmission implements LinkAdmission {
         lanes?.control.hurry();
         return refusal(`it first asks who answers at the address of ${name}`);
       case "answerOnly":
-        // A second run is only a command, or is outdated, and will stop when it sees its watermark in the answer.
+        // This second run is either a CLI probe, or an outdated node that stops when it sees its watermark in the answer.
         // If it has called, it gets that answer and is not recorded. If it was dialled, no link may come up to it.
         return dialledAddress === null ? checkPeer(formation, peer) : notYet;
       case "refuseAndProve":
@@ -162,7 +163,7 @@ export class PeerAdmission implements LinkAdmission {
   onEcho(name: string, runId: string): void {
     // An echo from another address than the recorded one does not show which of the two runs is the copy.
     if (this.#options.links.get(name)?.lanes.control.presence.state === "elsewhere") return;
-    this.#provenCopies = [...this.#provenCopies.slice(1 - PROVEN_COPIES_MAX), runId];
+    this.#provenCopies = [...this.#provenCopies, runId].slice(-PROVEN_COPIES_MAX);
   }
 
   /** Decides what has waited for a member's control lane to come up, or to fail at the recorded address. */
@@ -295,7 +296,7 @@ export class PeerAdmission implements LinkAdmission {
     return { code: "OLDER_COPY", message };
   }
 
-  /** Stops this node if a recovery has replaced its cluster. Only a member at its committed address is believed (R38). */
+  /** Stops this node if a recovery has replaced its cluster. Only a member at its recorded address is believed (R38). */
   #stopIfRecovered(name: string, address: string, clusterId: string | null): void {
     const { formation, onFailed, options } = this.#options;
     const member = formation.record.members.find((one) => one.name === name);

@@ -108,7 +108,7 @@ export class FaultPlayer {
 
   /** Undoes a fault at the program. Returns whether it had an effect while the program was connected. */
   async #undoAtProgram(kind: string, fault: Fault, start: Moment): Promise<boolean> {
-    // The crashes happen while `end` is awaited, and each of them waits for a connection itself.
+    // The crashes go on while `end` is awaited, and it reports itself whether the service was connected at one of them.
     if (kind === CRASH.name) return fault.end();
     // This is asked first, because a connection that is made after the fault proves nothing.
     const wasConnected = this.#wasConnectedSince(start);

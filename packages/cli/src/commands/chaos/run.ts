@@ -5,11 +5,14 @@
 //    - `#runOwnClient` reads and writes, and so judges the cluster. It is stopped once the other two have ended.
 //    - `#runProgram` runs the program, and then --check.
 //    - `#injectFaults` plays the faults, and then stops a service.
-// 3. `run` stops the program, and then closes the cluster.
+// 3. `run` stops the program, settles the verdict, and closes the cluster.
 //
 // Phase 2 ends in one of two ways:
 // - In order: a flow that ends or fails fires `#faultsOver`. The others see that and finish, and `run` waits for them.
-// - Early: `#endEarly` fires `#closing` after a broken cluster, an error or Ctrl-C, and `run` waits for no flow.
+// - Early: `#endEarly` fires `#closing` after a broken cluster, an error or Ctrl-C, and phase 3 begins at once.
+//
+// `failure` has three sources, from the strongest to the weakest. `#endEarly` replaces any earlier failure, because a
+// broken cluster explains a program's. `#failProgram` keeps the first. `#settleVerdict` adds one only if there is none.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -34,6 +37,8 @@ import { Timeline } from "./timeline.js";
 import { NEVER_CONNECTED, whyUntested } from "./why-untested.js";
 
 const LEADER_POLL_MS = 300;
+/** A failure that is blamed on nobody makes the verdict INCOMPLETE. */
+const NOBODY = null;
 /** These variables are not inherited, because they could lead a node or the program to another cluster or its backup. */
 const FOREIGN_VARIABLE = /^RAFTKV_(?!LOCK_)|^ETCDCTL_/;
 
@@ -44,7 +49,6 @@ export class Run {
   /** The kinds of fault that count as tested: any program was connected, and those aimed at it had an effect. */
   readonly met = new Set<string>();
   readonly writes = new ProgramWrites();
-  /** The first failure of the program, unless `#endEarly` replaces it. A run that has tested too little has one too. */
   failure: Failure | null = null;
   /** It is null until the cluster has started. */
   ownClient: OwnClient | null = null;
@@ -82,9 +86,10 @@ export class Run {
       mark: (atMs, text) => this.#unrecorded(() => reporter.mark(atMs, text)),
     };
     this.#setsEtcdctlEndpoints = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || hasProgramFaults(plan);
-    this.cluster = new ScratchCluster(plan.nodes, env, (what, blame) =>
-      this.#endEarly(what, blame === null ? null : this.#blameForErrors),
-    );
+    // The cluster reports a node that has exited by itself without a blame, and a failure of our own proxies with null.
+    const onBroken = (what: string, blame?: null): void =>
+      this.#endEarly(what, blame === undefined ? this.#blameForErrors : NOBODY);
+    this.cluster = new ScratchCluster(plan.nodes, env, onBroken);
     this.#stage = {
       plan,
       cluster: this.cluster,
@@ -121,6 +126,7 @@ export class Run {
     const failedRun = hasProgramFailed && !this.#plan.isService ? runs.at(-1) : undefined;
     const fromMs = failedRun?.start ?? 0;
     const toMs = failedRun?.end ?? Infinity;
+    // A fault lasts until the cluster has resumed. One at the program has only an end, and a current one has neither.
     const during = faults.filter(
       ({ end, resumed, start }) => (resumed ?? end ?? Infinity) >= fromMs && start <= toMs,
     );
@@ -129,23 +135,36 @@ export class Run {
 
   /** Goes through all three phases. `interrupted` fires on a signal such as Ctrl-C. */
   async run(interrupted: AbortSignal): Promise<void> {
-    interrupted.addEventListener("abort", () => this.#endEarly("the run was interrupted", null));
+    interrupted.addEventListener("abort", () => this.#endEarly("the run was interrupted", NOBODY));
     const tested = this.#startAndTest().catch((error: Error) =>
       this.#endEarly(error.message, this.#blameForErrors),
     );
     await Promise.race([tested, once(this.#closing.signal, "abort")]);
 
-    // The program is stopped before the cluster. After a signal, which it has got too, it has time to exit by itself.
-    const timer = setTimeout(() => this.#program?.supervisor.stop(), interrupted.aborted ? GRACE_MS : 0);
-    await Promise.all([this.#programEnded, this.#program?.callers.close()]);
-    clearTimeout(timer);
-    this.#program?.recorder.close();
-    // This is decided first, because a run that has merely tested too little leaves no logs.
+    // The program is stopped while the cluster still runs. It has got a Ctrl-C too, so it then has time to exit by itself.
+    await this.#stopProgram(interrupted.aborted ? GRACE_MS : 0);
+    // The logs are kept only for a real failure, so this comes before the verdict on a run that has tested too little.
     this.cluster.isKept = this.failure !== null && !interrupted.aborted;
-    const reason = whyUntested(this.#stage, this.#program?.callers ?? null);
-    if (reason !== null) this.failure ??= { of: null, reason };
+    this.#settleVerdict();
+    // The verdict is final before the nodes are stopped, so their exits do not count as failures.
     this.#closing.abort();
     await Promise.all([this.#connection?.close(), this.cluster.close(), this.#links.close()]);
+  }
+
+  /** Waits until the program and its load have ended. A program that still runs after `patienceMs` gets SIGTERM. */
+  async #stopProgram(patienceMs: number): Promise<void> {
+    const program = this.#program;
+    if (program === null) return;
+    const timer = setTimeout(() => program.supervisor.stop(), patienceMs);
+    await Promise.all([this.#programEnded, program.callers.close()]);
+    clearTimeout(timer);
+    program.recorder.close();
+  }
+
+  /** Makes a run without a failure INCOMPLETE if it has tested too little. */
+  #settleVerdict(): void {
+    const reason = whyUntested(this.#stage, this.#program?.callers ?? null);
+    if (reason !== null) this.failure ??= { of: NOBODY, reason };
   }
 
   /** Carries out the first two phases. */
@@ -163,6 +182,7 @@ export class Run {
     if (closing.aborted) return connection.close();
     this.#connection = connection;
     timeline.originMs = performance.now();
+    // Calms are the periods without faults, in which leases can expire.
     const calms = new Calms(this.#stage, connection);
     const program = hasProgram ? this.#newProgram(calms) : null;
     this.#program = program;
@@ -176,7 +196,7 @@ export class Run {
       this.#context.err.write("the faults begin once the program connects to RAFTKV_ENDPOINTS\n");
       void this.writes.follow(connection, timeline, closing);
       this.#programEnded = this.#runProgram(program).catch((error: Error) =>
-        this.#endEarly(error.message, null),
+        this.#endEarly(error.message, NOBODY),
       );
     }
     await this.#injectFaults(program, ownClient, calms);
@@ -192,7 +212,7 @@ export class Run {
       context: { ...this.#context, env: { ...this.#context.env, ...added } },
       calms,
       onFailed: (reason) => this.#failProgram(reason),
-      onError: (error) => this.#endEarly(error.message, null),
+      onError: (error) => this.#endEarly(error.message, NOBODY),
     });
   }
 
@@ -216,7 +236,7 @@ export class Run {
     const interference = await findInterference(connection, failure, hasProgram);
     if (interference === null) this.#endEarly(failure.message, "cluster");
     else
-      this.#endEarly(`${hasProgram ? "the" : "another"} program ${interference}: ${failure.message}`, null);
+      this.#endEarly(`${hasProgram ? "the" : "another"} program ${interference}: ${failure.message}`, NOBODY);
   }
 
   /** Runs the program, and then --check if the program has connected and nothing has failed. */
@@ -246,6 +266,7 @@ export class Run {
       if (program.hasConnected) await play();
       if (this.#plan.isService && !this.#faultsOver.signal.aborted) await program.stopService();
     }
+    // This follows the stop of a service at once, because the supervisor restarts it until the faults are over.
     endFaults();
   }
 
@@ -258,15 +279,14 @@ export class Run {
     this.#faultsOver.abort();
   }
 
-  /** An unexpected error or a node's exit is the cluster's fault in phase 2. Before that it is nobody's, which is null. */
+  /** An unexpected error or a node's exit is the cluster's fault in phase 2. Before that it is nobody's. */
   get #blameForErrors(): Failure["of"] {
-    return this.ownClient === null ? null : "cluster";
+    return this.ownClient === null ? NOBODY : "cluster";
   }
 
-  /** Ends the run at once. `of` is who is to blame, or null for nobody, which makes the verdict INCOMPLETE. */
+  /** Ends the run at once. `of` is who is to blame. */
   #endEarly(reason: string, of: Failure["of"]): void {
     if (this.#closing.signal.aborted) return;
-    // This replaces an earlier failure of the program, because a broken cluster explains that.
     this.failure = { of, reason };
     this.#closing.abort();
     this.#faultsOver.abort();
