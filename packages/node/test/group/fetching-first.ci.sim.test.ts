@@ -25,7 +25,7 @@ const patchesWith = (costs: string): Patch[] => [
   patch("node/src/group/group.ts", "BACKLOG_BYTES_MIN = 8 * 1024 * 1024", "BACKLOG_BYTES_MIN = 256 * 1024"),
   patch(APPLIER, "APPLY_BYTES_MAX = 512 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
   patch(APPLIER, "APPLY_BYTES_MAX = 64 * 1024", "APPLY_BYTES_MAX = 20 * 1024"),
-  patch(APPLIER, "entryMs: 0.008, bytesPerMs: 150_000", costs),
+  patch(APPLIER, "entryMs: 0.006, bytesPerMs: 100_000", costs),
   patch(APPLIER, "aheadMsMax: 100, msMax: 5_000", "aheadMsMax: 200, msMax: 1_000"),
   // A store applies a backlog at 800 bytes a millisecond, and so needs three seconds for what was missed.
   patch(APPLIER, TOOK, `${TOOK} if (results.length >= 4) await delay(20);`),

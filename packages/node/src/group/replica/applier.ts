@@ -23,7 +23,7 @@ const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
  * `aheadMsMax` bridges the leader's pauses. After `msMax` of one backlog the applier waits no more, so that the
  * unapplied log stays bounded.
  */
-const FETCHING = { entryMs: 0.008, bytesPerMs: 150_000, aheadMsMax: 100, msMax: 5_000 };
+const FETCHING = { entryMs: 0.006, bytesPerMs: 100_000, aheadMsMax: 100, msMax: 5_000 };
 /** An append takes several turns of the event loop, so the batches between them are short during the fetching. */
 const FETCHING_APPLY_BYTES_MAX = 64 * 1024;
 
