@@ -24,7 +24,7 @@ interface Line {
 }
 
 export interface Scan {
-  /** The entries, from the highest key down. They include the candidate's own, if it still exists. */
+  /** The entries, from the highest key down. They include the candidate's own, if it still exists. Others may be left out. */
   found: KeyValue<Uint8Array>[];
   /** It is false if the scan has left keys out, because it had found enough blockers. */
   hasReadAll: boolean;

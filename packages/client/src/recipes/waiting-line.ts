@@ -93,7 +93,8 @@ export class WaitingLine {
    *
    * Mutual exclusion rests on one rule: the result has no blockers only if no older entry was overlooked. A scan that
    * finds too few blockers reads its whole range, and three shortcuts narrow that range:
-   * - `earlier.end`: the earlier search has seen no older entry above that key, and no older one can appear.
+   * - `earlier.end`: a scan goes down by key and returns only `own` and older entries, so even one that stops early
+   *   has seen the highest of them. No older entry can appear later.
    * - `earlier.isLastBlocker`: it has read all older entries, and only that blocker kept the candidate waiting.
    * - Step 3: a search has seen no entry before some revision, so later scans skip the keys that were last written
    *   before it. A key becomes an entry only by being written, so no entry is among those.
@@ -117,8 +118,8 @@ export class WaitingLine {
 
     // 2. Prefer the direct predecessors as blockers, because a candidate that waits for others wakes up too early.
     // If leases 7, 8 and 9 have joined in the order 9, 7, 8, the scan for 8 may stop at 9, although 7 is the better one.
-    const isShuffled = own !== null && Buffer.compare(highestKey, Buffer.from(own.key)) > 0;
-    if (isShuffled && mustWaitBehind(older, holders))
+    const hasOlderEntryWithHigherKey = own !== null && Buffer.compare(highestKey, Buffer.from(own.key)) > 0;
+    if (hasOlderEntryWithHigherKey && mustWaitBehind(older, holders))
       older = await this.#withPredecessors(older, own, end, { ...query, revision });
 
     // 3. Remember a line that has no entry before this candidate.
@@ -153,6 +154,7 @@ export class WaitingLine {
     end: Uint8Array,
     options: RangeOptions,
   ): Promise<Contender[]> {
+    // It takes as many older entries to block the candidate as the line tolerates holders.
     const needed = leastHolders(older, this.holders);
     // Each entry takes a revision of its own. So if the last `needed` revisions before the candidate's have all made
     // entries that are known, nothing closer exists. Otherwise a wider window is read, since other writes come between.

@@ -17,9 +17,11 @@ import type { Reason } from "./reason.js";
 import type { TransportOptions } from "./transport-options.js";
 
 export interface LinkAdmission {
-  readonly role: Role;
+  readonly standing: {
+    readonly role: Role;
+    onRefused(link: Link, reason: Reason, address: string): void;
+  };
   onHandshake(peer: PeerIdentity, address: string, isFromRecordedAddress: boolean): PeerRefusal | null;
-  onRefused(link: Link, reason: Reason, address: string): void;
   onDialSettled(link: Link): void;
 }
 
@@ -60,7 +62,7 @@ export class Link {
     const { isUntried, prefersOtherRun } = this.lanes.control;
     const listed = options.initialCluster.map(formatHostPort);
     // None is dialled if the member has refused us, and so has not moved, or if we are a copy, which might find others.
-    const known = prefersOtherRun || admission.role !== "member" ? [] : formation.elsewhere(member);
+    const known = prefersOtherRun || admission.standing.role !== "member" ? [] : formation.elsewhere(member);
     for (const lane of LANES)
       this.lanes[lane].alsoAt(known.filter((one) => !isUntried || listed.includes(one)));
   }
@@ -73,7 +75,7 @@ export class Link {
       logger,
       meet: (peer, at) =>
         admission.onHandshake(peer, at, lane === "control" && at === this.address)?.message ?? null,
-      onRefused: (reason, at) => admission.onRefused(this, reason, at),
+      onRefused: (reason, at) => admission.standing.onRefused(this, reason, at),
     };
   }
 

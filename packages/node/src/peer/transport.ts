@@ -76,9 +76,9 @@ export class PeerTransport {
       cut: (isCut) => this.#acceptor.cut(isCut),
       onRoleChanged: () => this.connect(),
     });
-    this.runId = this.#admission.runId;
+    this.runId = this.#admission.standing.runId;
     this.#nonMembers = new NonMemberProbe(this.#greeting, (...node) =>
-      this.#admission.reportOtherCluster(...node),
+      this.#admission.standing.reportOtherCluster(...node),
     );
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
@@ -97,13 +97,13 @@ export class PeerTransport {
       onMisdirected: (peer) => this.#admission.onMisdirectedHello(peer),
       onGreeted: ({ lane, name }) => {
         // A node that runs from a copied disk dials only while a member calls it, to ask whether it counts now (R41).
-        if (lane === "control" && this.#isCalled) this.#admission.changeRole("called");
+        if (lane === "control" && this.#isCalled) this.#admission.standing.changeRole("called");
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
       onFrame: (peer, bytes, back) => {
         // Frames are ignored if the handshake named another cluster, or happened before the cluster formed (R25).
         if (peer.clusterId === null || peer.clusterId !== formation.record.clusterId) return;
-        if (this.#admission.role !== "member" || !this.#admission.counts(peer)) return;
+        if (this.#admission.standing.role !== "member" || !this.#admission.counts(peer)) return;
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
       },
@@ -130,7 +130,7 @@ export class PeerTransport {
   /** Dials all other members and disconnects former ones. Call it at startup and whenever the members change. */
   connect(): void {
     if (this.#hasLeft) return;
-    if (this.#admission.role === "copy") return this.#disconnect();
+    if (this.#admission.standing.role === "copy") return this.#disconnect();
     const { formation } = this.#options;
     const { members, record } = formation;
     const otherMembers = new Map(members.map((member) => [member.name, member]));
@@ -246,7 +246,7 @@ export class PeerTransport {
 
   /** Advice for the operator if this node is known to run from a copy of a member's disk, otherwise null (R41). */
   get whyCopy(): string | null {
-    return this.#admission.whyCopy;
+    return this.#admission.standing.whyCopy;
   }
 
   /** The figures of the peer address, for the metrics. */
@@ -285,7 +285,7 @@ export class PeerTransport {
   /** Sends a frame, or drops it if there is no connection, since Raft retransmits what it needs. */
   send(peer: ServerId, lane: Lane, frame: PackedFrame): void {
     const member = this.#options.formation.member(peer);
-    if (member !== null && this.#admission.role === "member")
+    if (member !== null && this.#admission.standing.role === "member")
       this.#links.get(member.name)?.lanes[lane].send(frame);
   }
 
@@ -372,7 +372,7 @@ export class PeerTransport {
     const isLate = peer.lane === "bulk" && !this.#acceptor.has(peer.serverId, "control");
     if (peer.lane !== "control" && !isLate) return;
     // A node that runs from a copied disk stops dialling once no member calls it.
-    if (!this.#isCalled) this.#admission.changeRole("callersGone");
+    if (!this.#isCalled) this.#admission.standing.changeRole("callersGone");
     this.spaceReports.delete(peer.serverId);
     this.fitnessReports.delete(peer.serverId);
     if (this.#closing === null) void this.#watermarks.save();

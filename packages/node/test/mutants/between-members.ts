@@ -9,6 +9,7 @@ const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
 const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
 const judge = mutantsIn("peer/judge.ts", "peer/judge");
 const admission = mutantsIn("peer/peer-admission.ts", "peer/clones");
+const standing = mutantsIn("peer/own-standing.ts", "peer/clones");
 const pace = mutantsIn("group/raft-options.ts", "pace/quiet");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
@@ -22,7 +23,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "!isVouchedFor && !hasCalled",
     "!isVouchedFor && hasCalled",
   ]),
-  mutantsIn("peer/peer-admission.ts", "recovery/returning")("R38", "a copy is believed at any address", [
+  mutantsIn("peer/own-standing.ts", "recovery/returning")("R38", "a copy is believed at any address", [
     "member?.peer !== address",
     "member === undefined",
   ]),
@@ -42,20 +43,17 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     'member.state === "elsewhere" ? "admit"',
   ]),
   admission("R41", "a node votes while a hello is deferred", ["this.#deferredHellos.size === 0 && ", ""]),
-  admission("R41", "a restarted copy takes itself for the member", [
+  standing("R41", "a restarted copy takes itself for the member", [
     '"member" : "copy"',
     '"member" : "member"',
   ]),
-  admission("R41", "a power loss makes a member a copy", [
-    'reason.cause === "copy"',
-    "reason.cause !== null",
-  ]),
+  standing("R41", "a power loss makes a member a copy", ['reason.cause === "copy"', "reason.cause !== null"]),
   mutantsIn("peer/judge.ts", "peer/obedient-operator")("R41", "a copy stays out for good", [
     'welcomed: "member", ',
     "",
   ]),
   mutantsIn("peer/transport.ts", "peer/obedient-operator")("R41", "a copy hears Raft", [
-    'this.#admission.role !== "member" || ',
+    'this.#admission.standing.role !== "member" || ',
     "",
   ]),
   pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),

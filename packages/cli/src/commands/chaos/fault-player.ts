@@ -49,6 +49,7 @@ export class FaultPlayer {
     this.#pauses = new Pauses(options.ownClient, ({ kind, label, start }, outcome) =>
       options.reporter.fault({ atMs: Math.round(start), fault: kind, did: label, outcome }),
     );
+    // The argument of `look` says that every pause counts towards the longest one.
     const looking = setInterval(() => this.#pauses.look(true), LOOK_EVERY_MS).unref();
     stage.closing.addEventListener("abort", () => {
       clearInterval(looking);
@@ -67,15 +68,15 @@ export class FaultPlayer {
     const kind = planned.nemesis.name;
     const start = this.#now();
     const fault = await this.#strike(planned);
-    const isCutShort = faultsOver.aborted && !this.#options.hasFailed();
-    const span = isCutShort ? null : timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
-    if (span !== null) timeline.mark(span.label, start.atMs);
     // Even a fault that is cut short has hit the cluster, so the recovery must wait for a later write.
     this.#measurePause(kind, fault, start);
+    if (faultsOver.aborted && !this.#options.hasFailed()) return this.#undoUnrecorded(fault);
+
+    const span = timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
+    timeline.mark(span.label, start.atMs);
     await rest(start.atMs + planned.lastsMs - timeline.nowMs());
     await fault.end();
     const undoneMs = await this.#recordEndAndRecover(span);
-    if (span === null) return undoneMs;
     span.resumed = timeline.nowMs();
     // A connection made during the recovery counts too, because a fault lasts until the cluster has recovered.
     if (this.#wasConnectedSince(start) || plan.program.length === 0) met.add(kind);
@@ -92,17 +93,25 @@ export class FaultPlayer {
     // A gradual fault begins when `strike` is called. The others wait in it for a write, and begin when it returns.
     // So only a gradual one can explain a failure that came during `strike`.
     const start = isGradual ? called : struck;
-    const isCutShort = faultsOver.aborted && !(isGradual && this.#options.hasFailed());
-    const span = isCutShort ? null : timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
-    if (span !== null) {
-      timeline.mark(span.label, struck.atMs);
-      this.#measurePause(kind, fault, struck);
-    }
+    const mayExplainFailure = isGradual && this.#options.hasFailed();
+    if (faultsOver.aborted && !mayExplainFailure) return this.#undoUnrecorded(fault);
+
+    const span = timeline.begin("faults", kind, `${kind}: ${fault.label}`, start.atMs);
+    timeline.mark(span.label, struck.atMs);
+    this.#measurePause(kind, fault, struck);
     await rest(planned.lastsMs);
     const hasHit = await this.#undoAtProgram(kind, fault, start);
-    if (span !== null) span.isMissed = !hasHit;
+    span.isMissed = !hasHit;
     const undoneMs = await this.#recordEndAndRecover(span);
-    if (span !== null && hasHit) met.add(kind);
+    if (hasHit) met.add(kind);
+    return undoneMs;
+  }
+
+  /** Undoes a fault that is cut short, and waits for the cluster to recover. Returns the time at which it was undone. */
+  async #undoUnrecorded(fault: Fault): Promise<number> {
+    await fault.end();
+    const undoneMs = this.#stage.timeline.nowMs();
+    await this.#awaitRecovery();
     return undoneMs;
   }
 
@@ -145,22 +154,19 @@ export class FaultPlayer {
   }
 
   /** Records that a fault has just been undone, and waits for the cluster to recover. Returns the time of its call. */
-  async #recordEndAndRecover(span: Span | null): Promise<number> {
+  async #recordEndAndRecover(span: Span): Promise<number> {
     const { closing, timeline } = this.#stage;
     const undoneMs = timeline.nowMs();
-    if (span === null) {
-      await this.#awaitRecovery();
-      return undoneMs;
-    }
     span.end = undoneMs;
     const ending = `${span.kind} ended${span.isMissed ? ", but no effect on the program was seen" : ""}`;
     timeline.mark(ending);
-    // The end is reported after the recovery, because only then is the fault's start reported, with its cost.
+    // `#pauses` prints the fault's first line once writes have resumed, so the line about its end must wait for that.
     await this.#awaitRecovery();
     if (!closing.aborted) this.#options.reporter.mark(undoneMs, ending);
     return undoneMs;
   }
 
+  /** Waits for a leader, and for a write after every fault whose pause is being measured. */
   async #awaitRecovery(): Promise<void> {
     const { closing, cluster } = this.#stage;
     await cluster.awaitLeader();
