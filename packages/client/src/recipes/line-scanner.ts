@@ -71,7 +71,7 @@ export class LineScanner {
     };
 
     // 1. Read pages until the blockers suffice. Within `firstMax`, the first has room for the own entry and for twice
-    // `holders` others. Those spare blockers save the candidate a search after each release.
+    // `holders` others. In a shared lock, spare blockers save the candidate a search after each release.
     let limit = Math.min(2 * holders + 1, PAGE_KEYS.firstMax);
     let lowestKey = await readPage(range.end, limit);
     while (lowestKey !== null && !mustWaitBehind(othersAmong(scan.found, own), holders)) {

@@ -117,7 +117,7 @@ export class WaitingLine {
     let older = othersAmong(found, own);
 
     // 2. Prefer the direct predecessors as blockers, because a candidate that waits for others wakes up too early.
-    // If leases 7, 8 and 9 have joined in the order 9, 7, 8, the scan for 8 may stop at 9, although 7 is the better one.
+    // If leases 5 to 9 have joined in the order 9, 8, 7, 6, 5, the scan for 5 stops at 7, although 6 is the better one.
     const hasOlderEntryWithHigherKey = own !== null && Buffer.compare(highestKey, Buffer.from(own.key)) > 0;
     if (hasOlderEntryWithHigherKey && mustWaitBehind(older, holders))
       older = await this.#withPredecessors(older, own, end, { ...query, revision });

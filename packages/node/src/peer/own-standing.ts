@@ -104,7 +104,7 @@ export class OwnStanding {
     return { code: "OLDER_COPY", message };
   }
 
-  /** Stops this node if a recovery has replaced its cluster. Only a member at its recorded address is believed (R38). */
+  /** Stops this node if a recovery has replaced its cluster. Only a member at its committed address is believed (R38). */
   #stopIfRecovered(name: string, address: string, clusterId: string | null): void {
     const { formation, onFailed, options } = this.#options;
     const member = formation.record.members.find((one) => one.name === name);

@@ -10,7 +10,7 @@
 // 2. The connected run sends that id back. Both have then lived at once, and `onEcho` notes the second as a copy.
 // 3. At its next hello, the second run is told that it is a copy ("refuseAsCopy").
 //
-// A hello can say that this node was removed or has lost data. It is believed only after a check, as a copy may be wrong:
+// A hello can say that this node was removed or has lost data. If its member is out of reach, a copy may have sent it:
 // 1. `onHandshake` keeps the hello, and dials the member's recorded address ("defer"). Raft hears nothing meanwhile.
 // 2. `onDialSettled` drops the hello if another run has answered there. Otherwise it believes the hello after all.
 import { LANES } from "@raftkv/protocol";
@@ -30,7 +30,7 @@ import type { Watermarks } from "./watermarks.js";
 /** At most this many run ids of copies are kept, so that one that keeps restarting cannot fill the memory. */
 const PROVEN_COPIES_MAX = 64;
 
-/** These words end several refusals. They are fixed, because released versions recognize them. */
+/** These words are part of several refusals. They are fixed, because released versions recognize them. */
 const { otherRun: HAS_ANSWERED_AT_RECORDED_ADDRESS, runsFromCopy: THIS_ONE_RUNS_FROM_A_COPY } = WORDING;
 
 interface PeerAdmissionOptions extends OwnStandingOptions {

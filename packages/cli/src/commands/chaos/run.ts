@@ -11,8 +11,8 @@
 // - In order: a flow that ends or fails fires `#faultsOver`. The others see that and finish, and `run` waits for them.
 // - Early: `#endEarly` fires `#closing` after a broken cluster, an error or Ctrl-C, and phase 3 begins at once.
 //
-// `failure` has three sources, from the strongest to the weakest. `#endEarly` replaces any earlier failure, because a
-// broken cluster explains a program's. `#failProgram` keeps the first. `#settleVerdict` adds one only if there is none.
+// `failure` has three sources, from the strongest to the weakest. `#endEarly` replaces a program's failure, because a
+// broken cluster explains that. `#failProgram` keeps the first. `#settleVerdict` adds one only if there is none.
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@raftkv/client";
