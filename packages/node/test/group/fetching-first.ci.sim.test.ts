@@ -68,7 +68,7 @@ function returning(
     { patches: patchesWith(COSTS.bySize), ...options },
     async (cluster, { name: leader, lastIndex: from }) => {
       const [away = "", other = ""] = cluster.others(leader);
-      const client = await cluster.connect({ timeoutMs: 120_000 });
+      const client = await cluster.connect();
       cluster.kill(away);
       for (let at = 0; at < missed; at += 1) await client.put(`missed/${at}`, VALUE);
       await cluster.settled();
