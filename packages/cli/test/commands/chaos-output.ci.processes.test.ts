@@ -1,6 +1,14 @@
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { fstatSync, readFileSync, writeSync } from "node:fs";
+import {
+  constants,
+  createWriteStream,
+  existsSync,
+  fstatSync,
+  openSync,
+  readFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
@@ -25,15 +33,15 @@ async function filesOf(line: string, env: Record<string, string>): Promise<(name
 describe("the output of a program under raftkv chaos", () => {
   onlyOnLinux();
 
-  it("goes to its file with --report too, and the page has only the program's lines", async () => {
-    const PROGRAM = "[ -f /dev/stdout ] && echo a file; echo last >&2";
+  it("does not empty its file by /dev/stderr with --report, and the page has only the program's lines", async () => {
+    const PROGRAM = "echo one; echo two >/dev/stderr";
     const read = await filesOf(`${CHAOS} --report page -- sh -c "$PROGRAM" >log 2>&1`, { PROGRAM });
-    expect(read("log")).to.include("run 1 began\na file\nlast\n");
+    expect(read("log")).to.match(/^seed .*run 1 began\none\ntwo\n/s);
     const lines = [...read("page").matchAll(/<div class="output">.*? output (.*?)</g)];
-    expect(lines.map(([, line]) => line)).to.deep.equal(["a file", "last"]);
+    expect(lines.map(([, line]) => line)).to.deep.equal(["one", "two"]);
   });
 
-  it("reaches its file through a pipe if it is a service, so that /dev/stderr does not empty the file", async () => {
+  it("does not empty its file by /dev/stderr if it is a service", async () => {
     // The exit code 127 ends the test at once.
     const PROGRAM = "echo one; echo two >/dev/stderr; exit 127";
     const read = await filesOf(`${CHAOS} --check true -- sh -c "$PROGRAM" >log 2>&1`, { PROGRAM });
@@ -66,6 +74,39 @@ describe("the output of a program under raftkv chaos", () => {
     expect([lines.length, lines.at(-1)]).to.deep.equal([18_000, "18000"]);
   });
 
+  it("waits for room on its way to a file, although Node.js has made the pipe non-blocking", async () => {
+    const directory = temporaryDirectory();
+    const file = createWriteStream("", { fd: openSync(join(directory, "log"), "w") });
+    const lines: string[] = [];
+    const tap = new PipeTap(directory, file, (line) => lines.push(line));
+    const flags = (): number =>
+      parseInt(/flags:\s*(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${tap.fd}`, "utf8"))![1]!, 8);
+    const program = 'console.log("listening"); setInterval(() => {}, 1000)';
+    const server = spawn(process.execPath, ["-e", program], { stdio: ["ignore", tap.fd] });
+    try {
+      await until("the server has printed", () => lines.length > 0);
+      await until("the pipe blocks again", () => (flags() & constants.O_NONBLOCK) === 0);
+    } finally {
+      server.kill();
+      await tap.finish();
+    }
+    await until("the pipe has ended", () => !tap.isOpen);
+    file.end();
+  });
+
+  it("does not hold a daemon up once raftkv has been killed", async () => {
+    const directory = temporaryDirectory();
+    const program = `
+      const { PipeTap } = await import("${new URL("../../dist/commands/chaos/pipe-tap.js", import.meta.url).href}");
+      const { spawn } = await import("node:child_process");
+      const tap = new PipeTap(".", process.stdout, () => undefined);
+      const script = "timeout 60 head -c ${8 * MIB} /dev/zero && touch done";
+      spawn("sh", ["-c", script], { stdio: ["ignore", tap.fd, "ignore"] });
+      process.kill(process.pid, "SIGKILL");`;
+    spawnSync(process.execPath, ["--input-type=module", "-e", program], { cwd: directory, stdio: "ignore" });
+    await until("the daemon has written all", () => existsSync(join(directory, "done")));
+  });
+
   it("waits for a slow reader in bounded memory, and loses nothing", async () => {
     const into = new PassThrough();
     const tap = new PipeTap(temporaryDirectory(), into, () => undefined);
@@ -85,7 +126,7 @@ describe("the output of a program under raftkv chaos", () => {
 
   it("does not fill the disk if it goes nowhere", async () => {
     const lines: string[] = [];
-    const tap = FileTap.scratch(temporaryDirectory(), (line) => lines.push(line));
+    const tap = new FileTap(temporaryDirectory(), (line) => lines.push(line));
     writeSync(tap.fd, `${"x".repeat(9 * MIB)}\none\n`);
     await until("the file is emptied", () => fstatSync(tap.fd).size === 0);
     writeSync(tap.fd, "two");

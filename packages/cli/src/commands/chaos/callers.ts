@@ -103,7 +103,7 @@ export class Callers {
 
   /** Starts `sh -c` with these arguments, and keeps the last lines of its output in `lines`. */
   #start(script: readonly string[], lines: string[]): Child {
-    const tap = FileTap.scratch(this.#directory, (line) => keepLast(lines, line));
+    const tap = new FileTap(this.#directory, (line) => keepLast(lines, line));
     const options = {
       graceMs: GRACE_MS,
       endsWithCommand: true,

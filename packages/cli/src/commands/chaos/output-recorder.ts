@@ -1,10 +1,6 @@
 // Records the output of the program and of --check for the page, while it still goes where the user has sent it. Each
-// run writes to a *tap*, which reports the lines. The tap depends on where our own output goes:
-// - /dev/null is replaced by a scratch file.
-// - A file is given to a plain program as it is, and the tap reads along.
-// - Anything else is reached through a named pipe. So is the file of a service, or one that cannot be read.
-// Files are preferred, because a full pipe makes writes fail that a file would take. But `> /dev/stderr` empties a
-// file, and a service that was written for 0.11.0, which gave it a pipe, may do that.
+// run writes to a *tap*, which reports the lines. /dev/null is replaced by a scratch file, and anything else is reached
+// through a named pipe. A recorded run never gets the user's file itself, because `> /dev/stderr` would empty that.
 import { fstatSync, statSync } from "node:fs";
 import type { Stats } from "node:fs";
 import type { Context } from "../../base/context.js";
@@ -45,7 +41,7 @@ export class OutputRecorder {
     this.#stage = stage;
     const out = statsOf(context.out);
     const err = statsOf(context.err);
-    // Output to a terminal or file is recorded only with --report or a check, since a tap may replace it by a pipe.
+    // Output to a terminal or file is recorded only with --report or a check, since a tap replaces it by a pipe.
     const arePipes = [out, err].every((stats) => stats === null || stats.isFIFO() || stats.isSocket());
     this.isRecording = arePipes || stage.plan.report !== null || stage.plan.isService;
     // Two streams with the same destination share one tap, which keeps the order of their lines.
@@ -73,14 +69,6 @@ export class OutputRecorder {
     return { fds: [out?.fd ?? 1, err?.fd ?? 2], finish: () => this.#finish(taps) };
   }
 
-  /** Calls `write`, whose text is not the program's although it may go to the same file. */
-  unrecorded(write: () => void): void {
-    const fileTaps = this.#taps.filter((tap) => tap instanceof FileTap);
-    for (const tap of fileTaps) tap.catchUp();
-    write();
-    for (const tap of fileTaps) tap.skip();
-  }
-
   /** Lets go of the pipes that daemons keep open. It is called after the last run. */
   close(): void {
     for (const tap of this.#taps) if (tap instanceof PipeTap) tap.close();
@@ -106,16 +94,10 @@ export class OutputRecorder {
   }
 
   #openTap(into: NodeJS.WritableStream, onLine: OnLine): Tap {
-    const { cluster, plan } = this.#stage;
-    const fd = fdOf(into);
+    const { cluster } = this.#stage;
     const stats = statsOf(into);
     const isDevNull = stats?.isCharacterDevice() && stats.rdev === statSync("/dev/null").rdev;
-    if (isDevNull) return FileTap.scratch(cluster.dir, onLine);
-    try {
-      if (fd !== undefined && stats?.isFile() && !plan.isService) return FileTap.ofUsersFile(fd, onLine);
-    } catch {
-      // The file cannot be read, so it gets a pipe.
-    }
+    if (isDevNull) return new FileTap(cluster.dir, onLine);
     return new PipeTap(cluster.dir, into, onLine);
   }
 }

@@ -3,7 +3,8 @@
 // The pipe is a named one, because the pipes of Node.js are sockets, on which `echo > /dev/stderr` fails. The `cat`s
 // empty it even while this process is busy, because a Node.js program drops at its exit what did not fit in the pipe.
 import { execFileSync, spawn } from "node:child_process";
-import { closeSync, constants, openSync, rmSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, rmSync } from "node:fs";
+import { Socket } from "node:net";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { waitUntil } from "../../cluster-dir/wait.js";
@@ -14,12 +15,15 @@ import type { OnLine } from "./output-lines.js";
 const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 /** A pipe that is still open this long after its run belongs to a daemon. */
 const DRAIN_MS = 1_000;
+/** The pipe to a file is made blocking again this often. */
+const BLOCK_EVERY_MS = 10;
 const ENV = { PATH: `/usr/bin:/bin:${process.env["PATH"]}` };
 /**
  * One `cat` would soon block, because the socket to this process holds only some hundred short writes. The other two
- * are there only to make room: each adds a pipe and a buffer.
+ * are there only to make room: each adds a pipe and a buffer. If this process is killed, a fourth discards the
+ * output, so that a daemon does not block on the full pipe.
  */
-const CATS = "cat | cat | cat";
+const CATS = "cat | cat | { cat || exec cat >/dev/null; }";
 
 export const fdOf = (stream: NodeJS.WritableStream): number | undefined => (stream as { fd?: number }).fd;
 
@@ -34,6 +38,7 @@ export const isBehind = (stream: NodeJS.WritableStream): boolean =>
 export class PipeTap {
   /** The descriptor for the program. */
   readonly fd: number;
+  readonly #closeFd: () => void;
   readonly #into: NodeJS.WritableStream;
   readonly #lines: OutputLines;
   /** The output of the last `cat`. */
@@ -51,6 +56,7 @@ export class PipeTap {
     rmSync(path);
     this.#source = spawnShell(CATS, reader, "pipe") as Readable;
     closeSync(reader);
+    this.#closeFd = leadsToFile(into) ? keepBlocking(this.fd) : () => closeSync(this.fd);
     this.#into = into;
     this.#lines = new OutputLines(onLine);
     this.#source.on("data", (bytes: Buffer) => void this.#pass(bytes));
@@ -63,7 +69,7 @@ export class PipeTap {
 
   /** Passes the rest of the run's output on. */
   async finish(): Promise<void> {
-    closeSync(this.fd);
+    this.#closeFd();
     this.#ignoresBacklog = true;
     await waitUntil(() => !this.isOpen, { limitMs: DRAIN_MS, everyMs: 1 });
     this.#ignoresBacklog = false;
@@ -88,6 +94,30 @@ export class PipeTap {
     // One piece is taken in each turn of the event loop, so that a flood does not delay the faults.
     setImmediate(() => this.#source.resume());
   }
+}
+
+function leadsToFile(stream: NodeJS.WritableStream): boolean {
+  const fd = fdOf(stream);
+  return fd !== undefined && fstatSync(fd).isFile();
+}
+
+/**
+ * Makes writes to a full pipe wait instead of failing with EAGAIN, since a program that was sent to a file expects no
+ * such error. This must be repeated, because every Node.js process sets O_NONBLOCK for all that share its output.
+ * Node.js has no public API for that flag. Returns a function that stops, and closes `fd`.
+ */
+function keepBlocking(fd: number): () => void {
+  const socket: Socket & { _handle?: { setBlocking?: (blocks: boolean) => number } } = new Socket({
+    fd,
+    readable: false,
+  });
+  const block = (): void => void socket._handle?.setBlocking?.(true);
+  block();
+  const timer = setInterval(block, BLOCK_EVERY_MS).unref();
+  return () => {
+    clearInterval(timer);
+    socket.destroy();
+  };
 }
 
 /** Starts a shell that may outlive this process. Returns its output if `into` is "pipe". */

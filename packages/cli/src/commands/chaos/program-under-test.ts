@@ -112,7 +112,7 @@ export class ProgramUnderTest {
       startLoad: () => this.#startLoad(),
       onOutput: (lines) => {
         this.checkOutput = lines;
-        this.recorder.unrecorded(() => lines.forEach((line) => context.err.write(`${line}\n`)));
+        for (const line of lines) context.err.write(`${line}\n`);
       },
       onFailed: (reason) => {
         onFailed(reason);

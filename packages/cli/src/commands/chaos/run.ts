@@ -81,10 +81,7 @@ export class Run {
     );
     this.#plan = plan;
     this.#context = { ...context, env };
-    this.#reporter = {
-      fault: (fault) => this.#unrecorded(() => reporter.fault(fault)),
-      mark: (atMs, text) => this.#unrecorded(() => reporter.mark(atMs, text)),
-    };
+    this.#reporter = reporter;
     this.#setsEtcdctlEndpoints = Boolean(context.env["ETCDCTL_ENDPOINTS"]) || hasProgramFaults(plan);
     // The cluster reports a node that has exited by itself without a blame, and a failure of our own proxies with null.
     const onBroken = (what: string, blame?: null): void =>
@@ -296,12 +293,6 @@ export class Run {
     if (this.#closing.signal.aborted) return;
     this.timeline.mark(text);
     this.#reporter.mark(this.timeline.nowMs(), text);
-  }
-
-  /** Calls `write`, and keeps what it prints out of the record of the program's output. */
-  #unrecorded(write: () => void): void {
-    if (this.#program === null) write();
-    else this.#program.recorder.unrecorded(write);
   }
 
   #rest(ms: number): Promise<void> {
