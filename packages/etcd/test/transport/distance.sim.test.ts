@@ -92,11 +92,17 @@ describe("etcd's API over long links", () => {
       const follower = cluster.others(leader)[0] as string;
       cluster.kill(follower);
       await Promise.all(Array.from({ length: 1024 }, () => put(24 * 1024)));
-      const { revision } = await cluster.status(leader);
-      const fromMs = cluster.world.nowMs;
+      const { lastIndex } = await cluster.status(leader);
+      /** Resolves to the milliseconds from now until the follower's log or store has all entries. */
+      const msUntil = async (part: "lastIndex" | "appliedIndex"): Promise<number> => {
+        const fromMs = cluster.world.nowMs;
+        while (((await cluster.status(follower).catch(() => null))?.[part] ?? 0) < lastIndex) await pause(5);
+        return cluster.world.nowMs - fromMs;
+      };
       cluster.launch(follower);
-      while ((await cluster.status(follower).catch(() => null))?.revision !== revision) await pause(5);
       // The 24 MiB are three windows. The rest is the start, the handshakes and the probe.
-      expect((cluster.world.nowMs - fromMs) / TRIP_MS).to.be.below(16);
+      expect((await msUntil("lastIndex")) / TRIP_MS).to.be.below(16);
+      // The last entries hold the store back by 100 ms at most (R42), and applying needs no round trip.
+      expect(await msUntil("appliedIndex")).to.be.below(100 + TRIP_MS);
     }));
 });
