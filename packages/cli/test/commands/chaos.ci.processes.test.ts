@@ -11,6 +11,29 @@ import { chaos, example, fileOf, onlyOnLinux } from "../support/chaos.js";
 import { hasTerminals } from "../support/log-readers.js";
 import { RAFTKV } from "../support/process.js";
 
+const inStateMachine = (file: string): string => new URL(`../../../fsm/dist/${file}`, import.meta.url).href;
+
+/** With this patch, every node acts like one that has restarted and has not yet replayed the cluster's first entries. */
+const RECORDS_NO_CLIENT = {
+  url: inStateMachine("past/past-reads.js"),
+  original: "this.#state.authors.refOf(label)",
+  replacement: "0",
+};
+
+/** Returns the command's environment. The nodes do not inherit NODE_OPTIONS, so a hook patches them as they are spawned. */
+function withPatchedNodes(patches: Parameters<typeof patchedEnv>[0]): Record<string, string> {
+  const folder = temporaryDirectory();
+  const patched = patchedEnv(patches, join(folder, "patches.json"));
+  writeFileSync(
+    join(folder, "hook.cjs"),
+    `const processes = require("node:child_process"), { spawn } = processes;
+    processes.spawn = (file, args, options) =>
+      spawn(file, args, { ...options, env: { ...options.env, ...${JSON.stringify(patched)} } });
+    require("node:module").syncBuiltinESMExports();`,
+  );
+  return { NODE_OPTIONS: `--require ${join(folder, "hook.cjs")}` };
+}
+
 /** Returns the arguments for a script in which `"$@"` is the command. */
 const script = (text: string): string[] => ["--", "sh", "-c", text, "sh", process.execPath, ...RAFTKV];
 
@@ -45,23 +68,21 @@ describe("raftkv chaos", () => {
     });
 
   it("blames the cluster and keeps the logs if the nodes drop an acknowledged write @long", async () => {
-    const folder = temporaryDirectory();
     const original = "batch.putPlaced(placed, 0)";
-    const url = new URL("../../../fsm/dist/state-machine.js", import.meta.url).href;
     const replacement = `(globalThis.calls = (globalThis.calls ?? 0) + 1) === 20 ? 1 : ${original}`;
-    const patched = patchedEnv([{ url, original, replacement }], join(folder, "patches.json"));
-    // The nodes do not inherit NODE_OPTIONS, so the patch is added as they are spawned.
-    writeFileSync(
-      join(folder, "hook.cjs"),
-      `const processes = require("node:child_process"), { spawn } = processes;
-      processes.spawn = (file, args, options) =>
-        spawn(file, args, { ...options, env: { ...options.env, ...${JSON.stringify(patched)} } });
-      require("node:module").syncBuiltinESMExports();`,
-    );
-    const run = chaos([], { NODE_OPTIONS: `--require ${join(folder, "hook.cjs")}` });
-    await run.ends(1, /^FAIL: the cluster failed: a write was lost/m);
-    expect(run.files().join()).to.include("n1.log");
+    const dropsWrite = { url: inStateMachine("state-machine.js"), original, replacement };
+    for (const patches of [[dropsWrite], [dropsWrite, RECORDS_NO_CLIENT]]) {
+      const run = chaos([], withPatchedNodes(patches));
+      await run.ends(1, /^FAIL: the cluster failed: a write was lost/m);
+      expect(run.files().join()).to.include("n1.log");
+    }
   });
+
+  it("blames a deletion of the load's keys on the program, even if the history names no client @long", () =>
+    chaos(
+      script('while :; do "$@" kv del raftkv --prefix; sleep 1; done'),
+      withPatchedNodes([RECORDS_NO_CLIENT]),
+    ).ends(3, /^INCOMPLETE: the program deleted keys/m));
 
   it("fails a program that retries without a condition, and passes its mended form", async () => {
     const args = ["--faults=lose-replies", ...example("retry")];
