@@ -78,11 +78,11 @@ describe("raftkv chaos", () => {
     }
   });
 
-  it("blames a deletion of the load's keys on the program, even if the history names no client @long", () =>
+  it("gives no verdict if the program puts a key of the load, and the history names no client @long", () =>
     chaos(
-      script('while :; do "$@" kv del raftkv --prefix; sleep 1; done'),
+      script('while :; do "$@" kv put raftkv-chaos/0 x; sleep 1; done'),
       withPatchedNodes([RECORDS_NO_CLIENT]),
-    ).ends(3, /^INCOMPLETE: the program deleted keys/m));
+    ).ends(3, /^INCOMPLETE: the program wrote keys/m));
 
   it("fails a program that retries without a condition, and passes its mended form", async () => {
     const args = ["--faults=lose-replies", ...example("retry")];

@@ -1,6 +1,6 @@
 // Tests often delete or import all keys, which our own client's checks take for a fault of the cluster.
 import { RaftKvError } from "@raftkv/client";
-import type { Client, HistoryEntry } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
 import { RECOVERY_MS } from "../../chaos/scratch-cluster.js";
 import { PREFIX } from "./own-client.js";
 
@@ -9,12 +9,6 @@ export const OWN_CLIENT_NAME = "raftkv-chaos";
 /** This many recent writes are searched for the cause. Our own client notices a changed key within 40 of its writes. */
 const RECENT_WRITES = 1_000;
 const LOCKED_OUT = ["UNAUTHENTICATED", "PERMISSION_DENIED", "QUOTA_EXCEEDED"];
-
-/** A node that has just restarted may record no client. Such a change counts as ours if it is one put, as all ours are. */
-function mayBeOwn({ author, deletes, puts }: HistoryEntry): boolean {
-  if (author?.kind === "client" && author.client === null) return puts === 1 && deletes === 0;
-  return author?.client === OWN_CLIENT_NAME;
-}
 
 /** Returns what somebody else has done that explains our own client's failure, or null. */
 export async function findInterference(
@@ -26,7 +20,9 @@ export async function findInterference(
   const timeoutMs = RECOVERY_MS / 2;
   try {
     const { entries } = await client.history({ prefix: PREFIX }, { limit: RECENT_WRITES, timeoutMs });
-    const foreign = entries.find((entry) => !mayBeOwn(entry));
+    // A node that has just restarted may record a write without its client. That write is ours unless a program runs.
+    const assumedName = hasProgram ? null : OWN_CLIENT_NAME;
+    const foreign = entries.find(({ author }) => (author?.client ?? assumedName) !== OWN_CLIENT_NAME);
     if (foreign !== undefined)
       return `${foreign.deletes > 0 ? "deleted" : "wrote"} keys under ${PREFIX}, which the checks need`;
     if (hasProgram) await client.get(PREFIX, { revision: 1, timeoutMs });
