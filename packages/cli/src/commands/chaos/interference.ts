@@ -20,7 +20,7 @@ export async function findInterference(
   const timeoutMs = RECOVERY_MS / 2;
   try {
     const { entries } = await client.history({ prefix: PREFIX }, { limit: RECENT_WRITES, timeoutMs });
-    // A node that has just restarted may record a write without its client. That write is ours unless a program runs.
+    // A node that has just restarted may record no client for a write, which counts as ours unless a program runs.
     const assumedName = hasProgram ? null : OWN_CLIENT_NAME;
     const foreign = entries.find(({ author }) => (author?.client ?? assumedName) !== OWN_CLIENT_NAME);
     if (foreign !== undefined)
