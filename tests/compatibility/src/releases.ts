@@ -88,6 +88,13 @@ export const RELEASES = [
     logFormat: 14,
     queueLayout: "v1",
   },
+  {
+    version: "0.12.0",
+    commit: "927fa45b8ea0a4d2dad0ef205c24861ab04b3af6",
+    storeFormat: 7,
+    logFormat: 14,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The files stay in `carried/`, because the build copies no data files. */

@@ -2,12 +2,20 @@ import { join } from "node:path";
 import { ROOT, TODAY } from "../build.js";
 
 /** Each archive holds a location named `backups`, its `backup.key` and `expected.json`. */
-export const RECORDED = ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"].map(
-  (version) => ({
-    version,
-    archive: join(ROOT, "tests", "compatibility", "carried", version, "backup.tar.gz"),
-  }),
-);
+export const RECORDED = [
+  "0.4.0",
+  "0.5.0",
+  "0.6.0",
+  "0.7.0",
+  "0.8.0",
+  "0.9.0",
+  "0.10.0",
+  "0.11.0",
+  "0.12.0",
+].map((version) => ({
+  version,
+  archive: join(ROOT, "tests", "compatibility", "carried", version, "backup.tar.gz"),
+}));
 
 export interface Expected {
   /** The running cluster's hash of its keys and values at some revisions. */
