@@ -3,7 +3,7 @@ import { request as requestInClear } from "node:http";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import type { SecureContext } from "node:tls";
 import { parseEndpointList } from "@raftkv/client/endpoints";
-import { PemError, wholeCertificates } from "@raftkv/node/files";
+import { PemError, trusting, wholeCertificates } from "@raftkv/node/files";
 import { unescapeText } from "../input/arguments.js";
 import type { Context } from "../base/context.js";
 import { fileArgument } from "../input/directory-argument.js";
@@ -112,7 +112,7 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   try {
     secureContext = createSecureContext({
       ...files,
-      allowPartialTrustChain: "ca" in files,
+      ...(files.ca && trusting(files.ca)),
       minVersion: "TLSv1.2",
     });
   } catch (error) {

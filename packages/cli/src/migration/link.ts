@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { CallOptions, Id, Init, Method } from "@raftkv/etcd";
+import { trusting } from "@raftkv/node/files";
 import { splitAddress } from "../base/address.js";
 import { NAMES } from "../connect/names.js";
 import type { Tls } from "../connect/tls.js";
@@ -183,7 +184,7 @@ export class Link {
     // A URL cannot have the zone of an IPv6 address, so only the socket gets it.
     const client = new GrpcClient(`${tls === null ? "http" : "https"}://${address.replace(/%.*\]/, "]")}`, {
       ...tls,
-      allowPartialTrustChain: tls?.ca !== undefined,
+      ...(tls?.ca && trusting(tls.ca)),
       ...(address.includes("%") ? splitAddress(address) : {}),
       lookup: NAMES.lookup,
     });

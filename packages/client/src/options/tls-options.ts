@@ -3,7 +3,7 @@ import { createSecureContext } from "node:tls";
 import type { SecureContext } from "node:tls";
 import { isUint8Array } from "node:util/types";
 import { RaftKvError } from "@raftkv/protocol";
-import { wholeCertificates } from "@raftkv/protocol/pem";
+import { trusting, wholeCertificates } from "@raftkv/protocol/pem";
 import type { Bytes } from "../base/bytes.js";
 import { tolerateUnknownFields } from "./refusal.js";
 
@@ -105,7 +105,7 @@ function contextOf(ca: Buffer | null, cert: Buffer | null, key: Buffer | null): 
   try {
     return createSecureContext({
       minVersion: "TLSv1.2",
-      ...(ca === null ? {} : { ca, allowPartialTrustChain: true }),
+      ...(ca === null ? {} : trusting(ca)),
       ...(cert === null || key === null ? {} : { cert, key }),
     });
   } catch (error) {

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
-import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
+import { PemError, trusting, wholeCertificates } from "@raftkv/protocol/pem";
 import { certificateEndOf } from "./certificate-end.js";
 import type { CertificateEnd } from "./certificate-end.js";
 import { ConfigurationError } from "./settings.js";
@@ -55,7 +55,7 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
   const contextOptions: Certificates["contextOptions"] = {
     cert: certPem,
     key: keyPem,
-    ...(caPem === null ? {} : { ca: caPem, allowPartialTrustChain: true }),
+    ...(caPem === null ? {} : trusting(caPem)),
     minVersion: "TLSv1.2",
     // Session tickets are disabled so that every connection is verified against the current CA. Node.js would trust a
     // session resumed from a ticket even without a certificate. Disabling tickets costs little, as connections are
@@ -72,18 +72,18 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
 
 /** Returns the same certificate and key with another CA file. */
 export function withCa(old: Certificates, ca: Buffer): Certificates {
-  const contextOptions = { ...old.contextOptions, ca };
+  const contextOptions = { ...old.contextOptions, ...trusting(ca) };
   const end = certificateEndOf(contextOptions.cert, ca);
   return { ...old, contextOptions, context: createSecureContext(contextOptions), end };
 }
 
 /**
- * Lets a server trust an intermediate CA without its root, until its context is replaced. Node.js drops the option
- * `allowPartialTrustChain` for servers, so this sets it on the private context. If that goes away, the root is needed.
+ * Applies `allowPartialTrustChain` to a server, until its context is replaced. Node.js drops that option for servers,
+ * so this sets it on the private context. If that goes away, a CA file needs its root.
  */
-export function trustingEveryCa<Tls extends Server>(server: Tls): Tls {
-  const { ca, _sharedCreds: shared } = server as { ca?: unknown; _sharedCreds?: SecureContext };
-  if (ca)
+export function withPartialChains<Tls extends Server>(server: Tls, options: SecureContextOptions): Tls {
+  const { _sharedCreds: shared } = server as { _sharedCreds?: SecureContext };
+  if (options.allowPartialTrustChain === true)
     (shared?.context as { setAllowPartialTrustChain?(): void } | undefined)?.setAllowPartialTrustChain?.();
   return server;
 }

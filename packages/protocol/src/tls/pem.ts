@@ -56,6 +56,18 @@ export function wholeCertificates(file: Uint8Array): Buffer {
   return Buffer.from(parsedBlocks.map(({ pem }) => pem).join(""));
 }
 
+/**
+ * Returns the TLS options that trust a CA file, as `wholeCertificates` returns it. If the file has a root, a chain must
+ * reach a root, so that the limits of every CA on the way apply. Otherwise a chain may end at an intermediate (C9).
+ */
+export function trusting(ca: Buffer): { readonly ca: Buffer; readonly allowPartialTrustChain: boolean } {
+  const hasRoot = blocksOf(ca.toString()).some((block) => {
+    const { issuer, subject } = certificateOf(block).certificate;
+    return issuer === subject;
+  });
+  return { ca, allowPartialTrustChain: !hasRoot };
+}
+
 function damaged(line: number, what: string): PemError {
   return new PemError(`line ${line} ${what}`);
 }

@@ -19,11 +19,17 @@ const REFUSED = / alert ((?:[a-z]+ )*(?:certificate|unknown ca)(?: [a-z]+)*)/i;
 /** OpenSSL's messages for data that is not TLS. The error code is often just EPROTO, so the message is matched. */
 const PLAIN = /wrong version number|packet length too long/i;
 
+/** Adds the remedy to OpenSSL's code for a chain that reaches an intermediate in the CA file, but not its root. */
+export function explained(code: string): string {
+  if (code !== "UNABLE_TO_GET_ISSUER_CERT") return code;
+  return `${code}: a CA file that has a root needs the root of each of its intermediates too`;
+}
+
 /** Classifies a socket error. Returns null if it is unrelated to TLS. */
 export function tlsFaultOf(error: Error): TlsFault | null {
   const { code } = error as { readonly code?: unknown };
   if (typeof code === "string" && UNTRUSTED.test(code))
-    return { kind: "untrusted", why: `${error.message} (${code})` };
+    return { kind: "untrusted", why: `${error.message} (${explained(code)})` };
   const why = REFUSED.exec(error.message)?.[1];
   if (why !== undefined) return { kind: "refused", why };
   return PLAIN.test(error.message) ? { kind: "plain", why: "" } : null;

@@ -6,7 +6,7 @@ import { formatHostPort, isLoopback } from "../../settings/host-port.js";
 import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CertificateEnd } from "../../settings/certificate-end.js";
-import { readCertificates, trustingEveryCa, warningsAbout, withCa } from "../../settings/certificates.js";
+import { readCertificates, warningsAbout, withCa, withPartialChains } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 import type { NodeOptions } from "../../settings/node-options.js";
 import { WRONG_HOST, refusalOf } from "./trial-handshake.js";
@@ -96,7 +96,7 @@ export class LiveCertificates {
     // off so that ConnectionGate can reject the connection with an explanation.
     const verification = { requestCert: this.areWanted, rejectUnauthorized: false };
     const server = createServer({ ...options, ...contextOptions, ...verification });
-    this.#servers.push(trustingEveryCa(server));
+    this.#servers.push(withPartialChains(server, contextOptions));
     return server;
   }
 
@@ -120,8 +120,10 @@ export class LiveCertificates {
     try {
       const renewed = readCertificates(this.#files);
       const [certificates, fault] = await this.#choose(renewed);
-      for (const server of this.#servers) server.setSecureContext(certificates.contextOptions);
-      this.#servers.forEach(trustingEveryCa);
+      for (const server of this.#servers) {
+        server.setSecureContext(certificates.contextOptions);
+        withPartialChains(server, certificates.contextOptions);
+      }
       this.whyNotLoaded = null;
       this.#certificates = certificates;
       [this.whyFailing, this.whyKept] = certificates === renewed ? [fault, null] : [null, fault];

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { duplexPair } from "node:stream";
 import { connect, createServer } from "node:tls";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
-import { trustingEveryCa } from "../../settings/certificates.js";
+import { withPartialChains } from "../../settings/certificates.js";
 import { certificateFault } from "./who-connects.js";
 
 /** The code of a certificate whose chain is trusted, but which is for another host. */
@@ -19,10 +19,8 @@ export function refusalOf(options: SecureContextOptions, host: string): Promise<
   return new Promise<string | null>((resolve) => {
     const fail = ({ code, message }: NodeJS.ErrnoException): void => resolve(code ?? message);
     const dialler = connect({ ...lenient, host, socket: near }).on("error", fail);
-    const server = trustingEveryCa(createServer({ ...lenient, requestCert: true })).on(
-      "tlsClientError",
-      fail,
-    );
+    const server = withPartialChains(createServer({ ...lenient, requestCert: true }), options);
+    server.on("tlsClientError", fail);
     const judge = (accepted: TLSSocket): string | null =>
       certificateFault(accepted, "members") ??
       (dialler.authorized ? null : String(dialler.authorizationError));

@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { tlsFaultOf } from "@raftkv/protocol";
+import { explained } from "@raftkv/protocol/internal";
 import { isForServers } from "../../settings/certificates.js";
 import type { CertificateFiles } from "../../settings/certificates.js";
 
@@ -25,7 +26,7 @@ export function certificateFault(socket: Socket, who: CertificateFiles["who"]): 
   const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
   if (certificate === undefined) return "none was shown";
   const { authorizationError, authorized } = socket as TLSSocket;
-  if (!authorized) return String(authorizationError);
+  if (!authorized) return explained(String(authorizationError));
   // The same CA may also sign client certificates, and such a certificate must not let its holder act as a member.
   return who === "members" && !isForServers(certificate)
     ? "it is for clients alone, and this is the peer address"
