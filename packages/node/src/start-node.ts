@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { LogWriter } from "raft-ts";
 import { loadAddon } from "raft-ts/internal/crc";
 import { warningsAboutName } from "./settings/given-path.js";
-import { demandMounted, markMounts, warningsAboutMounts } from "./data-dir/mount-marker.js";
+import { demandMounted, markMounts } from "./data-dir/mount-marker.js";
 import { withDrill } from "./data-dir/drill.js";
 import { unrecordedDrillPort } from "./recovery/drill-port.js";
 import { FIRST_GROUP } from "./group/open-group.js";
@@ -117,7 +117,6 @@ function prepareDirectory(options: NodeOptions): readonly string[] {
   return [
     ...warningsAboutRestored(options),
     ...warningsAboutName(dataDir),
-    ...warningsAboutMounts(dataDir),
     ...(mayStartEmpty ? markerWarnings : []),
   ];
 }

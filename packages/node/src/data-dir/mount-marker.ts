@@ -8,11 +8,11 @@ import { holdsData } from "../settings/holds-data.js";
 import { listedPoints, mountedPoints, readMountTables, resolveLinks } from "./mounts.js";
 import type { MountTables } from "./mounts.js";
 
-// A directory whose disk is not mounted looks unused, and --init would start a new cluster in it (R25). To detect this,
-// the node puts a marker file next to each mount point, outside the disk. Only the marker's existence matters.
+// A directory whose disk is not mounted looks unused, or shows an old copy of the data (R25). To detect this, the node
+// puts a marker file next to each mount point, outside the disk. Only the marker's existence matters.
 
 const MARKER_TEXT =
-  "raftkv stores data on the disk mounted next to this file, and will not create a node there while it is unmounted.\n" +
+  "raftkv stores data on the disk mounted next to this file, and will not start a node there while it is unmounted.\n" +
   "Remove this file if that directory is no longer meant to be a mount point.\n";
 
 /** `/mnt/disk` -> `/mnt/.disk.raftkv-mount`. */
@@ -53,27 +53,14 @@ function describeMissingMount(paths: readonly string[], tables: MountTables): st
 }
 
 /**
- * Checks that an empty data directory is not just an unmounted disk. It changes nothing.
- * @throws {DataDirectoryError} NOT_MOUNTED if the directory holds no data and its disk is not mounted.
+ * Checks that the disks of a data directory are mounted. It changes nothing.
+ * @throws {DataDirectoryError} NOT_MOUNTED if one is not.
  */
 export function demandMounted(dataDir: string, tables: MountTables = readMountTables()): void {
-  for (const [directory, paths] of [
-    [dataDir, pathsUpFrom(dataDir)],
-    [join(dataDir, "wal"), logOnlyPaths(dataDir)],
-  ] as const) {
-    const problem = holdsData(directory) ? null : describeMissingMount(paths, tables);
-    if (problem !== null)
-      throw new DataDirectoryError("NOT_MOUNTED", visible(`${directory} holds no data, and ${problem}`));
-  }
-}
-
-/** Returns a warning if the data was found under a mount point whose disk is not mounted. Such data may be outdated. */
-export function warningsAboutMounts(
-  dataDir: string,
-  tables: MountTables = readMountTables(),
-): readonly string[] {
-  const problem = describeMissingMount([...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)], tables);
-  return problem === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${problem}`)];
+  const problem = describeMissingMount([...pathsUpFrom(dataDir), ...logOnlyPaths(dataDir)], tables);
+  if (problem === null) return;
+  const found = holdsData(dataDir) ? "may hold an old copy of its data" : "holds no data";
+  throw new DataDirectoryError("NOT_MOUNTED", visible(`${dataDir} ${found}, and ${problem}`));
 }
 
 /**

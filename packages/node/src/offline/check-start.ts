@@ -5,7 +5,7 @@ import { Destination } from "../backup/destination.js";
 import { openConfigFile } from "../settings/config-file.js";
 import { warningsAboutName } from "../settings/given-path.js";
 import { checkPlatform } from "../base/platform.js";
-import { demandMounted, warningsAboutMounts } from "../data-dir/mount-marker.js";
+import { demandMounted } from "../data-dir/mount-marker.js";
 import type { FileSystemSpace } from "../data-dir/disk-space.js";
 import { fileSystemsOf } from "../data-dir/file-systems.js";
 import { FIRST_GROUP } from "../group/open-group.js";
@@ -92,7 +92,6 @@ export async function checkStart(
           `${options.clusterFile} shows that this node has had a cluster, so it waits for that one and forms none`,
         ]),
     ...warningsAboutName(options.dataDir),
-    ...warningsAboutMounts(options.dataDir),
     ...(await Promise.all(disks.map((path) => spaceWarnings(options, path, statfsOf)))).flat(),
     ...(await addressWarnings(options.listenClient)),
     ...(await addressWarnings(options.listenPeer)),

@@ -19,12 +19,7 @@ import { PATIENCE_MS } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
-import {
-  demandMounted,
-  markMounts,
-  markerOf,
-  warningsAboutMounts,
-} from "../../dist/data-dir/mount-marker.js";
+import { demandMounted, markMounts, markerOf } from "../../dist/data-dir/mount-marker.js";
 import type { MountTables } from "../../dist/data-dir/mounts.js";
 import { asNobody } from "../support/as-nobody.js";
 
@@ -119,12 +114,15 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     demandMounted(`${disk}2`, tables([], fstab));
   });
 
-  it("is accepted with a warning if it contains a node's data", () => {
+  it("is refused if it contains a node's data, which may be an old copy, until the marker is removed (R25)", () => {
     markMounts(disk, tables([{ point: disk }]));
     writeFileSync(join(disk, "node.json"), "{}");
+    demandMounted(disk, tables([{ point: disk }]));
+    expect(() => demandMounted(disk, NO_MOUNTS))
+      .to.throw(`remove ${markerOf(disk)}`)
+      .with.property("code", "NOT_MOUNTED");
+    rmSync(markerOf(disk));
     demandMounted(disk, NO_MOUNTS);
-    expect(warningsAboutMounts(disk, NO_MOUNTS).join()).to.contain("may be an old copy");
-    expect(warningsAboutMounts(disk, tables([{ point: disk }]))).to.deep.equal([]);
   });
 
   it("causes a warning if the marker cannot be created, unless fstab lists the disk", function () {
