@@ -6,8 +6,6 @@ export { restoreSnapshot } from "./offline/restore.js";
 export type { RestoreOptions, Restored } from "./offline/restore.js";
 export * from "./configuration.js";
 export { DataDirectoryError, EXIT, ListenError } from "./base/errors.js";
-export { forceNewCluster } from "./offline/force-new-cluster.js";
-export type { ForcedCluster, Survivor } from "./offline/force-new-cluster.js";
 export {
   HOST_PORT_ALLOWED,
   formatHostPort,

@@ -4,6 +4,7 @@ import { TODAY } from "./build.js";
 import { RELEASES } from "./releases.js";
 import { Facts } from "./surface/facts.js";
 import { exportFacts } from "./surface/names.js";
+import { REMOVED } from "./surface/removed.js";
 import { PARTS, recordedFacts } from "./surface/parts.js";
 
 describe("today's build still has what a program written against a release uses", function () {
@@ -23,6 +24,7 @@ describe("today's build still has what a program written against a release uses"
     it(what, async () => {
       expect(recordedFacts(RELEASES, file).size, `facts in ${file}`).to.be.greaterThan(100);
       const today = await read(TODAY);
+      for (const [subject, words] of REMOVED[file] ?? []) today.add(subject, words.split(" "));
       const missing = RELEASES.flatMap((release) =>
         recordedFacts([release], file)
           .missingIn(today)

@@ -194,7 +194,7 @@ function storedClusterId(dataDir: string): string | null {
 
 /**
  * Returns the cluster id that the nodes have stored. Returns null if no node has an id, or if the ids differ, as after
- * `admin force-new-cluster`.
+ * `raftkv recover`.
  */
 export function clusterIdIn(directory: string, { nodes }: ClusterState): string | null {
   const ids = new Set(nodes.map(({ name }) => storedClusterId(nodeDirectory(directory, name))));

@@ -19,13 +19,7 @@ import { findTls } from "../connect/tls.js";
 import { historyCommand } from "./admin/history.js";
 import { leasesCommand } from "./admin/leases.js";
 import { resumeExpiryCommand } from "./admin/resume-expiry.js";
-import {
-  clusterOptions,
-  flagOption,
-  jsonOption,
-  textOption,
-  timeoutOption,
-} from "../input/shared-options.js";
+import { clusterOptions, timeoutOption } from "../input/shared-options.js";
 
 /** Asks each node for its status. `hash` also asks for hashes: of the current state if true, or at a revision. */
 async function readMemberRows(
@@ -228,30 +222,5 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .example("$0 admin hash --json", "an array with one object per node"),
       chosen.runs(hash),
     )
-    .command(
-      "force-new-cluster",
-      "turn a surviving node into a new cluster after the majority is lost",
-      (command) =>
-        command
-          .option("data-dir", {
-            ...textOption("the surviving node's data directory; the node must be stopped"),
-            demandOption: true,
-          } as const)
-          .option("yes", flagOption("make the change; without this, only show what would be kept and lost"))
-          .option("json", jsonOption)
-          .example("$0 admin force-new-cluster --data-dir /var/lib/raftkv", "preview the change")
-          .example(
-            "$0 admin force-new-cluster --data-dir /var/lib/raftkv --yes",
-            "then start the node as usual",
-          ),
-      chosen.runs(async (context, argv) => {
-        // The import is lazy because force-new-cluster.ts loads the node package, which no other admin command needs.
-        const { forceCluster } = await import("./admin/force-new-cluster.js");
-        return forceCluster(context, argv);
-      }),
-    )
-    .demandCommand(
-      1,
-      "admin needs a command: checkpoint, compact, hash, history, leases, resume-expiry or force-new-cluster",
-    );
+    .demandCommand(1, "admin needs a command: checkpoint, compact, hash, history, leases or resume-expiry");
 }

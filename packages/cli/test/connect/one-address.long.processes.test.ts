@@ -33,7 +33,7 @@ const NODE_TLS = {
 };
 /** These commands and groups work on files or on local processes, and take no address. */
 const LOCAL_COMMAND =
-  /^(chaos|cluster|node|recover|setup|wal|backup|snapshot (inspect|restore)|auth reset-root|admin force-new-cluster)\b/;
+  /^(chaos|cluster|node|recover|setup|wal|backup|snapshot (inspect|restore)|auth reset-root)\b/;
 
 /** Listens on a port of its own, and hands each connection to `serve`. */
 async function listen(serve: (socket: Socket) => void): Promise<number> {

@@ -11,7 +11,6 @@ const LIST = "--initial-cluster n1=127.0.0.1:2";
 /** Command lines whose next argument is a directory. */
 const WITH_DIRECTORY = [
   `${NODE} ${LIST} --check --data-dir`,
-  "admin force-new-cluster --data-dir",
   `snapshot restore s --name n1 ${LIST} --data-dir`,
   "snapshot restore s --dir",
   "cluster status --dir",

@@ -142,8 +142,8 @@ export class Endpoints {
    * Returns whether the cluster is gone from every known address.
    * - An endpoint that the caller gave must have answered as a node of another cluster. Being down is not enough,
    *   because the endpoint may come back.
-   * - An address that was discovered from a node only has to have failed, because a member that `force-new-cluster`
-   *   has dropped never answers again.
+   * - An address that was discovered from a node only has to have failed, because a member that a restore
+   *   has left out never answers again.
    */
   areAllForeign(): boolean {
     return [...this.#byAddress.values()].every(

@@ -93,7 +93,7 @@ describe("a client whose cluster was replaced (R25)", () => {
     for (const { cause } of await ended) expect(cause).to.include({ code: "WRONG_CLUSTER" });
   });
 
-  it("does not wait for discovered members that are down, as after force-new-cluster", async () => {
+  it("does not wait for discovered members that are down, as after a restore with fewer members", async () => {
     const cluster = await fakeCluster(3);
     announceMembers(cluster);
     const client = await cluster.connect({ ...PATIENT, endpoints: [cluster.leader.address] });

@@ -4,13 +4,13 @@ import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { forceNewCluster, restoreSnapshot } from "@raftkv/node";
+import { restoreSnapshot } from "@raftkv/node";
 import { Op, putRequest, sessionOpenRequest } from "@raftkv/protocol";
 import type { LoginProof } from "@raftkv/protocol";
 import { CLIENT_MUTUAL_TLS, clientTls, getSecurely } from "../support/certificates.js";
 import { RawClient } from "../support/raw-client.js";
 import { KEY, REQUESTS } from "./requests.js";
-import { adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
+import { adding, change, logIn, loggedIn, outcome } from "./support.js";
 
 /** The common name in the test client's certificate. */
 const CERTIFIED = "raftkv test client";
@@ -139,15 +139,5 @@ describe("a single node with authentication on", () => {
     expect(outcome(await logIn(root, { kind: "ticket", ticket }))).to.equal("LOGIN_FAILED");
     await nodes.stop("n1");
     await start(original);
-  });
-
-  it("keeps its users through force-new-cluster", async () => {
-    await nodes.stop("n1");
-    await forceNewCluster(nodes.option("n1").dataDir, () => true);
-    await start();
-    await expectOnlyRootMayRead();
-    expect(await logIn(root, { kind: "password", name: "root", password: passwordOf("root") })).to.include({
-      user: "root",
-    });
   });
 });

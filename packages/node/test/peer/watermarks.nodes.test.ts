@@ -6,7 +6,6 @@ import { expect } from "chai";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { forceNewCluster } from "@raftkv/node";
 import { exitCodeOf } from "../../dist/base/errors.js";
 import { Watermarks } from "../../dist/peer/watermarks.js";
 import type { CoreStatus } from "../../dist/peer/watermarks.js";
@@ -156,9 +155,5 @@ describe("an older copy of a data directory (R27)", () => {
       "code",
       "OLDER_COPY",
     );
-
-    await forceNewCluster(dataDir, () => true);
-    await nodes.launch("n1");
-    expect((await nodes.leader()).name).to.equal("n1");
   });
 });

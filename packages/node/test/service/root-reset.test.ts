@@ -1,11 +1,9 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { CommandResult } from "@raftkv/fsm";
-import { codeOf } from "@raftkv/kit";
 import { expect } from "chai";
 import { pino } from "pino";
 import { hashWith } from "../../dist/auth/passwords/scrypt.js";
-import { forceNewCluster } from "../../dist/offline/force-new-cluster.js";
 import { RootReset, prepareRootReset } from "../../dist/service/root-reset.js";
 import type { WriteCall } from "../../dist/service/forward/call.js";
 import { checkedJson } from "../../dist/data-dir/checked-json.js";
@@ -37,13 +35,12 @@ describe("resetting root's password (A8)", () => {
     }
   });
 
-  it("during a drill, a reset is the drill's, and no cluster can be forced (R40)", async () => {
+  it("during a drill, a reset is the drill's (R40)", async () => {
     const dataDir = testDirectory();
     const directories = [dataDir, join(dataDir, "groups", "drill")];
     for (const directory of directories) mkdirSync(join(directory, "wal"), { recursive: true });
     await prepareRootReset(dataDir, Buffer.from("drilled"), 2);
     expect(directories.map((one) => existsSync(join(one, "root-reset.json")))).to.deep.equal([false, true]);
-    expect(await codeOf(forceNewCluster(dataDir, () => true))).to.equal("UNFINISHED");
   });
 
   it("RootReset proposes a reset that 0.2.0 prepared, unless its password is empty", () => {

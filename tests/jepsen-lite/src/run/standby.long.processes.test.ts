@@ -10,7 +10,7 @@ const VOTERS = ["n1", "n2", "n3"];
 const FAR = { delayMs: 75 };
 
 describe("a learner in another region", () => {
-  it("follows over slow links, holds up no write, and carries on alone after force-new-cluster", async function () {
+  it("follows over slow links, holds up no write, and carries on alone after a recovery", async function () {
     const network = new Network(() => undefined);
     closeWithTest(network);
     const cluster = await planCluster({ processes: true, peerAddress: (name) => network.peerAddress(name) });
@@ -58,8 +58,16 @@ describe("a learner in another region", () => {
     for (const name of VOTERS) await cluster.kill(name);
     await client.close();
     await cluster.stop("n4");
-    const force = ["admin", "force-new-cluster", "--data-dir", cluster.dataDir("n4"), "--yes"];
-    await promisify(execFile)(process.execPath, [RAFTKV, ...force]);
+    const own = [
+      "--name",
+      "n4",
+      "--data-dir",
+      cluster.dataDir("n4"),
+      "--listen-client",
+      cluster.endpoint("n4"),
+    ];
+    const peer = ["--listen-peer", cluster.peerEndpoint("n4"), "--advertise-peer", network.peerAddress("n4")];
+    await promisify(execFile)(process.execPath, [RAFTKV, "recover", ...own, ...peer, "--yes", "--force"]);
     await cluster.launch("n4");
     const leader = await cluster.leader();
     expect([leader.name, leader.clusterId === old.clusterId]).to.deep.equal(["n4", false]);

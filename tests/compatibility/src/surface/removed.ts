@@ -1,0 +1,26 @@
+// What a release had and this build has dropped on purpose. Each has an upgrade step in the changelog.
+
+const SURVIVOR =
+  "clusterId committedIndex dataDir lastIndex lastRevision lastTerm members name removed revision";
+const NODE_ENTRIES = ["@raftkv/node", "@raftkv/etcd/node"];
+
+/** The subjects and their words, by the file in `carried/` that records them. */
+export const REMOVED: Readonly<Record<string, readonly (readonly [string, string])[]>> = {
+  "commands.txt": [
+    ["raftkv admin", "force-new-cluster"],
+    [
+      "raftkv admin force-new-cluster",
+      "--data-dir= --help --help? --json --json? --version --version? --yes --yes? -h 0",
+    ],
+  ],
+  "exports.txt": NODE_ENTRIES.flatMap((entry) => [
+    [entry, "forceNewCluster"],
+    [`${entry} functions`, "forceNewCluster"],
+  ]),
+  "types.txt": NODE_ENTRIES.flatMap((entry) => [
+    [entry, "ForcedCluster Survivor forceNewCluster"],
+    [`${entry} ForcedCluster`, `${SURVIVOR} newClusterId`],
+    [`${entry} Survivor`, SURVIVOR],
+    [`${entry} forceNewCluster()`, "2"],
+  ]),
+};
