@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { certificateEndOf } from "../../dist/settings/certificate-end.js";
-import { issue, pemOf } from "../support/issue.js";
-import type { Issued } from "../support/issue.js";
+import { issue, pemOf } from "@raftkv/kit/harness/certificates";
+import type { Issued } from "@raftkv/kit/harness/certificates";
 
 /** Returns which certificate expires first and in which year, as in "own 2030" or "CN=root 2030". */
 function endOf(chain: readonly Issued[], trusted: readonly Issued[] | null): string {

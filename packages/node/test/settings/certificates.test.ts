@@ -19,8 +19,8 @@ import { expect } from "chai";
 import { pemFile, until } from "@raftkv/kit";
 import { LiveCertificates } from "../../dist/net/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, CLIENT_TLS } from "../support/certificates.js";
-import { issue, issueWith, keyPemOf } from "../support/issue.js";
-import type { Issued } from "../support/issue.js";
+import { issue, issueWith, keyPemOf } from "@raftkv/kit/harness/certificates";
+import type { Issued } from "@raftkv/kit/harness/certificates";
 import { loggerInto } from "../support/plain-parts.js";
 
 const CHECK_MS = 1_000;

@@ -7,8 +7,8 @@ import { RAFTKV, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { getSecurely } from "../../support/certificates.js";
-import { issueWith, keyPemOf, pemOf, x509 } from "../../support/issue.js";
-import type { Issued, Wanted } from "../../support/issue.js";
+import { issueWith, keyPemOf, pemOf, x509 } from "@raftkv/kit/harness/certificates";
+import type { Issued, Wanted } from "@raftkv/kit/harness/certificates";
 
 const authority = (name: string, more: Partial<Wanted> = {}) =>
   issueWith({ name, hosts: [], extensions: [new x509.BasicConstraintsExtension(true)], ...more });

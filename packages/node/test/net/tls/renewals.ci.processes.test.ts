@@ -8,8 +8,8 @@ import { planCluster } from "@raftkv/kit/cluster";
 import { parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { LiveCertificates } from "../../../dist/net/tls/live-certificates.js";
-import { issueWith, keyPemOf, pemOf, x509 } from "../../support/issue.js";
-import type { Issued, Wanted } from "../../support/issue.js";
+import { issueWith, keyPemOf, pemOf, x509 } from "@raftkv/kit/harness/certificates";
+import type { Issued, Wanted } from "@raftkv/kit/harness/certificates";
 import { loggerInto } from "../../support/plain-parts.js";
 
 type More = Partial<Wanted>;
